@@ -87,11 +87,18 @@ describe('the system clock', () => {
 
     it('waits on when it is woken early', () => {
       let fired = 0;
-      makeSystemClock().setTimer(10.3, () => fired++);
-      pass(11, 10.2);
-      expect([fired, delays]).toEqual([0, [11, 1]]);
+      makeSystemClock().setTimer(5.3, () => fired++);
+      pass(6, 5.2);
+      expect([fired, delays]).toEqual([0, [6, 1]]);
       pass(1);
       expect(fired).toBe(1);
+    });
+
+    it('is woken only once for a longer delay, although the service is almost a millisecond early', () => {
+      let fired = 0;
+      makeSystemClock().setTimer(50, () => fired++);
+      pass(51, 50.1);
+      expect([fired, delays]).toEqual([1, [51]]);
     });
 
     it('holds a timer beyond setTimeout’s range back instead of firing it at once', () => {

@@ -103,7 +103,7 @@ class GroupChannels {
     held.bytes += bytes.length;
     if (held.bytes > heldBytesMax) return this.#flush(to);
     if (to === this.#answering) return;
-    if (!isHeartbeat(bytes)) return this.#flush(to);
+    if (this.#lingerMs === 0 || !isHeartbeat(bytes)) return this.#flush(to);
     held.timer ??= this.#clock.setTimer(this.#lingerMs, () => this.#flush(to));
   }
 

@@ -239,7 +239,7 @@ export const transportConfigSchema = z
       'So long before a certificate or an authority ends, the log warns of it once an hour.',
     ),
     ackDelayMs: ms(20, 0, 1000).describe(
-      'How long an acknowledgement may wait for other data to travel with.',
+      'How long an acknowledgement may wait for other data to travel with. In a manager: 100.',
     ),
     drainTimeoutMs: ms(2000, 0, 600_000).describe(
       'How long close() waits for handlers and acknowledgements.',

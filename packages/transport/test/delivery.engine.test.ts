@@ -77,6 +77,36 @@ describe('delivery over connections that break', () => {
     },
   );
 
+  it('wakes no timer for acknowledgements that travel with heartbeats and their answers', () => {
+    const world = new EngineWorld(3);
+    const [a, b] = [world.boot('a', { ackDelayMs: 100 }), world.boot('b', { ackDelayMs: 100 })];
+    listen(a);
+    b.engine.handle(type, (bytes, _context, answer) => {
+      b.engine.post('a', type, bytes);
+      answer({ ok: true, value: undefined });
+    });
+    const beat = (count: number): void => {
+      a.engine.post('b', type, number(count));
+      world.run(50);
+    };
+    count(10).forEach(beat);
+    const setTimer = world.clock.setTimer.bind(world.clock);
+    const timers = { set: 0, fired: 0 };
+    world.clock.setTimer = (delayMs, fire) => {
+      if (delayMs !== 100) return setTimer(delayMs, fire);
+      timers.set++;
+      return setTimer(delayMs, () => {
+        timers.fired++;
+        fire();
+      });
+    };
+    count(20).forEach(beat);
+    expect(timers.set).toBeGreaterThan(10);
+    expect(timers.fired).toBe(0);
+    world.run(200);
+    for (const { engine } of [a, b]) expect(engine.peers()).toMatchObject([{ unacknowledged: 0 }]);
+  });
+
   it('drops what arrives again, when only the acknowledgement was lost', () => {
     const world = new EngineWorld(3);
     const [a, b] = [

@@ -59,7 +59,8 @@ export function makeSystemClock(options: SystemClockOptions = {}): Clock {
       let cancelLate: (() => void) | null = null;
       const arm = (): void => {
         const left = Math.ceil(dueMs - performance.now());
-        timeout = setTimeout(elapsed, Math.min(Math.max(left, 0), delayMsMax));
+        // A timeout that comes too early would wake the process twice. Where a millisecond hardly matters, it waits for one more.
+        timeout = setTimeout(elapsed, Math.min(Math.max(left < 10 ? left : left + 1, 0), delayMsMax));
         if (options.unref) timeout.unref();
       };
       const elapsed = (): void => {

@@ -132,6 +132,8 @@ async function openNode(
     const directory = new MemberDirectory(config.peers);
     const transport = await ports.startTransport(
       {
+        // Acknowledgements travel with the heartbeats of the log, and wake nobody.
+        ackDelayMs: 100,
         ...config.messaging,
         ...(config.relay === undefined ? {} : { relay: config.relay }),
         nodeId,

@@ -107,7 +107,7 @@ export type TransportConfigInput = {
   pastSessionsMs?: TransportConfigInputValues['pastSessionsMs'];
   /** So long before a certificate or an authority ends, the log warns of it once an hour. Default `604800000` ms, 0 to 31536000000. */
   certificateWarnMs?: TransportConfigInputValues['certificateWarnMs'];
-  /** How long an acknowledgement may wait for other data to travel with. Default `20` ms, 0 to 1000. */
+  /** How long an acknowledgement may wait for other data to travel with. In a manager: 100. Default `20` ms, 0 to 1000. */
   ackDelayMs?: TransportConfigInputValues['ackDelayMs'];
   /** How long close() waits for handlers and acknowledgements. Default `2000` ms, 0 to 600000. */
   drainTimeoutMs?: TransportConfigInputValues['drainTimeoutMs'];

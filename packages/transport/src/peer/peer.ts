@@ -3,7 +3,7 @@
  * `awaitPeer`). Frames come in through `receive`, and leave through `session`. A node with a second connection for bulk
  * is two peers, one for each connection.
  */
-import type { ClusterError, Done } from '@cluster/core';
+import type { ClusterError, Done, TimerHandle } from '@cluster/core';
 import type { ConnectedPeer, Connection } from '../connection.ts';
 import { maybeDelivered, refusalError, RemoteHandlerError, reasonLabel, timedOut } from '../errors.ts';
 import type { LocalNode } from '../local-node.ts';
@@ -82,7 +82,9 @@ export class Peer implements ConnectedPeer {
   #waiting = new Set<Done<void>>();
   /** Counts pings of the peer for which a caller there waits. */
   #pinged = 0;
-  #isAckTimerArmed = false;
+  #ackTimer: TimerHandle | null = null;
+  /** When the peer had last been heard from as that timer was set. */
+  #ackTimerSetMs = 0;
   /** The message of a batch that is being handled. */
   readonly #inner: IncomingFrame = {
     type: frameTypes.message,
@@ -104,7 +106,7 @@ export class Peer implements ConnectedPeer {
         this.wake();
       },
       consumed: () => {
-        if (this.connection !== null) this.#acknowledgeLater();
+        if (this.connection !== null) this.#acknowledgeLater(this.connection);
       },
       progressed: () => this.progressed(),
       flooded: (label, refusal) => this.connection?.flooded(label, refusal),
@@ -196,6 +198,7 @@ export class Peer implements ConnectedPeer {
 
   /** Something was sent, has arrived or is over: callers that waited for that continue. */
   progressed(): void {
+    this.#dropAckTimer();
     this.#tellWaiting();
     this.streams.progressed();
     this.#parts.progressed(this);
@@ -326,20 +329,33 @@ export class Peer implements ConnectedPeer {
   acknowledge(): void {
     const { session, connection } = this;
     if (connection === null) return;
+    // The side that closes waits for it.
+    if (this.isLeaving) session.acknowledgeSoon();
     if (session.isAckUrgent) this.#parts.writes.hurry(connection);
     else if (session.isAckDue) this.#parts.writes.schedule(connection);
-    else if (session.owesAck) this.#acknowledgeLater();
+    else if (session.owesAck) this.#acknowledgeLater(connection);
   }
 
   /** Acknowledges, or announces room, within `ackDelayMs` unless something is sent anyway. */
-  #acknowledgeLater(): void {
-    if (this.#isAckTimerArmed) return;
-    this.#isAckTimerArmed = true;
-    this.#local.clock.setTimer(this.#local.config.ackDelayMs, () => {
-      this.#isAckTimerArmed = false;
+  #acknowledgeLater({ lastHeardMs }: Connection): void {
+    if (this.#ackTimer !== null) return;
+    this.#ackTimerSetMs = lastHeardMs;
+    this.#ackTimer = this.#local.clock.setTimer(this.#local.config.ackDelayMs, () => {
+      this.#ackTimer = null;
       this.session.acknowledgeSoon();
       if (this.session.isAckDue && this.connection !== null) this.#parts.writes.schedule(this.connection);
     });
+  }
+
+  /**
+   * Once the acknowledgement has left with other data, its timer would wake the process for nothing. A young timer stays:
+   * under load it would be set anew for each message.
+   */
+  #dropAckTimer(): void {
+    if (this.#ackTimer === null || this.connection === null || this.session.owesAck) return;
+    if (this.connection.lastHeardMs - this.#ackTimerSetMs < this.#local.config.ackDelayMs / 4) return;
+    this.#ackTimer.cancel();
+    this.#ackTimer = null;
   }
 
   /** A frame without a number. */
