@@ -244,6 +244,8 @@ export interface LogComponent {
   status(): LogStatus;
   /** The cheap part of the status, which every read needs. */
   position?(): LogPosition;
+  /** Says that somebody waits for `appliedIndex` to rise. */
+  applyAtOnce?(): void;
   /**
    * The commands that were applied from this index on, as many as are available and fit into an answer. `nextIndex`: where to continue.
    * @throws ClusterError `RAFT_CHANGES_GONE` when the log begins later.

@@ -91,7 +91,7 @@ export class Calls {
     const ref = ++this.#refs;
     const kind = draft.session === null ? 'command' : 'sessionCommand';
     this.#waiting.set(ref, { done, kind, startedMs: clock.nowMs() });
-    this.#queue.push({ ...draft, ref, timeoutMs: timeoutMs ?? config.proposalTimeoutMs });
+    this.#queue.push({ ref, timeoutMs: timeoutMs ?? config.proposalTimeoutMs, ...draft });
     this.#awaitTurnEnd();
     return () => this.#abandon(ref);
   }
@@ -135,7 +135,7 @@ export class Calls {
     if (shortcuts === null) {
       this.#reads.push(call);
       this.#awaitTurnEnd();
-    } else dispatch({ type: 'READ', reads: [{ ...call, ...shortcuts }] });
+    } else dispatch({ type: 'READ', reads: [Object.assign(call, shortcuts)] });
     return () => this.#abandon(ref);
   }
 

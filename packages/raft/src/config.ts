@@ -69,6 +69,15 @@ export const raftConfigSchema = z
       .describe(
         'Sends a heartbeat a second instead of 20 while nothing happens. A leader that is cut off then believes for up to a second longer that it leads, and is replaced up to a second later if nobody needs it.',
       ),
+    applyEveryMs: z
+      .number()
+      .min(0)
+      .max(1000)
+      .optional()
+      .describe(
+        'While writes keep coming, a follower at which nobody waits applies them only this often, in larger batches. Left out: at once; in a manager, 10.',
+      )
+      .meta({ unit: 'ms', advice: 'For a state machine that commits each batch to a database.' }),
     leaseReads: z
       .boolean()
       .default(false)

@@ -16,6 +16,7 @@ import {
   type Task,
   wait,
 } from '@cluster/core';
+import { ApplyPace } from './apply-pace.ts';
 import { calls } from './arguments.ts';
 import { integerMax } from './bytes.ts';
 import type {
@@ -67,6 +68,7 @@ export class RaftReplica {
   readonly #listeners = new Set<(event: RaftEvent) => void>();
   readonly #calls: Calls;
   readonly #stateMachine: StateMachineCaller;
+  readonly #pace: ApplyPace | null;
   readonly #snapshots: SnapshotExecutor | null;
   readonly #clockWatch: ClockWatch | null;
   #phase: Phase = 'idle';
@@ -95,6 +97,8 @@ export class RaftReplica {
       clock,
       log: (level, message, more) => this.#log(level, message, more),
     });
+    const { applyEveryMs = 0 } = this.config;
+    this.#pace = applyEveryMs === 0 ? null : new ApplyPace(clock, applyEveryMs);
     this.#snapshots = this.#makeSnapshots();
     const spanMs = this.config.electionTimeoutMinMs;
     this.#clockWatch = wallClock === undefined ? null : new ClockWatch(clock, wallClock, spanMs);
@@ -182,11 +186,17 @@ export class RaftReplica {
    */
   read(done: Done<number>, { timeoutMs, consistency, staleMsMax = 0 }: ReadOptions = {}): () => void {
     if (this.#phase !== 'running') return refuse(done, this.#notRunning);
+    this.applyAtOnce();
     const byLease = consistency === 'lease';
     if (this.#clockWatch === null || (!byLease && staleMsMax === 0))
       return this.#calls.read(timeoutMs, null, done);
     if (this.#clockWatch.differs()) this.#dispatch({ type: 'CLOCK_DOUBTED' });
     return this.#calls.read(timeoutMs, byLease ? { byLease, staleMsMax } : { staleMsMax }, done);
+  }
+
+  /** Says that somebody waits for `appliedIndex`, so that `applyEveryMs` delays nothing for a second. Proposals and reads do that themselves. */
+  applyAtOnce(): void {
+    if (this.core.role !== 'leader') this.#pace?.awaited();
   }
 
   /** Hands the leadership to another voter. Completes when that voter leads. Call it at the leader. */
@@ -277,7 +287,7 @@ export class RaftReplica {
     const { isLeftOut: leftOut, configurationIndex } = this.core;
     const members = { configurationIndex, leftOut };
     const progress = { commitIndex, appliedIndex, firstIndex, lastIndex, logBytes, snapshot };
-    return { ...where, ...members, ...progress, ...this.#storages(), ...this.#contacts() };
+    return Object.assign(where, members, progress, Object.assign(this.#storages(), this.#contacts()));
   }
 
   #storages(): Pick<RaftStatus, 'log' | 'admission' | 'strangers' | 'returning'> {
@@ -383,6 +393,7 @@ export class RaftReplica {
 
   #propose(draft: Draft, timeoutMs: number | undefined, done: Done<ProposalResult>): () => void {
     if (this.#phase !== 'running') return refuse(done, this.#notRunning);
+    this.applyAtOnce();
     return this.#calls.propose(draft, timeoutMs, done);
   }
 
@@ -454,6 +465,7 @@ export class RaftReplica {
         return this.#publish(eventBodyOf(effect));
       case 'roleChanged':
       case 'leaderChanged':
+        this.#pace?.release();
         this.#meter.update(this.core, this.#calls.size);
         return this.#publish(eventBodyOf(effect));
       case 'rejected':
@@ -518,8 +530,10 @@ export class RaftReplica {
     const { entries, sessions, lastIndex } = batch;
     this.#stateMachine.apply({ entries, sessions, lastIndex }, (outcome) => {
       if (this.#phase !== 'running') return;
-      if (outcome.ok) this.#dispatch({ type: 'APPLIED', results: outcome.value });
-      else this.#fail('stateMachine', outcome.error);
+      if (!outcome.ok) return this.#fail('stateMachine', outcome.error);
+      const goOn = (): void => this.#dispatch({ type: 'APPLIED', results: outcome.value });
+      if (this.#pace === null || this.core.role === 'leader') goOn();
+      else this.#pace.applied(goOn);
     });
   }
 
@@ -549,6 +563,7 @@ export class RaftReplica {
     this.#phase = 'stopped';
     this.#failure = error;
     this.#driver.stop();
+    this.#pace?.release();
     this.#stateMachine.stop();
     this.#calls.end(error);
   }

@@ -24,6 +24,7 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Req
       const standing = standingOf(raft.replica.config.nodeId, isLeftOut, configuration);
       return { appliedIndex, commitIndex, standing, voters: configuration.voters };
     },
+    applyAtOnce: () => raft.replica.applyAtOnce(),
     applied: (fromIndex) => raft.applied(fromIndex),
     backup: (options) => raft.backup(options),
     changeMembers: (changes, options) => raft.changeMembers(changes, options),
@@ -66,5 +67,5 @@ function statusOf(status: RaftStatus, electionTimeoutMinMs: number): LogStatus {
   const isCutOff = majorityHeardMsAgo !== null && majorityHeardMsAgo >= electionTimeoutMinMs;
   const standing = standingOf(nodeId, leftOut, configuration);
   const { learners } = configuration;
-  return { ...status, learners, membersIndex: status.configurationIndex, standing, isCutOff };
+  return { learners, membersIndex: status.configurationIndex, standing, isCutOff, ...status };
 }

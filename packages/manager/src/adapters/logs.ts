@@ -43,10 +43,11 @@ type OpenLog = Required<LogComponent>;
 type GroupPorts = Pick<RaftPorts, 'channel' | 'stateMachine'>;
 type GroupSettings = Pick<
   RaftConfigInput,
-  'commandBytesMax' | 'groupId' | 'logTailEntries' | 'rests' | 'snapshotEntries'
+  'applyEveryMs' | 'commandBytesMax' | 'groupId' | 'logTailEntries' | 'rests' | 'snapshotEntries'
 >;
 
 const dataGroup = 0;
+const applyEveryMs = 10;
 const smallWal: WalConfigInput = { segmentBytes: 1024 * 1024, growthBytes: 1024 * 1024 };
 
 /** The voters with which the logs begin; null on a node without a log. */
@@ -93,7 +94,7 @@ export class Logs {
         'the replicated log is kept in memory only: give dataDir to keep it over a restart',
       );
     const ports = { channel: this.#channelOf(dataGroup), stateMachine: main.stateMachine };
-    const data = logComponent(await this.#start('.', { groupId: dataGroup }, ports), onError);
+    const data = logComponent(await this.#start('.', this.#dataSettings(dataGroup), ports), onError);
     try {
       return new Map([[dataGroup, data], ...(await this.#openShards(shards, data))]);
     } catch (error) {
@@ -149,7 +150,7 @@ export class Logs {
         const channel = this.#channelOf(group);
         const raft = await this.#startIn(
           opened,
-          { groupId: group },
+          this.#dataSettings(group),
           { channel, stateMachine },
           () => closed(group),
           this.#votersBeside(data),
@@ -175,6 +176,12 @@ export class Logs {
     const { voters } = data.status();
     const isAlone = voters.length === 1 && voters[0] === this.#options.nodeId;
     return isAlone ? voters : (this.#voters ?? []);
+  }
+
+  /** A database commits each batch. The small logs do not, and others wait for what they apply. */
+  #dataSettings(groupId: number): GroupSettings {
+    const given = this.#options.config.raft['applyEveryMs'] as number | undefined;
+    return { groupId, applyEveryMs: given ?? applyEveryMs };
   }
 
   get #wal(): WalConfigInput | undefined {

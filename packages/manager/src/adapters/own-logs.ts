@@ -159,6 +159,7 @@ class ReplaceableLog {
       barrier: async (options) => current().barrier(options),
       status: () => this.#current?.status() ?? noStatus,
       position: () => this.#current?.position() ?? noStatus,
+      applyAtOnce: () => this.#current?.applyAtOnce(),
       applied: (fromIndex) => current().applied(fromIndex),
       backup: async (options) => current().backup(options),
       changeMembers: async (changes, options) => current().changeMembers(changes, options),

@@ -25,6 +25,8 @@ export type RaftConfigInput = {
   checkQuorum?: RaftConfigInputValues['checkQuorum'];
   /** Sends a heartbeat a second instead of 20 while nothing happens. A leader that is cut off then believes for up to a second longer that it leads, and is replaced up to a second later if nobody needs it. */
   rests?: RaftConfigInputValues['rests'];
+  /** While writes keep coming, a follower at which nobody waits applies them only this often, in larger batches. Left out: at once; in a manager, 10. For a state machine that commits each batch to a database. 0 to 1000 ms. */
+  applyEveryMs?: RaftConfigInputValues['applyEveryMs'];
   /** Lets leaders answer `read({ consistency: 'lease' })` without asking others. It relies on clocks. Set it on all nodes before the first lease read, with the same election timeouts. A dead leader is then replaced no sooner than after an election timeout. Default `false`. */
   leaseReads?: RaftConfigInputValues['leaseReads'];
   /** Length of a lease, as a share of electionTimeoutMinMs. The rest is a margin for clocks that run at different speeds. Default `0.7`, 0.1 to 0.8. */

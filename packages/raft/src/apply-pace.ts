@@ -1,0 +1,47 @@
+/**
+ * Lets a follower apply fewer and larger batches. A database commits each batch, which costs it far more than one
+ * write, and at a follower mostly nobody waits for the result.
+ *
+ * The core begins a batch when it hears that the last one is applied. So that news is held back until `everyMs` after
+ * the last one. The first write after a pause is never delayed, and nothing is while callers use this replica.
+ */
+import type { Clock, TimerHandle } from '@cluster/core';
+
+/** A caller that has waited for this replica will probably do so again within this time. */
+const awaitedMs = 1000;
+
+export class ApplyPace {
+  readonly #clock: Clock;
+  readonly #everyMs: number;
+  #dueMs = -Infinity;
+  #awaitedUntilMs = -Infinity;
+  #held: { readonly goOn: () => void; readonly timer: TimerHandle } | null = null;
+
+  constructor(clock: Clock, everyMs: number) {
+    this.#clock = clock;
+    this.#everyMs = everyMs;
+  }
+
+  /** A follower has applied a batch. Calls `goOn` now, or when the next one is due. */
+  applied(goOn: () => void): void {
+    const nowMs = this.#clock.nowMs();
+    const waitMs = nowMs < this.#awaitedUntilMs ? 0 : Math.max(0, this.#dueMs - nowMs);
+    this.#dueMs = nowMs + waitMs + this.#everyMs;
+    if (waitMs === 0) goOn();
+    else this.#held = { goOn, timer: this.#clock.setTimer(waitMs, () => this.release()) };
+  }
+
+  /** Somebody waits for this replica. */
+  awaited(): void {
+    this.#awaitedUntilMs = this.#clock.nowMs() + awaitedMs;
+    this.release();
+  }
+
+  /** Lets the core go on now. */
+  release(): void {
+    const held = this.#held;
+    this.#held = null;
+    held?.timer.cancel();
+    held?.goOn();
+  }
+}
