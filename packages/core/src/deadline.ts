@@ -1,5 +1,6 @@
 /** A deadline on the clock port, and the caller's signal, as one. */
 import { onAbort, withFirstAbort } from './abort.ts';
+import type { ClusterError } from './errors.ts';
 import type { Clock } from './ports.ts';
 import { aborted, type ErrorDetails, type ErrorMaker } from './shared-errors.ts';
 
@@ -62,17 +63,31 @@ export class Deadline<Code extends string> {
 
   /** @throws ClusterError `MANAGER_ABORTED`, or `code` when the time is up. */
   check(code: Code, cause?: unknown): void {
-    if (this.signal?.aborted === true) throw aborted(this.signal, this.#details);
-    if (this.leftMs > 0) return;
+    if (this.signal?.aborted === true || this.leftMs <= 0) throw this.error(code, cause);
+  }
+
+  /** The error of a call that has ended: `MANAGER_ABORTED`, or else `code`. */
+  error(code: Code, cause?: unknown): ClusterError {
+    if (this.signal?.aborted === true) return aborted(this.signal, this.#details);
     const isNews = cause instanceof Error && cause.message !== timeIsUp;
     const reason = isNews ? ` The last attempt said: ${cause.message}` : '';
     const details = cause === undefined ? this.#details : { ...this.#details, cause };
-    throw this.#fail(code, `${timeIsUp}${reason}`, details);
+    return this.#fail(code, `${timeIsUp}${reason}`, details);
   }
 
   /** As `check`, for a call that has not begun. */
   checkFirst(code: Code): void {
-    this.with(notBegun).check(code);
+    if (this.signal?.aborted === true || this.leftMs <= 0) throw this.with(notBegun).error(code);
+  }
+
+  /** Calls `end` at the deadline or on abort. The signal must not have aborted yet. @returns a function that stops waiting. */
+  onEnd(end: () => void): () => void {
+    const timer = this.#clock.setTimer(this.leftMs, end);
+    const stopWaiting = onAbort(this.signal, end);
+    return () => {
+      timer.cancel();
+      stopWaiting();
+    };
   }
 
   /** Resolves after the pause, at the deadline, on abort, or when `subscribe`'s listener is called, whichever is first. */

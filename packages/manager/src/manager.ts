@@ -56,7 +56,7 @@ import type { QueryOptions } from './queries/query-service.ts';
 import type { RouteRequest } from './queries/replica-choice.ts';
 import type { RowsOptions, RowStreams } from './queries/row-streams.ts';
 import { checkRestartOptions, type RollingRestartOptions } from './restart/service.ts';
-import { statementSpan } from './tracing/statement-span.ts';
+import { statementSpan, withNodeId } from './tracing/statement-span.ts';
 import { callSpan, type Span, type SpanAttributes, type Tracing } from './tracing/tracing.ts';
 import type { ClusterEvent, LifecycleState, NodeInfo, PathMatrix, RoutingStrategy } from './types.ts';
 
@@ -326,28 +326,29 @@ export class PortableManager implements AsyncDisposable {
   query(sql: string, options?: QueryOptions): Promise<QueryResult>;
   async query(sql: string, options: QueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
     calls.check('query', { sql }, options);
-    return withRowsAs(options, await this.#query(sql, options));
-  }
-
-  async #query(sql: string, options: QueryOptions): Promise<QueryResult> {
     this.#node.services('query');
-    const run = async (): Promise<QueryResult> => {
-      const given = this.#runtime.isLogDecided ? options : await this.#node.logDecided(options);
-      return this.#node.services('query').queries.query(sql, {
-        ...given,
-        ownerId: this.#ownerOf(options.sessionId),
-        own: this.#runtime.own,
-        ...this.#runtime.callers.current,
-      });
-    };
-    return this.#traced(
+    const run = (): Promise<QueryResult> =>
+      this.#runtime.isLogDecided
+        ? this.#query(sql, options)
+        : this.#node.logDecided(options).then((given) => this.#query(sql, given));
+    const result = await this.#traced(
       ({ queryText }) => statementSpan(sql, options.params !== undefined, queryText),
-      async (span) => {
-        const result = await this.#runtime.underWay.during(run);
-        span?.set({ 'cluster.node.id': result.nodeId });
-        return result;
+      (span) => {
+        const call = this.#runtime.underWay.during(run);
+        return span === undefined ? call : withNodeId(span, call);
       },
     );
+    return withRowsAs(options, result);
+  }
+
+  #query(sql: string, options: QueryOptions): Promise<QueryResult> {
+    const caller = this.#runtime.callers.current;
+    return this.#node.services('query').queries.query(sql, options, {
+      ownerId: this.#ownerOf(options.sessionId),
+      own: this.#runtime.own,
+      actor: caller?.actor,
+      isRouted: caller?.isRouted,
+    });
   }
 
   /** What each client may do, as `create()` was told; undefined: everything. */

@@ -114,7 +114,8 @@ function isStatement(value: unknown): boolean {
 }
 
 const isTime = (value: unknown): boolean =>
-  Math.abs(Number(value)) <= dateMsMax && !Number.isNaN(new Date(value as number).getTime());
+  Math.abs(Number(value)) <= dateMsMax &&
+  (typeof value === 'number' || !Number.isNaN(new Date(value as number).getTime()));
 
 function isWrite(command: Fields): boolean {
   const { atMs, seed, copy } = command;

@@ -21,7 +21,7 @@ export function withExactValues({ sql, params }: Statement): Statement {
     throw invalid('params must be an object with a value for each name, because the statement has names');
   /** Numbers of the parameters whose value is bound with the other sign. */
   const turned = new Set<number>();
-  const values = Array.from(params, (given, at) => {
+  const values = [...params].map((given, at) => {
     const name = givenName(params, at);
     const value = checkedValue(given, 'params', name);
     if (typeof value === 'string' && value.includes('\0'))

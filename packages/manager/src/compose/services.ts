@@ -174,7 +174,7 @@ export class Services {
       replicas: () => this.replicas(),
       isFresh: () => this.freshness?.isFresh ?? false,
       released: async (deadline) => void (await main?.released(deadline)),
-      decided: async (deadline) => main?.decided(deadline),
+      decided: (deadline) => main?.decided(deadline),
     };
     this.queries = new QueryService(this.#queryOptions);
     this.heartbeats = new Heartbeats({

@@ -53,10 +53,10 @@ export class Shard {
     return true;
   }
 
-  /** Waits until the outcome of the transaction that is being decided is visible here. */
-  async decided(deadline: Deadline): Promise<void> {
-    if (this.watch.preparedId === null) return;
-    await toPromise<void>((done) => this.watch.decided(Math.max(1, deadline.leftMs), done));
+  /** Waits until the outcome of the transaction that is being decided is visible here. Undefined: there is none. */
+  decided(deadline: Deadline): Promise<void> | undefined {
+    if (this.watch.preparedId === null) return undefined;
+    return toPromise<void>((done) => this.watch.decided(Math.max(1, deadline.leftMs), done));
   }
 
   /** Puts a command of the application into the log. If a transaction holds the data, the command is repeated until the data is free. */

@@ -72,7 +72,7 @@ export class Proposer {
   proposeFor<T>(command: Uint8Array, deadline: Deadline, read: (committed: Committed) => T): Promise<T> {
     return untilFree(
       deadline,
-      async () => read(await (this.#shared ?? this).propose(command, deadline)),
+      () => (this.#shared ?? this).propose(command, deadline).then(read),
       this.#options.released,
     );
   }

@@ -80,8 +80,8 @@ export interface QueryServiceOptions {
   readonly isFresh: () => boolean;
   /** Waits until no transaction holds the data, so that others may write; absent: none ever does. */
   readonly released?: (deadline: Deadline) => Promise<void>;
-  /** Waits for the outcome of the transaction that is being decided, so that others see it. */
-  readonly decided?: (deadline: Deadline) => Promise<void>;
+  /** Waits for the outcome of the transaction that is being decided, so that others see it. Undefined: there is none. */
+  readonly decided?: (deadline: Deadline) => Promise<void> | undefined;
   readonly send: (
     to: string,
     message: ClusterMessageInput,
@@ -97,11 +97,12 @@ interface ReadRequest extends ReadNeeds, Pick<RouteRequest, 'sessionId' | 'owner
   readonly caller: string;
 }
 
-/** A query, and the identity for which it is executed. */
-interface QueryRequest extends QueryOptions, Pick<RouteRequest, 'ownerId'> {
-  readonly actor?: string;
+/** Where a query comes from. It stays apart from the options, because to copy them takes longer than a short query. */
+interface Origin extends Pick<RouteRequest, 'ownerId'> {
+  /** The identity for which it is executed. Default: this node. */
+  readonly actor?: string | undefined;
   /** Another node has chosen this one: a read runs here. */
-  readonly isRouted?: boolean;
+  readonly isRouted?: boolean | undefined;
   /** The writes of the caller, which a read sees by default; absent: the caller checks that itself. */
   readonly own?: OwnWrites;
 }
@@ -120,13 +121,12 @@ const isClient = (identity: string): boolean => identity.startsWith('client/');
 /** Pause before replicas are asked again when all are behind. */
 const allBehindPauseMs = 10;
 
+const overloaded = (why: string): Promise<never> => Promise.reject(managerError('MANAGER_OVERLOADED', why));
+
 /** Runs a read with the requirements of its consistency. */
 async function readWithConsistency(
-  {
-    consistency = 'read-your-writes',
-    minIndex = 0,
-    own,
-  }: Pick<QueryRequest, 'consistency' | 'minIndex' | 'own'>,
+  { consistency = 'read-your-writes', minIndex = 0 }: QueryOptions,
+  own: OwnWrites | undefined,
   read: (needs: ReadNeeds) => Promise<QueryResult>,
 ): Promise<QueryResult> {
   if (consistency !== 'read-your-writes') return read({ consistency, minIndex });
@@ -160,58 +160,55 @@ export class QueryService {
   }
 
   /** Runs a query of this node. */
-  async query(text: string, options: QueryRequest = {}): Promise<QueryResult> {
+  query(text: string, options: QueryOptions = {}, origin: Origin = {}): Promise<QueryResult> {
     const { maxPending } = this.#options;
-    const { actor = this.#self } = options;
-    if (isClient(actor)) return this.#ofClient(actor, () => this.#query(text, options));
-    if (this.pending >= maxPending)
-      throw managerError('MANAGER_OVERLOADED', `${maxPending} queries are under way already.`);
-    return this.#count(actor, () => this.#query(text, options));
+    const { actor = this.#self } = origin;
+    if (isClient(actor)) return this.#ofClient(actor, () => this.#query(text, options, origin));
+    if (this.pending >= maxPending) return overloaded(`${maxPending} queries are under way already.`);
+    return this.#count(actor, this.#query(text, options, origin));
   }
 
   /** Runs a query of a client, unless it has more under way than its share. */
-  async #ofClient<T>(client: string, work: () => Promise<T>): Promise<T> {
+  #ofClient<T>(client: string, work: () => Promise<T>): Promise<T> {
     if (!this.#pending.fits(client))
-      throw managerError(
-        'MANAGER_OVERLOADED',
+      return overloaded(
         `${client} has ${this.#pending.of(client)} queries under way at this node, and the rest is for others.`,
       );
-    return this.#count(client, work);
+    return this.#count(client, work());
   }
 
-  async #count<T>(caller: string, work: () => Promise<T>): Promise<T> {
+  #count<T>(caller: string, call: Promise<T>): Promise<T> {
     this.#pending.add(caller);
-    try {
-      return await work();
-    } finally {
-      this.#pending.remove(caller);
-    }
+    const end = (): void => this.#pending.remove(caller);
+    call.then(end, end);
+    return call;
   }
 
-  async #query(text: string, options: QueryRequest): Promise<QueryResult> {
+  async #query(text: string, options: QueryOptions, origin: Origin): Promise<QueryResult> {
     const { clock, queryTimeoutMs } = this.#options;
-    const { own, key, priority, sessionId, ownerId, actor: caller = this.#self } = options;
+    const { key, priority, sessionId } = options;
+    const { own, ownerId, actor: caller = this.#self } = origin;
     const { sql, params } = withNumbers(text, options.params, 'query(options.params)');
     const deadline = new Deadline(clock, options.timeoutMs ?? queryTimeoutMs, options.signal);
     const startMs = clock.nowMs();
     try {
       const { readOnly } = this.#database().classify(sql, params);
       deadline.checkFirst('MANAGER_QUERY_TIMEOUT');
-      const answer = readOnly ? await this.#readNow(sql, params, options) : null;
+      const answer = readOnly ? await this.#readNow(sql, params, options, origin) : null;
       if (answer !== null) {
         this.#options.metrics.queryTook(clock.nowMs() - startMs);
         return answer;
       }
-      const write = (): Promise<QueryResult> => this.#write(sql, params, options, deadline);
+      const write = (): Promise<QueryResult> => this.#write(sql, params, options, origin, deadline);
       const read = (needs: ReadNeeds): Promise<QueryResult> =>
-        options.isRouted === true
+        origin.isRouted === true
           ? this.#readHere({ sql, params, ...needs, key, caller }, deadline.ofRead())
           : this.#readCoalesced(
               { sql, params, ...needs, key, priority, sessionId, ownerId, caller },
               deadline.ofRead(),
             );
       const result = await (readOnly
-        ? readWithConsistency(options, read)
+        ? readWithConsistency(options, own, read)
         : own === undefined
           ? write()
           : own.write(write));
@@ -304,16 +301,16 @@ export class QueryService {
     if (session === null && !this.#database().classify(sql, params).readOnly) {
       throw managerError('MANAGER_SESSION_REQUIRED', 'A write came without a session.');
     }
-    return this.#query(sql, {
+    const options = {
       params,
       consistency,
       minIndex,
-      actor,
       timeoutMs: Math.max(1, deadline.leftMs),
       signal: deadline.signal,
       ...(session === null ? {} : { session }),
       ...(key === null ? {} : { key }),
-    });
+    };
+    return this.#query(sql, options, { actor });
   }
 
   async #executeHere(message: MessageOf<'Query'>, actor: string, deadline: Deadline): Promise<QueryResult> {
@@ -323,18 +320,14 @@ export class QueryService {
     if (session === null) throw managerError('MANAGER_SESSION_REQUIRED', 'A write came without a session.');
     if (this.#options.proposer === null)
       throw managerError('MANAGER_NOT_VOTER', 'A write was sent to this node, which takes part in no log.');
-    return this.#write(sql, params, { session, actor }, deadline);
+    return this.#write(sql, params, { session }, { actor }, deadline);
   }
 
   async #write(
     sql: string,
     params: readonly SqlValue[],
-    {
-      session,
-      priority,
-      actor = this.#self,
-      own,
-    }: Pick<QueryRequest, 'session' | 'priority' | 'actor' | 'own'>,
+    { session, priority }: QueryOptions,
+    { actor = this.#self, own }: Origin,
     deadline: Deadline,
   ): Promise<QueryResult> {
     const { nodeId, proposer, remote, replicas } = this.#options;
@@ -362,16 +355,14 @@ export class QueryService {
     const actors = own === undefined ? [actor] : [actor, this.#self];
     if (session !== undefined) await proposer.authorize(session, actors, deadline);
     this.#options.metrics.add('writes_proposed');
-    await (session === undefined ? this.#options.decided : this.#options.released)?.(deadline);
-    const decode = ({ index, result }: Committed): QueryResult => ({
-      ...database.decodeResult(result),
-      nodeId,
-      index,
-    });
-    const propose = async (): Promise<QueryResult> =>
+    const held = (session === undefined ? this.#options.decided : this.#options.released)?.(deadline);
+    if (held !== undefined) await held;
+    const decode = ({ index, result }: Committed): QueryResult =>
+      Object.assign({}, database.decodeResult(result), { nodeId, index });
+    const propose = (): Promise<QueryResult> =>
       session === undefined
         ? proposer.proposeFor(command, deadline, decode)
-        : decode(await proposer.proposeAs(command, session, deadline));
+        : proposer.proposeAs(command, session, deadline).then(decode);
     try {
       if (this.#writes === null || !isClient(actor)) return await propose();
       return await this.#writes.run(actor, deadline, propose);
@@ -389,7 +380,8 @@ export class QueryService {
   async #readNow(
     sql: string,
     params: readonly SqlValue[],
-    { consistency, key, minIndex = 0, ownerId = null, own, sessionId }: QueryRequest,
+    { consistency, key, minIndex = 0, sessionId }: QueryOptions,
+    { ownerId = null, own }: Origin,
   ): Promise<QueryResult | null> {
     const { balancer, database, isFresh, metrics, nodeId } = this.#options;
     const isFree = key === undefined && sessionId === undefined && ownerId === null;
@@ -597,8 +589,12 @@ export class QueryService {
         if (hasWaited) this.#waits.note(clock.nowMs() - startMs, clock.nowMs());
         return applied;
       }
-      if (!hasWaited) this.#options.metrics.add('reads_waited');
-      hasWaited = true;
+      if (!hasWaited) {
+        hasWaited = true;
+        this.#options.metrics.add('reads_waited');
+        this.#options.log?.applyAtOnce?.();
+        continue;
+      }
       if (clock.nowMs() > giveUpMs || deadline.leftMs <= 0) {
         throw managerError('MANAGER_REPLICA_BEHIND', `This replica has applied ${applied} of ${minIndex}.`);
       }

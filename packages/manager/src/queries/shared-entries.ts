@@ -29,8 +29,8 @@ interface Waiting {
   readonly deadline: Deadline;
   readonly resolve: (committed: Committed) => void;
   readonly reject: (error: ClusterError) => void;
-  /** Whether it has an entry of its own, which ends with the deadline of the write. */
-  isAlone: boolean;
+  /** Stops watching its deadline. */
+  readonly stopWaiting: () => void;
 }
 
 export class SharedEntries {
@@ -45,24 +45,23 @@ export class SharedEntries {
     this.#options = options;
   }
 
-  async propose(command: Uint8Array, deadline: Deadline): Promise<Committed> {
+  propose(command: Uint8Array, deadline: Deadline): Promise<Committed> {
     const { propose, sharing } = this.#options;
-    if (!sharing.mayShare(command)) return propose(command, deadline);
-    let waiting: Waiting | undefined;
-    const answer = new Promise<Committed>((resolve, reject) => {
-      this.#waiting.add((waiting = { command, deadline, resolve, reject, isAlone: false }));
+    if (!sharing.mayShare(command) || deadline.signal?.aborted === true) return propose(command, deadline);
+    return new Promise((resolve, reject) => {
+      const stopWaiting = deadline.onEnd(() => this.#giveUp(write));
+      const write: Waiting = { command, deadline, resolve, reject, stopWaiting };
+      this.#waiting.add(write);
+      // What else this turn brings comes along: the writes of an entry end together, and so do their next ones begin.
+      if (this.#waiting.size === 1) void Promise.resolve().then(() => this.#send());
     });
-    // What else this turn brings comes along: the writes of an entry end together, and so do their next ones begin.
-    if (this.#underWay < entriesMax) void Promise.resolve().then(() => this.#send());
-    try {
-      return await deadline.limit(answer, 'MANAGER_QUERY_TIMEOUT');
-    } catch (error) {
-      if (waiting !== undefined && this.#waiting.delete(waiting))
-        deadline.with(notBegun).check('MANAGER_QUERY_TIMEOUT');
-      // The error of its entry tells more, e.g. that no leader took it.
-      if (waiting?.isAlone === true) return answer;
-      throw error;
-    }
+  }
+
+  /** The time of a write is up, or its caller has gone. */
+  #giveUp(write: Waiting): void {
+    write.stopWaiting();
+    const deadline = this.#waiting.delete(write) ? write.deadline.with(notBegun) : write.deadline;
+    write.reject(deadline.error('MANAGER_QUERY_TIMEOUT'));
   }
 
   /** Sends what waits once the entry has its result, or has failed. */
@@ -103,7 +102,8 @@ export class SharedEntries {
     const [first] = writes as readonly [Waiting];
     try {
       if (writes.length === 1) {
-        first.isAlone = true;
+        // Its entry ends with its deadline, and that error tells more, e.g. that no leader took it.
+        first.stopWaiting();
         return first.resolve(await propose(first.command, first.deadline));
       }
       const latest = new Deadline(
@@ -111,20 +111,26 @@ export class SharedEntries {
         Math.max(...writes.map(({ deadline }) => deadline.leftMs)),
         undefined,
       );
-      const { result, ...committed } = await propose(
+      const { index, term, result } = await propose(
         sharing.join(writes.map(({ command }) => command)),
         latest,
       );
       const results = sharing.split(result);
-      for (const [at, write] of writes.entries())
-        this.#results.push(() => write.resolve({ ...committed, result: results[at] ?? new Uint8Array(0) }));
+      for (const [at, write] of writes.entries()) {
+        write.stopWaiting();
+        this.#results.push(() => write.resolve({ index, term, result: results[at] ?? new Uint8Array(0) }));
+      }
       if (!this.#isNextTurnDue) this.#giveResults();
     } catch (error) {
       const failure = asClusterError(error);
       // Each of them may be small enough.
       if (failure.code === 'RAFT_COMMAND_TOO_LARGE' && writes.length > 1)
         await Promise.all(writes.map((write) => this.#carry([write])));
-      else for (const write of writes) write.reject(failure);
+      else
+        for (const write of writes) {
+          write.stopWaiting();
+          write.reject(failure);
+        }
     }
   }
 }

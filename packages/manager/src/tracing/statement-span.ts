@@ -1,6 +1,6 @@
 /** The span of a statement, as the conventions for databases of OpenTelemetry want it. */
 import { sqlTokens } from '@cluster/transactions/internal';
-import type { SpanAttributes } from './tracing.ts';
+import type { Span, SpanAttributes } from './tracing.ts';
 
 const textMax = 1024;
 const summaryMax = 255;
@@ -54,4 +54,14 @@ export function statementSpan(
       ? { ...attributes, 'db.query.text': (text + sql.slice(copied)).slice(0, textMax) }
       : attributes,
   };
+}
+
+/** Notes in the span which node has answered. */
+export async function withNodeId<T extends { readonly nodeId: string }>(
+  span: Span,
+  call: Promise<T>,
+): Promise<T> {
+  const result = await call;
+  span.set({ 'cluster.node.id': result.nodeId });
+  return result;
 }

@@ -204,12 +204,12 @@ describe('a read after a write of the same caller', () => {
     const { service, log, sent } = setUp({ answer: async (to) => answerFrom(to, { index: 8 }) });
     const own = new OwnWrites();
     log.plan = async (command) => ({ index: 7, term: 1, result: command });
-    expect((await service.query('read a', { own })).index).toBeNull();
-    expect((await service.query('write a', { own })).index).toBe(7);
+    expect((await service.query('read a', {}, { own })).index).toBeNull();
+    expect((await service.query('write a', {}, { own })).index).toBe(7);
     log.state = { ...log.state, appliedIndex: 7 };
-    expect((await service.query('read a', { own })).index).toBeNull();
-    expect((await service.query('read a', { own, minIndex: 3 })).index).toBe(8);
-    await service.query('read a', { own, consistency: 'stale' });
+    expect((await service.query('read a', {}, { own })).index).toBeNull();
+    expect((await service.query('read a', { minIndex: 3 }, { own })).index).toBe(8);
+    await service.query('read a', { consistency: 'stale' }, { own });
     await service.query('read a', {});
     expect(sent.map(({ message }) => (message as { minIndex?: number }).minIndex)).toEqual([0, 7, 7, 0, 0]);
   });
@@ -218,7 +218,7 @@ describe('a read after a write of the same caller', () => {
     const { service, sent } = setUp({ answer: async (to) => answerFrom(to, { index: 9 }) });
     const own = new OwnWrites();
     own.transactionEnded();
-    for (let i = 0; i < 2; i++) await service.query('read a', { own });
+    for (let i = 0; i < 2; i++) await service.query('read a', {}, { own });
     expect(sent.map(({ message }) => message)).toMatchObject([
       { consistency: 'linearizable' },
       { consistency: 'stale', minIndex: 9 },

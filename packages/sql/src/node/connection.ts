@@ -191,7 +191,8 @@ export class Connection {
         this.rollback();
         return tableIsFull([...insertsInto].join());
       }
-      return { ...noRows, rowsAffected: Number(changes), lastInsertRowid: changes === 0n ? null : idOf(id) };
+      const lastInsertRowid = changes === 0n ? null : idOf(id);
+      return { ok: true, columns: [], rows: [], rowsAffected: Number(changes), lastInsertRowid };
     });
   }
 
@@ -211,7 +212,7 @@ export class Connection {
   /** Begins a transaction. */
   begin(): void {
     this.#plansChangedInTransaction = false;
-    this.database.exec('BEGIN IMMEDIATE');
+    this.run('BEGIN IMMEDIATE');
   }
 
   /** Rolls the transaction back, unless a statement has done so. */

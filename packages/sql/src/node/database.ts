@@ -196,13 +196,15 @@ export class SqliteDatabase implements Database {
   /** @throws ClusterError `SQL_NODES_OUTDATED`, and those of {@link withExactValues} */
   encodeWrite(text: string, params: readonly SqlValue[] = []): Uint8Array {
     const { sql, settings } = takeSettings(text);
-    const write = { ...withExactValues({ sql, params }), ...(settings && { settings }) };
+    const { sql: exactSql, params: values } = withExactValues({ sql, params });
     if (settings !== null && this.#rules < (settings.keysUnchecked === true ? 2 : 1)) throw outdated();
     const copy = this.#mark === null ? {} : { copy: this.#mark };
     this.#mark = null;
-    const ruled = { rules: this.#rules, ...write, ...currentMoment(), ...copy };
+    const { atMs, seed } = currentMoment();
+    const ruled = { rules: this.#rules, sql: exactSql, params: values, atMs, seed, ...copy };
     // Releases without packed writes would pass over them. They stop at the first command with rules, which is never packed.
-    if (settings !== null || this.#appliedRules < packedRules) return encodeCommand(ruled);
+    if (settings !== null || this.#appliedRules < packedRules)
+      return encodeCommand({ ...ruled, ...(settings && { settings }) });
     const command = packWrite(ruled);
     if (mayShareEntry(sql)) this.#sharable.add(command);
     return command;

@@ -316,7 +316,6 @@ export class SqlEngine {
     part: Part,
     endings: ReadonlyMap<number, SqlResult>,
   ): Applied | { readonly at: number; readonly result: SqlResult } {
-    const { database } = this.#connection;
     this.#connection.begin();
     let at = 0;
     try {
@@ -348,7 +347,7 @@ export class SqlEngine {
       });
       this.#copy.store();
       this.#setAppliedIndex(part.lastIndex);
-      database.exec('COMMIT');
+      this.#connection.run('COMMIT');
       return { results, differsIn, mark: this.#copy.newest, rules: this.#rules };
     } catch (error) {
       this.#connection.rollback();

@@ -49,6 +49,8 @@ export class Trials {
    * @throws ClusterError `SQL_WRITE_TOO_LONG`
    */
   admit(write: Statement, caller?: string): Promise<void> | undefined {
+    // Most texts have parameters in place of values, and are known as they are.
+    if (write.sql.length <= keptLength && this.#isKnown(write.sql)) return undefined;
     const text = write.sql.replace(values, '?').replace(furtherRows, '$1');
     return this.#isKnown(text) ? undefined : this.#judge(write, text, caller);
   }

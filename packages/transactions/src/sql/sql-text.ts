@@ -24,9 +24,9 @@ export function withNumbers(
 ): { readonly sql: string; readonly params: readonly SqlValue[] } {
   checkedValue(sql, 'sql');
   checkParams(params, argument);
-  // Not `map`, which leaves out what an array lacks.
+  // On the array itself, `map` would leave out what it lacks.
   if (Array.isArray(params))
-    return { sql, params: Array.from(params, (value, at) => checkedValue(value, argument, at)) };
+    return { sql, params: [...params].map((value, at) => checkedValue(value, argument, at)) };
   const values = params as Readonly<Record<string, SqlValue>>;
   const numbers = new Map<string, number>();
   let text = '';
