@@ -1,0 +1,195 @@
+/**
+ * Interactive transactions on real SQLite, in whole simulated nodes: `pnpm sim ./tools/fuzz/src/sql-world.ts --seeds 1..100`.
+ *
+ * Programs move money in transactions of several statements, think between them, and die. So do the nodes. In half of the seeds, some nodes
+ * begin with the database of the last release, and may return from a crash with that of today. It lies here, and not among the worlds, because
+ * it needs files and the history of the repository.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ClusterError, toPromise } from '@cluster/core';
+import { simulatedManager } from '@cluster/manager/simulated';
+import { nemesis, type OwnWorld, type World } from '@cluster/sim';
+import type { SqliteDatabase } from '@cluster/sql';
+import { releasedVersion, today } from './targets/sql-version.ts';
+
+type Manager = ReturnType<typeof simulatedManager>;
+
+/** Injected bugs, which the checks must find. */
+export type SqlWorldBug = 'statementOutside' | 'entriesSkipped';
+
+const names = ['n1', 'n2', 'n3'];
+const faultsMs = 20_000;
+const calmMs = 60_000;
+const schema = `
+  CREATE TABLE accounts (name TEXT PRIMARY KEY, balance INTEGER);
+  INSERT INTO accounts VALUES ('paid', 0), ('received', 0);
+  CREATE TABLE transfers (id INTEGER PRIMARY KEY, name TEXT UNIQUE, at TEXT DEFAULT CURRENT_TIMESTAMP, luck INTEGER DEFAULT (random()))`;
+const pay = "UPDATE accounts SET balance = balance - 1 WHERE name = 'paid'";
+const receive = "UPDATE accounts SET balance = balance + 1 WHERE name = 'received'";
+
+class SqlNodes {
+  readonly managers = new Map<string, Manager>();
+  readonly databases = new Map<string, SqliteDatabase>();
+  /** The nodes whose database is that of the last release. */
+  readonly old = new Set<string>();
+  readonly #world: World;
+  readonly #bug: SqlWorldBug | undefined;
+  readonly #folder = mkdtempSync(join(tmpdir(), 'sql-world-'));
+
+  constructor(world: World, bug?: SqlWorldBug) {
+    this.#bug = bug;
+    this.#world = world;
+    for (const name of names)
+      world.spawn(
+        name,
+        (ports) => {
+          const seeds = names.map((other) => `${world.addressOf(other)}:7946`);
+          const database = this.databases.get(name) as SqliteDatabase;
+          const manager = simulatedManager(ports, { database, config: { voters: names, join: seeds } });
+          this.managers.set(name, manager);
+          manager.start().catch((error: ClusterError) => world.fail('a node starts', error.line));
+          return {};
+        },
+        { down: true },
+      );
+  }
+
+  /** Virtual time stands still while the files are opened. */
+  async start(name: string): Promise<void> {
+    await this.databases.get(name)?.released();
+    const version = (this.old.has(name) ? await releasedVersion() : null) ?? today;
+    const skips = this.#bug === 'entriesSkipped' && name === 'n1';
+    const skipped = skips ? { skipEntries: Array.from({ length: 20 }, (_, at) => 10 + at) } : {};
+    const database = version.sqlite({ dir: join(this.#folder, name), worker: null, ...skipped });
+    await toPromise((done) => database.stateMachine.restore(done));
+    this.databases.set(name, database);
+    this.#world.restart(name);
+  }
+
+  async close(): Promise<void> {
+    for (const database of this.databases.values()) await database.released();
+    rmSync(this.#folder, { recursive: true });
+  }
+}
+
+/** What the programs were told about their transfers, by name. */
+interface Outcomes {
+  readonly committed: Set<string>;
+  /** They were rolled back, or their program died before the commit. */
+  readonly undone: Set<string>;
+}
+
+async function transfer(world: World, manager: Manager, name: string, told: Outcomes, bug?: SqlWorldBug) {
+  const { prng, counters } = world;
+  told.undone.add(name);
+  const insert = `INSERT INTO transfers (name) VALUES ('${name}')`;
+  if (prng.chance(0.3)) {
+    told.undone.delete(name);
+    await manager.query(`${pay}; ${insert}; ${receive}`);
+    return void told.committed.add(name);
+  }
+  const transaction = await manager.transactions.begin({ timeoutMs: 2000 });
+  try {
+    for (const sql of [pay, insert, 'SELECT count(*) FROM transfers', receive]) {
+      await (bug === 'statementOutside' && sql === pay ? manager : transaction).query(sql);
+      await world.wait(prng.exponential(10));
+      if (prng.chance(0.01)) return counters.add('programsDied');
+    }
+  } catch (error) {
+    await transaction.abort();
+    throw error;
+  }
+  if (prng.chance(0.1)) return transaction.abort();
+  told.undone.delete(name);
+  await transaction.commit();
+  told.committed.add(name);
+  counters.add('transactionsCommitted');
+}
+
+/** Null when the copies are equal, and right. */
+async function problemOf({ databases }: SqlNodes, told: Outcomes): Promise<string | null> {
+  const texts = new Set<string>();
+  for (const [node, database] of databases) {
+    const { rows } = await database.read(
+      'SELECT name, id, at, CAST(luck AS TEXT) FROM transfers ORDER BY id',
+    );
+    const balances = (await database.read('SELECT balance FROM accounts ORDER BY name')).rows.flat();
+    const stored = new Set(rows.map(([name]) => name));
+    if (balances.some((balance) => Math.abs(Number(balance)) !== rows.length))
+      return `a transfer is half done: ${node} has ${rows.length}, and balances of ${balances.join(' and ')}`;
+    for (const name of told.committed) if (!stored.has(name)) return `${node} has lost ${name}`;
+    for (const name of told.undone)
+      if (stored.has(name)) return `${node} has ${name}, which was not committed`;
+    texts.add(JSON.stringify(rows));
+  }
+  return texts.size === 1 ? null : 'the copies differ';
+}
+
+async function run(world: World, nodes: SqlNodes, bug?: SqlWorldBug): Promise<void> {
+  const { prng, counters } = world;
+  if (prng.chance(0.5) && (await releasedVersion()) !== null)
+    for (const name of names.slice(prng.chance(0.5) ? 1 : 2)) nodes.old.add(name);
+  for (const name of names) await nodes.start(name);
+  await world.pass(3000);
+  await world.settle((nodes.managers.get('n1') as Manager).query(schema));
+
+  const told: Outcomes = { committed: new Set(), undone: new Set() };
+  const endMs = world.nowMs + faultsMs;
+  let begun = 0;
+  const begin = (): void => {
+    const name = prng.pick(names) ?? '';
+    if (world.isUp(name) && !world.isPaused(name))
+      transfer(world, nodes.managers.get(name) as Manager, `t${++begun}`, told, bug).catch(
+        (error: unknown) => {
+          if (!ClusterError.is(error) || error.fault === 'bug')
+            world.fail('errors are foreseen', String(error));
+          else counters.add('transfersFailed');
+        },
+      );
+    if (world.nowMs < endMs) world.after(prng.exponential(150), begin);
+  };
+  begin();
+  const weights = { crash: 0, crashAtDisk: 0, crashTwice: 0, blackout: 0 };
+  const script = nemesis(prng, {
+    nodes: names,
+    durationMs: faultsMs,
+    everyMs: 5000,
+    lastsMaxMs: 2000,
+    weights,
+  });
+  world.schedule(script.map((fault) => ({ ...fault, atMs: fault.atMs + world.nowMs })));
+  while (world.nowMs < endMs) {
+    await world.pass(prng.exponential(5000));
+    const name = prng.pick(names) ?? '';
+    world.crash(name);
+    await world.pass(prng.exponential(500));
+    if (prng.chance(0.5) && nodes.old.delete(name)) counters.add('upgrades');
+    await nodes.start(name);
+  }
+  if (nodes.old.size > 0) counters.add('endedWithTwoVersions');
+
+  // A write ends only when no transaction holds the data any more.
+  await world.pass(15_000);
+  for (const manager of nodes.managers.values())
+    await world.settle(manager.query('DELETE FROM transfers WHERE 0', { timeoutMs: calmMs }), calmMs + 1);
+  await world.pass(1000);
+  const problem = await problemOf(nodes, told);
+  if (problem !== null) world.fail('the copies are equal, with each transfer whole or not at all', problem);
+}
+
+export const sqlWorld = (bug?: SqlWorldBug): OwnWorld => ({
+  name: 'sql',
+  mustHappen: ['transactionsCommitted', 'transfersFailed', 'programsDied', 'crashes'],
+  run: async (world) => {
+    const nodes = new SqlNodes(world, bug);
+    try {
+      await run(world, nodes, bug);
+    } finally {
+      await nodes.close();
+    }
+  },
+});
+
+export default sqlWorld();

@@ -1,0 +1,20 @@
+import { World } from '@cluster/sim';
+import { expect, it } from 'vitest';
+import { sqlWorld } from '../src/sql-world.ts';
+
+it('interactive transactions happen whole or not at all, on equal copies, while programs and nodes die', async () => {
+  const world = new World({ seed: 1 });
+  await sqlWorld().run(world);
+  expect(world.broke).toBeNull();
+  const { transactionsCommitted, programsDied, crashes } = world.counters.snapshot();
+  for (const count of [transactionsCommitted, programsDied, crashes]) expect(count).toBeGreaterThan(0);
+});
+
+it.each([
+  ['statementOutside', /a transfer is half done/],
+  ['entriesSkipped', /n1 has lost/],
+] as const)('the injected bug %s is found', async (bug, problem) => {
+  const world = new World({ seed: 1 });
+  await Promise.resolve(sqlWorld(bug).run(world)).catch(() => undefined);
+  expect(world.broke?.says).toMatch(problem);
+});
