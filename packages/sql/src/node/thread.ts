@@ -1,5 +1,6 @@
 /** Calls a thread of a database. */
 import { fork } from 'node:child_process';
+import { constants, getPriority, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { ClusterError, type Done } from '@cluster/core';
@@ -29,6 +30,7 @@ export function startProcess(program: URL, data: ThreadData): ThreadPort {
     serialization: 'advanced',
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   });
+  if (child.pid !== undefined) lowerPriority(child.pid);
   return {
     postMessage: (request) => void child.send(request, () => undefined),
     on: (event: string, listener: (given: never) => void) => child.on(event, listener as () => void),
@@ -42,6 +44,15 @@ export function startProcess(program: URL, data: ThreadData): ThreadPort {
     },
     kill: () => void child.kill('SIGKILL'),
   };
+}
+
+/** What may take long leaves the processors to what does not. That includes its start, which a client can cause again and again. */
+function lowerPriority(pid: number): void {
+  try {
+    setPriority(pid, Math.min(getPriority() + 10, constants.priority.PRIORITY_LOW));
+  } catch {
+    // It has ended already, or the system does not allow it.
+  }
 }
 
 class SameThread implements ThreadPort {

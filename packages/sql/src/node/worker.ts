@@ -1,5 +1,4 @@
 /** The program of a database's threads, and of the process that tries writes. */
-import { setPriority } from 'node:os';
 import { parentPort, Worker, workerData } from 'node:worker_threads';
 import type { Reply, Request, ThreadData } from './messages.ts';
 import { serve } from './serve.ts';
@@ -13,8 +12,6 @@ if (parentPort !== null) {
   });
 } else if (process.send !== undefined) {
   endWithParent(Number(process.argv[3]));
-  // What may take long leaves the processors to what does not.
-  setPriority(10);
   run(JSON.parse(process.argv[2] ?? '') as ThreadData, {
     send: process.send.bind(process),
     onRequest: (take) => process.on('message', take),
