@@ -51,6 +51,8 @@ function adviceOn(
 ): string | null {
   if (voters.length === 0) return 'This node does not know the voters yet.';
   const away = voters.filter((voter) => !isUp(voter)).map(({ id }) => id);
+  // Only a majority can remove a voter.
+  if (nodes < 0) return `Start ${away.join(', ')} again. If a majority never returns: cluster recover.`;
   if (away.length > 0) return `Start ${away.join(', ')} again, or remove what never returns.`;
   if (nodes < 1) return 'Add voters: three of them survive the loss of one.';
   const largest = Math.max(0, ...datacenters.map((one) => one.voters.length));

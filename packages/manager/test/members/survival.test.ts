@@ -33,6 +33,7 @@ describe('the voters survive', () => {
     ['-', 'Add voters: three of them survive the loss of one.'],
     ['- - -', null],
     ['- -! -', 'Start n2 again, or remove what never returns.'],
+    ['-! -! -', 'Start n1, n2 again. If a majority never returns: cluster recover.'],
     ['east east west', 'Nothing is written without east. Add 2 more voters in a third datacenter.'],
     [
       'east east west west',

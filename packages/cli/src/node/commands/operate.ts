@@ -53,7 +53,7 @@ export function statusText({ nodeId, nodes, survives }: ClusterStatus): string {
     addr,
   ]);
   const head = ['node', 'state', 'role', 'ready', 'applied', 'certificate', 'address'];
-  return `${table(head, rows)}${nodes.flatMap(problems).join('')}${survives === undefined ? '' : survivalText(survives)}`;
+  return `${table(head, rows)}${nodes.flatMap((node) => problems(node, (survives?.nodes ?? 0) >= 0)).join('')}${survives === undefined ? '' : survivalText(survives)}`;
 }
 
 function survivalText({ nodes, datacenters, advice }: Survival): string {
@@ -64,10 +64,11 @@ function survivalText({ nodes, datacenters, advice }: Survival): string {
   return [text, advice].flatMap((one) => (one === null ? [] : [line`${one}`])).join('');
 }
 
-function problems({ id, state, votes, health }: NodeStatus): readonly string[] {
+function problems({ id, state, votes, health }: NodeStatus, hasMajority: boolean): readonly string[] {
   if (health !== null) return health.reasons.map((reason) => line`${id}: ${reason}`);
   if (state === 'Alive') return [line`${id}: it did not answer`];
-  return votes ? [line`${id} votes and is away. If it never returns: cluster remove ${id}`] : [];
+  const advice = hasMajority ? ` If it never returns: cluster remove ${id}` : '';
+  return votes ? [line`${id} votes and is away.${advice}`] : [];
 }
 
 const lookAgainMs = 500;
