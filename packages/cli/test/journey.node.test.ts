@@ -1,17 +1,18 @@
-// The commands of the guide "Deploy a cluster", as they stand there, on loopback addresses.
+// The commands of the guides "Deploy a cluster" and "Backups", as they stand there, on loopback addresses.
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { ClusterStatus } from '@cluster/manager';
 import { askRunning } from '@cluster/manager/node';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { runCli } from '../src/node/program.ts';
 
-const guide = readFileSync(fileURLToPath(new URL('../../../docs/guides/deploy.md', import.meta.url)), 'utf8');
+const guide = ['deploy', 'backups']
+  .map((name) => readFileSync(new URL(`../../../docs/guides/${name}.md`, import.meta.url), 'utf8'))
+  .join('');
 const lines = [...guide.matchAll(/```sh\n([\s\S]*?)```/g)]
   .flatMap(([, block = '']) => block.replaceAll('\\\n', ' ').trim().split('\n'))
-  .map((line) => line.replaceAll('10.0.0.', '127.0.0.'));
+  .map((line) => line.replaceAll('10.0.0.', '127.0.0.').replace(/ +# .*/, ''));
 const folder = mkdtempSync(join(tmpdir(), 'journey-'));
 const from = process.cwd();
 /** All that was written and answered. */
@@ -55,23 +56,21 @@ const ready = (data: string, count: number): Promise<void> =>
     { timeout: 40_000, interval: 100 },
   );
 
+const nodeLine = (n: number, data: string): string =>
+  step('cluster node --id n1')
+    .replace('--id n1', `--id n${n}`)
+    .replace('--bind 127.0.0.1', `--bind 127.0.0.${n}`)
+    .replace(/certs\/n1\./g, `certs/n${n}.`)
+    .replace('/var/lib/shop', data);
+
 it('makes a cluster of three, and another one from its backup', async () => {
   expect(await type(step('cluster certs'))).toMatchObject({ code: 0 });
-  const nodes = ['1', '2', '3'].map((n) =>
-    type(
-      step('cluster node --id n1')
-        .replace('--id n1', `--id n${n}`)
-        .replace('--bind 127.0.0.1', `--bind 127.0.0.${n}`)
-        .replace(/certs\/n1\./g, `certs/n${n}.`)
-        .replace('/var/lib/shop', `n${n}-data`)
-        .concat(` --admin 127.0.0.1:0 --trace trace-${n}`),
-    ),
-  );
+  const nodes = [1, 2, 3].map((n) => type(`${nodeLine(n, `n${n}-data`)} --trace trace-${n}`));
   await ready('n1-data', 3);
   for (const start of ['cluster sql', 'cluster backup', 'cluster restore'])
     expect(await type(step(start))).toMatchObject({ code: 0 });
   for (const path of ['/metrics', '/readyz', '/status']) told += await askRunning('n1-data', path);
-  const restored = type(`${step('cluster node --id m1')} --admin 127.0.0.1:0`);
+  const restored = type(step('cluster node --id m1'));
   await ready('m1-data', 1);
   expect((await type('cluster sql --data m1-data "SELECT name FROM towns"')).said).toContain('Bern');
   // Each waits until the others can do without it. The second signal ends that.
@@ -84,6 +83,26 @@ it('makes a cluster of three, and another one from its backup', async () => {
   expect(told).toMatch(/Z debug \S/);
   expect(secrets().length).toBeGreaterThan(10);
   expect(secrets().filter((secret) => told.includes(secret))).toEqual([]);
+}, 60_000);
+
+it('makes three nodes again of the one folder that is left of that cluster', async () => {
+  const atN3 = (line: string): string => line.replace('/var/lib/shop ', 'n3-data ').replace('/var/lib/', '');
+  expect(await type(atN3(step('cluster recover')))).toMatchObject({ code: 0 });
+  const nodes = ['new-1', 'new-2', 'shop-new'].map((data, at) =>
+    type(nodeLine(at + 1, data).replace('--voters n1,n2,n3', '--voters n3')),
+  );
+  await vi.waitFor(() => askRunning('shop-new', '/readyz'), { timeout: 40_000, interval: 100 });
+  for (const id of ['n1', 'n2'])
+    expect((await type(atN3(step(`cluster add ${id}`)))).said).toContain(
+      `${id} has a copy of the data, and votes`,
+    );
+  await ready('new-1', 3);
+  expect((await type('cluster status --data new-1')).said).toContain('writes go on without any one voter');
+  expect((await type('cluster sql --data new-1 "SELECT name FROM towns"')).said).toContain('Bern');
+  process.emit('SIGTERM', 'SIGTERM');
+  await new Promise(setImmediate);
+  process.emit('SIGTERM', 'SIGTERM');
+  expect((await Promise.all(nodes)).map(({ code }) => code)).toEqual([0, 0, 0]);
 }, 60_000);
 
 /** The lines of each key, and the first as bytes: a trace may hold them so. */

@@ -332,6 +332,10 @@ export const managerConfigSchema = z
               'Everybody who reaches it can read names, addresses and counters, and change nothing. It has no TLS.',
           }),
         ),
+        required: z
+          .boolean()
+          .optional()
+          .meta(meta('With false, a node whose port is taken warns, and starts without it. Left out: true.')),
       })
       .optional()
       .meta(

@@ -129,6 +129,8 @@ export type ManagerConfigInput = {
       /** 0 takes a free one. 0 to 65535. */
       port: Extract<NonNullable<ManagerConfigInputValues['admin']>['bind'], object>['port'];
     };
+    /** With false, a node whose port is taken warns, and starts without it. Left out: true. */
+    required?: NonNullable<ManagerConfigInputValues['admin']>['required'];
   } | undefined;
   /** The log on standard error, where no `logger` is given. */
   log?: {

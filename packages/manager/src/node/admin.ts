@@ -6,7 +6,15 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { type Address, describeError, failureOf, formatAddress, type MetricsRegistry } from '@cluster/core';
+import { setTimeout } from 'node:timers/promises';
+import {
+  type Address,
+  type ClusterError,
+  describeError,
+  failureOf,
+  formatAddress,
+  type MetricsRegistry,
+} from '@cluster/core';
 import { isLoopback } from '../config.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { PortableManager } from '../manager.ts';
@@ -20,6 +28,8 @@ export interface AdminServerOptions {
   readonly metrics: Pick<MetricsRegistry, 'prometheus'>;
   /** Null: there is no port. */
   readonly bind: Address | null;
+  /** Called when the port cannot be opened, and the node goes on without it. Null: it does not start. */
+  readonly onUnavailable: ((error: ClusterError) => void) | null;
   /** Version of the application. */
   readonly version: string;
   /** Share of the recent time in which this process was busy. */
@@ -67,12 +77,22 @@ const probesAndMetrics: Readonly<Record<string, Page>> = {
 
 const forOperators: Readonly<Record<string, Page>> = {
   ...probesAndMetrics,
-  '/status': async (manager) => ({
-    status: 200,
-    text: `${JSON.stringify(await manager.status())}\n`,
-    type: json,
-  }),
+  '/status': async (manager) => {
+    await untilStarted(manager);
+    return { status: 200, text: `${JSON.stringify(await manager.status())}\n`, type: json };
+  },
 };
+
+/** A command may come right after the start of its node. */
+async function untilStarted(manager: PortableManager): Promise<void> {
+  for (let waitedMs = 0; manager.state === 'starting'; waitedMs += 50) {
+    if (waitedMs >= silentMsMax)
+      throw managerError('MANAGER_CONNECT_FAILED', 'The node is still starting.', {
+        advice: 'It reads its log. Try again when `/startupz` answers 200.',
+      });
+    await setTimeout(50);
+  }
+}
 
 export class AdminServer {
   readonly #options: AdminServerOptions;
@@ -95,7 +115,7 @@ export class AdminServer {
 
   /** @throws ClusterError `MANAGER_ADMIN_UNAVAILABLE` when the port is taken. */
   async open(): Promise<void> {
-    const { bind } = this.#options;
+    const { bind, onUnavailable } = this.#options;
     if (this.#port === null || bind === null) return;
     const port = this.#port;
     await new Promise<void>((resolve, reject) => {
@@ -103,7 +123,9 @@ export class AdminServer {
       port.on('error', reject).listen(bind.port, bind.host, resolve);
     }).catch((cause: unknown) => {
       const message = `${formatAddress(bind)} cannot be opened for probes and metrics: ${describeError(cause)}.`;
-      throw managerError('MANAGER_ADMIN_UNAVAILABLE', message, { cause });
+      const error = managerError('MANAGER_ADMIN_UNAVAILABLE', message, { cause });
+      if (onUnavailable === null) throw error;
+      onUnavailable(error);
     });
   }
 
@@ -143,7 +165,11 @@ export class AdminServer {
         const command =
           request.method === 'POST' && Object.hasOwn(commands, path) ? commands[path] : undefined;
         if (refusal !== null) send(response, { status: 403, text: `${refusal}\n` });
-        else if (command !== undefined) void command(request, response);
+        else if (command !== undefined)
+          void untilStarted(options.manager()).then(
+            () => command(request, response),
+            (error: unknown) => sendFailure(response, error),
+          );
         else if (request.method !== 'GET' && request.method !== 'HEAD')
           send(response, { status: 405, text: 'This can only be read, with GET.\n' });
         else if (!Object.hasOwn(pages, path))
@@ -173,13 +199,12 @@ async function answer(response: ServerResponse, page: () => Answer | Promise<Ans
   try {
     send(response, await page());
   } catch (error) {
-    send(response, {
-      status: 503,
-      text: `${JSON.stringify(failureOf(asClusterError(error)))}\n`,
-      type: json,
-    });
+    sendFailure(response, error);
   }
 }
+
+const sendFailure = (response: ServerResponse, error: unknown): void =>
+  send(response, { status: 503, text: `${JSON.stringify(failureOf(asClusterError(error)))}\n`, type: json });
 
 function send(response: ServerResponse, { status, text, type = 'text/plain; charset=utf-8' }: Answer): void {
   response.writeHead(status, {

@@ -131,6 +131,7 @@ export class ClusterNetworkManager extends PortableManager {
       manager: () => manager,
       metrics,
       bind: config.admin?.bind ?? null,
+      onUnavailable: config.admin?.required === false ? ({ line }) => logger.log('warn', line) : null,
       version: config.version,
       utilization: eventLoopUtilization(),
     });

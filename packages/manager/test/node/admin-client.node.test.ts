@@ -17,6 +17,7 @@ const restarted: string[] = [];
 const restart = async (id: string): Promise<void> => void restarted.push(id);
 /** What the node does at each call of `rollingRestart`. */
 let answers: Restart[] = [];
+let state = 'running.member';
 let status: () => Promise<object>;
 
 beforeEach(async () => {
@@ -25,9 +26,13 @@ beforeEach(async () => {
   dataDir = mkdtempSync(join(tmpdir(), 'admin-client-'));
   const node = {
     status: () => status(),
+    get state() {
+      return state;
+    },
     rollingRestart: (options: Parameters<Restart>[0]) => (answers.shift() as Restart)(options),
   } as unknown as PortableManager;
   server = new AdminServer({
+    onUnavailable: null,
     manager: () => node,
     metrics: new MetricsRegistry(),
     bind: null,
@@ -51,6 +56,17 @@ const restarting =
 const fails = (code: 'MANAGER_RESTART_HALTED' | 'MANAGER_STOPPED') => async (): Promise<void> => {
   throw managerError(code, 'This node has stopped.');
 };
+
+it('a command waits for a node that is starting', async () => {
+  state = 'starting';
+  answers = [restarting(['a'], async () => expect(state).toBe('running.member'))];
+  const done = restartRunning(dataDir, { restart, onProgress: () => undefined });
+  await new Promise((resolve) => setTimeout(resolve, 200));
+  expect(restarted).toEqual([]);
+  state = 'running.member';
+  await done;
+  expect(restarted).toEqual(['a']);
+});
 
 it('goes on after the restart of the node that it asks', async () => {
   answers = [

@@ -149,4 +149,15 @@ describe('the HTTP server of a node', () => {
     await expect(second.start()).rejects.toMatchObject({ code: 'MANAGER_ADMIN_UNAVAILABLE' });
     await second.stop();
   });
+
+  it('warns of a port that is taken and not required, and starts without it', async () => {
+    const warnings: string[] = [];
+    await using second = await ClusterNetworkManager.create({
+      admin: { bind: { host: '127.0.0.1', port }, required: false },
+      logger: { log: (level, message) => void (level === 'warn' && warnings.push(message)) },
+    });
+    await second.start();
+    expect(second.adminAddress).toBeNull();
+    expect(warnings).toEqual([expect.stringMatching(/^MANAGER_ADMIN_UNAVAILABLE: /)]);
+  });
 });

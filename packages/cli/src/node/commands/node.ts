@@ -15,7 +15,6 @@ interface Options extends NodeOptions {
 /** What a kind of node starts with, and the addresses that it joins once it runs. */
 type Prepare = (
   settings: CreateOptions,
-  context: Context,
 ) => Promise<{ readonly settings: CreateOptions; readonly seeds: readonly string[] }>;
 
 /** Runs one node that routes and agrees, and has no database. */
@@ -28,8 +27,8 @@ export const nodeCommand: MakeCommand = (context, done) =>
 
 /** Runs one node with a database. */
 export const databaseNodeCommand: MakeCommand = (context, done) =>
-  nodeOptions(context, done, async (settings, { err }) => ({
-    settings: await withDatabase(settings, err),
+  nodeOptions(context, done, async (settings) => ({
+    settings: await withDatabase(settings),
     seeds: [],
   })).description(
     'run a node with a replicated SQL database until Ctrl-C; every setting is also a variable, such as CLUSTER_DATA_DIR',
@@ -86,7 +85,7 @@ const nodeOptions = (context: Context, done: (exitCode: number) => void, prepare
     .option('--json', 'print each event as one line of JSON')
     .action(async (options: Options) => {
       const { ClusterNetworkManager } = await import('@cluster/manager/node');
-      const { settings, seeds } = await prepare(await nodeConfiguration(options), context);
+      const { settings, seeds } = await prepare(await nodeConfiguration(options));
       const manager = await ClusterNetworkManager.create(settings);
       done(await run(manager, seeds, options, context));
     });
