@@ -169,6 +169,23 @@ it('goes on with a connection at any time, while it has no transaction', async (
     expect((await pipeline([execute('SELECT 2')], baton)).results).toMatchObject([{ type: 'ok' }]);
 });
 
+it('shares out the memory for stored texts, and gives back what a closed stream has stored', async () => {
+  const named = await serveSql(manager, { bind: '127.0.0.1:0', tokens: { shop: 'one', report: 'two' } });
+  const ask = async (token: string, requests: readonly object[], baton: string | null = null) => {
+    const [body, headers] = [JSON.stringify({ baton, requests }), { authorization: `Bearer ${token}` }];
+    const answer = await fetch(`${named.url}/v3/pipeline`, { method: 'POST', body, headers });
+    return (await answer.json()) as Answer;
+  };
+  const store = [{ type: 'store_sql', sql_id: 1, sql: `SELECT 1 --${'x'.repeat(20 * 2 ** 20)}` }];
+  const first = await ask('one', store);
+  expect(first.results).toMatchObject([{ type: 'ok' }]);
+  expect((await ask('one', store)).results[0]?.error?.message).toContain('store too many texts');
+  expect((await ask('two', [{ ...store[0], sql: 'SELECT 1' }])).results).toMatchObject([{ type: 'ok' }]);
+  await ask('one', [{ type: 'close' }], first.baton);
+  expect((await ask('one', store)).results).toMatchObject([{ type: 'ok' }]);
+  await named.close();
+});
+
 it('refuses what is no request, pages of a browser without a token, and a wrong token', async () => {
   expect(await post('v2/pipeline', '{')).toEqual([400, expect.stringContaining('no JSON')]);
   expect(await post('v2/pipeline', { requests: [{ type: 'drop' }] })).toEqual([

@@ -37,6 +37,8 @@ const idleMaxMs = { transaction: 10_000, other: 600_000 };
 /** Continues a stream that has nothing to remember. Programs keep such connections for long, and it would be no use to end them. */
 const fresh = 'fresh';
 const streamsMax = 10_000;
+/** Characters in the texts that all streams store. */
+const storedMax = 64 * 1024 * 1024;
 const bodyBytesMax = 64 * 1024 * 1024;
 
 const local = new BlockList();
@@ -118,6 +120,7 @@ class Streams {
   readonly #cluster: SqlCluster;
   readonly #options: ConnectionOptions;
   readonly #shares = new Shares(streamsMax);
+  readonly #stored = new Shares(storedMax);
   readonly #idle = new Map<string, { readonly stream: HranaStream; readonly timer: NodeJS.Timeout }>();
 
   constructor(cluster: SqlCluster, options: ConnectionOptions) {
@@ -134,7 +137,7 @@ class Streams {
   take(baton: string | undefined, client: string | null): HranaStream {
     if (baton === undefined || baton === fresh) {
       if (this.#shares.fits(client ?? ''))
-        return new HranaStream(new Connection(this.#cluster, this.#options, client));
+        return new HranaStream(new Connection(this.#cluster, this.#options, client), this.#stored);
       const open = this.#shares.of(client ?? '');
       throw new Refusal(503, 'TOO_MANY_STREAMS', `${open} streams are open, and the rest is for others`);
     }
@@ -162,7 +165,7 @@ class Streams {
     const timer = setTimeout(
       () => {
         this.#remove(baton, stream);
-        void stream.connection.close();
+        void stream.close();
       },
       stream.connection.isAutocommit ? idleMaxMs.other : idleMaxMs.transaction,
     );
@@ -175,7 +178,7 @@ class Streams {
     const open = [...this.#idle.values()];
     this.#idle.clear();
     for (const { timer } of open) clearTimeout(timer);
-    await Promise.all(open.map(({ stream }) => stream.connection.close()));
+    await Promise.all(open.map(({ stream }) => stream.close()));
   }
 }
 
@@ -239,6 +242,8 @@ async function answerRoute(
       const results: object[] = [];
       for (const one of requests) results.push(await stream.answer(one));
       const isOver = requests.some(({ type }) => type === 'close');
+      // Further requests may have followed that one.
+      if (isOver) await stream.close();
       return [{ baton: isOver ? null : streams.keep(stream), base_url: null, results }];
     }
     case 'POST /v3/cursor': {

@@ -2,6 +2,7 @@
  * libSQL's protocol "Hrana" in its JSON form: what requests and answers look like, and what they mean for a connection.
  * https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
  */
+import type { Shares } from '@cluster/core';
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { sqlTokens } from '@cluster/transactions/thread';
 import * as z from 'zod';
@@ -70,16 +71,19 @@ interface BatchResult {
   readonly step_errors: (ReturnType<typeof errorOf> | null)[];
 }
 
-/** How many texts a stream may store. */
-const textsMax = 1000;
+/** What it takes to store a text, beside its characters. */
+const textOverhead = 100;
 
 /** The state of one stream: a connection, and the texts that its client has stored. */
 export class HranaStream {
   readonly connection: Connection;
   readonly #texts = new Map<number, string>();
+  readonly #stored: Shares;
 
-  constructor(connection: Connection) {
+  /** @param stored the characters in the texts of all streams, by client. */
+  constructor(connection: Connection, stored: Shares) {
     this.connection = connection;
+    this.#stored = stored;
   }
 
   /** Whether a new stream would do as well for the next request. */
@@ -94,6 +98,12 @@ export class HranaStream {
     } catch (error) {
       return { type: 'error', error: errorOf(error) };
     }
+  }
+
+  /** Forgets the texts, and rolls back what is open. */
+  close(): Promise<void> {
+    for (const id of this.#texts.keys()) this.#forget(id);
+    return this.connection.close();
   }
 
   async runBatch({ steps }: Batch): Promise<BatchResult> {
@@ -126,19 +136,32 @@ export class HranaStream {
       case 'describe':
         return { result: await this.#describe(this.#textOf(request)) };
       case 'store_sql':
-        if (this.#texts.size >= textsMax)
-          throw new SqliteError('SQLITE_ERROR', `a stream stores ${textsMax} texts`);
-        this.#texts.set(request.sql_id, request.sql);
+        this.#store(request.sql_id, request.sql);
         return {};
       case 'close_sql':
-        this.#texts.delete(request.sql_id);
+        this.#forget(request.sql_id);
         return {};
       case 'get_autocommit':
         return { is_autocommit: this.connection.isAutocommit };
       case 'close':
-        await this.connection.close();
+        await this.close();
         return {};
     }
+  }
+
+  #store(id: number, sql: string): void {
+    const client = this.connection.client ?? '';
+    this.#forget(id);
+    if (!this.#stored.fits(client, sql.length + textOverhead))
+      throw new SqliteError('SQLITE_ERROR', 'the streams of this client store too many texts: close some');
+    this.#stored.add(client, sql.length + textOverhead);
+    this.#texts.set(id, sql);
+  }
+
+  #forget(id: number): void {
+    const sql = this.#texts.get(id);
+    if (sql !== undefined) this.#stored.remove(this.connection.client ?? '', sql.length + textOverhead);
+    this.#texts.delete(id);
   }
 
   async #describe(sql: string): Promise<object> {
