@@ -1,5 +1,5 @@
 /**
- * What agreement costs: three servers of ours beside three of etcd and beside a bare loop without a protocol, all on the same
+ * What agreement costs: three servers of ours beside three of each peer and beside a bare loop without a protocol, all on the same
  * cores, each with its log flushed to the disk, loaded by one process over the network, interleaved in every round. Or beside three of
  * ours as another checkout has them.
  */
@@ -28,11 +28,13 @@ import {
   startBare,
   startEtcd,
   startOurs,
+  startPeer,
 } from './clusters.ts';
 import type { EtcdStatus } from './etcd-status.ts';
 import { clientHost, type FailoverScene, inside, measureFailover } from './failover.ts';
 import type { Restarted } from './lone-program.ts';
 import type { RaftBenchOptions } from './options.ts';
+import { isPutPeer, type PutPeerName, putPeers } from './peers/all.ts';
 import { measureRestart, restartRows } from './restart.ts';
 import {
   failoverRows,
@@ -47,6 +49,8 @@ import { keepLoaded, steadyExpectations, steadyRows, type SteadyRun } from './st
 /** Ours by default, and what etcd is set to for the failover: an election timeout is drawn between this and twice this. */
 const equalTimings = { heartbeatMs: 50, electionMs: 250 } as const;
 const warmUpClients = 32;
+
+const takesReads = (name: StoreName): boolean => name !== 'bare' && !isPutPeer(name);
 
 const source = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 
@@ -91,6 +95,7 @@ class RaftBench {
   #absence: AwayResult | null = null;
   readonly #notes: string[] = [];
   readonly #hasEtcd: boolean;
+  readonly #putPeers: PutPeerName[] = [];
   #folders = 0;
 
   private constructor(
@@ -106,6 +111,9 @@ class RaftBench {
     this.#programs = programs;
     this.#identities = identities;
     const isWanted = options.beside === undefined;
+    for (const name of isWanted ? options.peers.filter(isPutPeer) : [])
+      if (putPeers[name].isInstalled()) this.#putPeers.push(name);
+      else this.#notes.push(`1 peer skipped: ${name}, for it is not installed here.`);
     this.#hasEtcd = isWanted && hasCommand('etcd', '--version');
     if (this.#hasEtcd || !isWanted) return;
     if (process.env['CI'] !== undefined)
@@ -141,13 +149,15 @@ class RaftBench {
       beside === null ? ['bare', await this.#bare()] : ['beside', await this.#ours(null, beside)],
     ]);
     if (this.#hasEtcd) clusters.set('etcd', await this.#etcd());
+    for (const name of this.#putPeers)
+      clusters.set(name, await startPeer(this.#place, putPeers[name], await this.#folder(name)));
     const client = await this.#client(clusters);
     for (const [name, cluster] of clusters) await this.#warmUp(client, name, cluster);
     for (const kind of ['put', 'read'] as const) {
       for (const count of clients) {
         this.#say(`round ${round + 1} of ${rounds}: ${kind}s, ${count} clients`);
         for (const name of inTurn([...clusters.keys()], round)) {
-          if (kind === 'read' && name === 'bare') continue;
+          if (kind === 'read' && !takesReads(name)) continue;
           await this.#load(client, name, clusters.get(name) as Cluster, kind, count);
         }
       }
@@ -285,7 +295,7 @@ class RaftBench {
         flush: 'every write of all, on disk',
         ...(beside === undefined
           ? {
-              wire: { ours: 'mutual TLS', limit: 'mutual TLS', etcd: 'HTTP, JSON gateway v3' },
+              wire: { ours: 'mutual TLS', limit: 'mutual TLS', etcd: 'gRPC without TLS', others: 'no TLS' },
               etcd: { load: 'its defaults (100 ms, 1000 ms)', failover: equalTimings },
             }
           : { wire: 'mutual TLS', before: `the servers of ${beside}` }),
@@ -312,7 +322,7 @@ class RaftBench {
     const server = await cluster.leader();
     const clients = Math.max(...this.#options.clients, warmUpClients);
     for (const kind of ['put', 'read'] as const) {
-      if (kind === 'read' && name === 'bare') continue;
+      if (kind === 'read' && !takesReads(name)) continue;
       const load: RaftLoad = { ...this.#loadOf(name, server, kind, clients), warmMs: 0, warmOperations: 0 };
       await client.call('run', load);
     }

@@ -1,4 +1,4 @@
-/** Three servers each: ours, etcd, and the bare loop. */
+/** Three servers each: ours, etcd, the other peers, and the bare loop. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
@@ -9,6 +9,7 @@ import type { Remote } from '../process/remote.ts';
 import type { Foreign, Workplace } from '../process/workplace.ts';
 import type { Place } from '../transport/contender.ts';
 import { type EtcdStatus, etcdStatus } from './etcd-status.ts';
+import type { Peer } from './peers/peer.ts';
 import type { ProposeOrder } from './server-program.ts';
 
 export interface Timings {
@@ -46,6 +47,8 @@ const cpuOf = async (remotes: Iterable<Remote>): Promise<number> =>
   sum(await Promise.all([...remotes].map((remote) => remote.call<number>('cpuUs'))));
 
 const notProfiled: Cluster['profiled'] = (_prefix, run) => run();
+
+const fixed = (): Promise<never> => Promise.reject(new Error('its failover is not measured'));
 
 export const serverNames = ['n1', 'n2', 'n3'] as const;
 const patienceMs = 20_000;
@@ -225,6 +228,32 @@ export async function startEtcd({
   };
 }
 
+/** Its leader is the first server that takes a put, and stays it. */
+export async function startPeer(place: Workplace, peer: Peer, folder: string): Promise<Cluster> {
+  const { commands, addresses } = await peer.prepare(folder, await freePorts(9));
+  const processes = commands.map(([command = '', ...args]) =>
+    place.startForeign(command, command, args, (error) => {
+      throw error;
+    }),
+  );
+  const [name] = serverNames;
+  const leading = async (address: Address): Promise<Address> => (await peer.connect(address), address);
+  let leader: Address | undefined;
+  await agreed(async () => {
+    leader = await Promise.any(addresses.map(leading));
+    return serverNames.map(() => name);
+  });
+  return {
+    servers: { [name]: leader as Address },
+    leader: async () => name,
+    kill: fixed,
+    restart: fixed,
+    stop: async () => void (await Promise.all(processes.map((one) => one.kill('SIGKILL')))),
+    cpuUs: async () => sum(await Promise.all(processes.map(({ pid }) => cpuOfProcess(pid)))),
+    profiled: notProfiled,
+  };
+}
+
 /** From Linux, in steps of its clock tick of 10 ms; elsewhere unknown. */
 async function cpuOfProcess(pid: number): Promise<number> {
   const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '');
@@ -252,7 +281,6 @@ export async function startBare({ place, program, identities, folder }: BareOpti
     [1, 2].map((i) => (remotes[i] as Remote).call<Address>('follow', options(serverNames[i] as string, []))),
   );
   const leader = await (remotes[0] as Remote).call<Address>('lead', options(serverNames[0], followers));
-  const fixed = (): Promise<never> => Promise.reject(new Error('the bare loop has no elections'));
   return {
     servers: { [serverNames[0]]: leader },
     leader: async () => serverNames[0],

@@ -1,5 +1,6 @@
 /** What of `bench raft` is run, how long, and where. */
 import { tmpdir } from 'node:os';
+import { putPeerNames } from './peers/all.ts';
 
 export interface RaftBenchOptions {
   readonly rounds: number;
@@ -23,6 +24,8 @@ export interface RaftBenchOptions {
   readonly settings: Readonly<Record<string, number>>;
   /** Another checkout, whose servers are loaded beside ours in place of etcd and the bare loop. */
   readonly beside?: string;
+  /** Which of the peers that only take puts are measured, as far as they are installed. */
+  readonly peers: readonly string[];
   /** Where the logs are written. */
   readonly folder: string;
   /** Where CPU profiles of ours go, of runs after the last round. */
@@ -43,6 +46,7 @@ export const raftDefaults: RaftBenchOptions = {
   awayKeys: 100_000,
   awaySliceMs: 500,
   settings: {},
+  peers: putPeerNames,
   folder: tmpdir(),
 };
 
@@ -50,6 +54,7 @@ export const raftQuick: RaftBenchOptions = {
   ...raftDefaults,
   rounds: 1,
   clients: [1, 32],
+  peers: [],
   warmMs: 200,
   warmOperations: 0,
   runMs: 600,

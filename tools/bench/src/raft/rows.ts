@@ -1,6 +1,7 @@
 import { type BenchRow, type Expectation, pairedRow } from '../result.ts';
 import { ascending, medianInterval, quantile, quartiles, summarize } from '../statistics.ts';
 import type { RaftLoadResult } from './client-program.ts';
+import { type PutPeerName, putPeerNames } from './peers/all.ts';
 
 export interface RaftRunResult extends RaftLoadResult {
   /** What an operation has cost the servers of their cores: less shaken than time when others are at work. */
@@ -8,7 +9,7 @@ export interface RaftRunResult extends RaftLoadResult {
 }
 
 /** `beside`: ours of another checkout. */
-export type StoreName = 'ours' | 'bare' | 'etcd' | 'beside';
+export type StoreName = 'ours' | 'bare' | 'etcd' | 'beside' | PutPeerName;
 
 /** By `store kind clients`: the results of the rounds. */
 export type RaftSamples = Map<string, RaftRunResult[]>;
@@ -41,14 +42,14 @@ export function loadRows(
     clients.flatMap((count) =>
       figures(`${kind}s`).map(({ name, unit, higherIsBetter, read }): BenchRow => {
         const of = (store: StoreName): number[] => (samples.get(`${store} ${kind} ${count}`) ?? []).map(read);
-        const etcd = of('etcd');
+        const peers = (['etcd', ...putPeerNames] as const).map((peer) => [peer, of(peer)] as const);
         return pairedRow({
           case: `${kind === 'put' ? 'puts' : 'linearizable reads'}, ${count} ${count === 1 ? 'client' : 'clients'}${name}`,
           unit,
           higherIsBetter,
           ours: of('ours'),
           limit: of(limitName),
-          peers: etcd.length === 0 ? {} : { etcd },
+          peers: Object.fromEntries(peers.filter(([, values]) => values.length > 0)),
           interval: limitName === 'beside' ? medianInterval : quartiles,
         });
       }),

@@ -1,11 +1,12 @@
-/** What the loading process can put into and read from: ours, etcd, and the bare loop. All callbacks, for all are measured. */
-import { Agent, request } from 'node:http';
-import type { Address } from '@cluster/core';
+/** What the loading process can put into and read from: ours, the peers, and the bare loop. All callbacks, for all are measured. */
+import { type ClientHttp2Session, connect } from 'node:http2';
+import { type Address, formatAddress } from '@cluster/core';
 import { startTransport } from '@cluster/transport/node';
 import type { Place } from '../transport/contender.ts';
 import { rawTls } from '../transport/contenders/raw.ts';
 import { decode, encode, kinds } from '../transport/message.ts';
 import { putCommand } from './key-value.ts';
+import { isPutPeer, type PutPeerName, putPeers } from './peers/all.ts';
 import { requestTypes } from './request-types.ts';
 
 export type Done = (ok: boolean) => void;
@@ -16,14 +17,19 @@ export interface Store {
 }
 
 export interface StoreOptions {
-  readonly kind: 'ours' | 'etcd' | 'bare';
+  readonly kind: 'ours' | 'etcd' | 'bare' | PutPeerName;
   readonly place: Place;
   readonly servers: Readonly<Record<string, Address>>;
 }
 
-export function openStore(options: StoreOptions): Promise<Store> {
-  const open = { ours: openOurs, etcd: openEtcd, bare: openBare }[options.kind];
-  return open(options);
+export async function openStore(options: StoreOptions): Promise<Store> {
+  const { kind, servers } = options;
+  if (!isPutPeer(kind)) return { ours: openOurs, etcd: openEtcd, bare: openBare }[kind](options);
+  const put = await putPeers[kind].connect(Object.values(servers)[0] as Address);
+  return {
+    put: (_server, key, value, done) => put(key, value, done),
+    read: (_server, _key, done) => done(false),
+  };
 }
 
 async function openOurs({ place, servers }: StoreOptions): Promise<Store> {
@@ -50,24 +56,43 @@ async function tell(done: Done, answer: Promise<unknown>): Promise<void> {
   done(ok);
 }
 
-/** The JSON gateway of etcd's API, version 3; one connection for each client. */
+/** A field of bytes in a message of Protocol Buffers, for lengths below 16,384. */
+const field = (number: number, bytes: Uint8Array): readonly Uint8Array[] => {
+  const { length } = bytes;
+  const size = length < 128 ? [length] : [(length & 127) | 128, length >> 7];
+  return [Uint8Array.of((number << 3) | 2, ...size), bytes];
+};
+
+/** etcd by gRPC, on one connection to each server, as its own client does. A library for gRPC would take more time than etcd. */
 async function openEtcd({ servers }: StoreOptions): Promise<Store> {
-  const agent = new Agent({ keepAlive: true, noDelay: true });
-  const base64 = (bytes: Uint8Array): string =>
-    Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
-  const post = (server: string, path: string, body: string, done: Done): void => {
-    const { host, port } = servers[server] as Address;
-    const headers = { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) };
-    const call = request({ agent, host, port, path, method: 'POST', headers, timeout: 5000 }, (response) => {
-      response.resume().once('end', () => done(response.statusCode === 200));
+  const sessions = new Map<string, ClientHttp2Session>();
+  const sessionTo = (server: string): ClientHttp2Session => {
+    const known = sessions.get(server);
+    if (known !== undefined && !known.closed && !known.destroyed) return known;
+    const session = connect(`http://${formatAddress(servers[server] as Address)}`);
+    sessions.set(server, session);
+    // Its calls fail, too.
+    return session.on('error', () => undefined);
+  };
+  const call = (server: string, method: string, fields: readonly Uint8Array[], done: Done): void => {
+    const message = Buffer.concat([new Uint8Array(5), ...fields]);
+    message.writeUInt32BE(message.length - 5, 1);
+    const stream = sessionTo(server).request({
+      ':method': 'POST',
+      ':path': `/etcdserverpb.KV/${method}`,
+      'content-type': 'application/grpc',
+      te: 'trailers',
     });
-    call.once('timeout', () => call.destroy()).once('error', () => done(false));
-    call.end(body);
+    let ok = false;
+    stream.once('trailers', (trailers) => (ok = trailers['grpc-status'] === '0'));
+    stream.setTimeout(5000, () => stream.destroy());
+    stream.on('error', () => undefined).once('close', () => done(ok));
+    stream.resume().end(message);
   };
   return {
     put: (server, key, value, done) =>
-      post(server, '/v3/kv/put', `{"key":"${base64(Buffer.from(key))}","value":"${base64(value)}"}`, done),
-    read: (server, key, done) => post(server, '/v3/kv/range', `{"key":"${base64(Buffer.from(key))}"}`, done),
+      call(server, 'Put', [...field(1, Buffer.from(key)), ...field(2, value)], done),
+    read: (server, key, done) => call(server, 'Range', field(1, Buffer.from(key)), done),
   };
 }
 

@@ -1,0 +1,54 @@
+/** Canonical's Raft in C, in a small server that appends all puts of one read together. It is compiled for each run. */
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { hasCommand } from '../../process/workplace.ts';
+import { framedConnection, loopback, type Peer, whenItPuts } from './peer.ts';
+
+const answerBytes = 5;
+
+export const libraft: Peer = {
+  isInstalled: () =>
+    ['raft', 'uv'].every((name) => existsSync(`/usr/include/${name}.h`)) && hasCommand('cc', '--version'),
+  prepare: async (folder, ports) => {
+    const program = join(folder, 'server');
+    execFileSync('cc', [
+      '-O2',
+      '-o',
+      program,
+      join(import.meta.dirname, 'libraft-server.c'),
+      '-lraft',
+      '-luv',
+    ]);
+    const members = ports.slice(3, 6).map((port) => `127.0.0.1:${port}`);
+    return {
+      commands: [1, 2, 3].map((id) => [
+        program,
+        `${id}`,
+        join(folder, `n${id}`),
+        `${ports[id - 1]}`,
+        ...members,
+      ]),
+      addresses: ports.slice(0, 3).map((port) => loopback(port)),
+    };
+  },
+  connect: async (address) => {
+    const waiting: ((ok: boolean) => void)[] = [];
+    const { send, closed } = await framedConnection(
+      address,
+      () => answerBytes,
+      (answer) => {
+        for (const done of waiting.splice(0, answer.readUInt32LE(0))) done(answer[4] === 0);
+      },
+    );
+    return whenItPuts((key, value, done) => {
+      const length = 1 + key.length + value.length;
+      const put = Buffer.allocUnsafe(4 + length);
+      put.writeUInt32LE(length);
+      put[4] = put.write(key, 5, 'latin1');
+      put.set(value, 5 + key.length);
+      waiting.push(done);
+      send(put);
+    }, closed);
+  },
+};
