@@ -1,24 +1,36 @@
 /** Puts the tables of benchmarks on their pages, `docs/benchmarks/<name>.md`. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import { plotBench } from './plot.ts';
 import { type BenchResult, benchTable } from './result.ts';
 
 /**
- * Writes a result on the page of its benchmark, with the command, the day, the commit and the machine.
+ * Writes a result on a page, with the command, the day, the commit and the machine. Its plot goes beside the page.
  * @param root the checkout that was measured.
+ * @param file default: the page of the benchmark.
  * @returns the path of the page.
  */
-export function writeBenchPage(root: string, command: string, result: BenchResult): string {
-  const file = join(root, 'docs/benchmarks', `${result.name}.md`);
+export function writeBenchPage(
+  root: string,
+  command: string,
+  result: BenchResult,
+  file = join(root, 'docs/benchmarks', `${result.name}.md`),
+): string {
   const day = new Date().toLocaleDateString('en-GB', { day: 'numeric', month: 'long', year: 'numeric' });
   const git = (...args: readonly string[]): string =>
     execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim();
-  const commit = `commit \`${git('rev-parse', '--short=8', 'HEAD')}\`${git('status', '--porcelain') === '' ? '' : ' with changes'}`;
+  const isChanged = git('status', '--porcelain', '--', ':!docs') !== '';
+  const commit = `commit \`${git('rev-parse', '--short=8', 'HEAD')}\`${isChanged ? ' with changes' : ''}`;
   const machine = `${cpus().length} cores (${cpus()[0]?.model.trim()}), ${Math.round(totalmem() / 2 ** 30)} GB, Node ${process.versions.node}`;
-  const page = existsSync(file) ? readFileSync(file, 'utf8') : `# ${result.name}\n`;
-  writeFileSync(file, withTable(page, command, `${day}, ${commit}, ${machine}`, benchTable(result)));
+  mkdirSync(dirname(file), { recursive: true });
+  const page = existsSync(file) ? readFileSync(file, 'utf8') : `# ${basename(file, '.md')}\n`;
+  const plot = plotBench(result);
+  const picture = `${command.replaceAll(/^pnpm bench | --rounds \d+| <checkout>/g, '').replaceAll(/\W+/g, '-')}.svg`;
+  if (plot !== null) writeFileSync(join(dirname(file), picture), plot);
+  const table = benchTable(result) + (plot === null ? '' : `\n\n![The rates as bars](${picture})`);
+  writeFileSync(file, withTable(page, command, `${day}, ${commit}, ${machine}`, table));
   return file;
 }
 
@@ -26,7 +38,7 @@ export function writeBenchPage(root: string, command: string, result: BenchResul
 export function withTable(page: string, command: string, facts: string, table: string): string {
   const block = `\`${command}\`, ${facts}:\n\n${table}\n`;
   const typed = command.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&');
-  // The paragraph that begins with the command, and the table right below it.
-  const old = new RegExp(`^\`${typed}\`[ ,].*\\n(?:[^|\\n].*\\n)*\\n(?:\\|.*\\n)+`, 'm');
+  // The paragraph that begins with the command, the table right below it, and its plot.
+  const old = new RegExp(`^\`${typed}\`[ ,].*\\n(?:[^|\\n].*\\n)*\\n(?:\\|.*\\n)+(?:\\n!\\[.*\\n)?`, 'm');
   return old.test(page) ? page.replace(old, () => block) : `${page.trimEnd()}\n\n${block}`;
 }

@@ -118,5 +118,5 @@ function ratio({ ratioToLimit: share, ratioInterval: interval }: BenchRow): stri
 }
 
 /** Three significant digits. */
-const figure = (value: number): string =>
+export const figure = (value: number): string =>
   value >= 100 ? String(Math.round(value)) : String(Number(value.toPrecision(3)));

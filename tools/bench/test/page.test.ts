@@ -1,5 +1,8 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { withTable } from '@cluster/bench';
+import { withTable, writeBenchPage } from '@cluster/bench';
 
 const page = `# The log
 
@@ -33,4 +36,37 @@ it('a paragraph on a command that has no table below it stays', () => {
   expect(withTable(text, 'pnpm bench sim', 'today', '| new |')).toBe(
     `${text}\n\`pnpm bench sim\`, today:\n\n| new |\n`,
   );
+});
+
+it('a page gets a plot whose bars are in proportion, and the next run replaces table and plot', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'bench-page-'));
+  const write = (ours: number): string => {
+    const row = {
+      case: 'a < b',
+      unit: '/s',
+      higherIsBetter: true,
+      limit: 100,
+      ratioToLimit: null,
+      spread: 0,
+    };
+    const result = { name: 'sql', config: {}, rows: [{ ...row, ours, peers: { other: 25 } }] };
+    const file = writeBenchPage(
+      import.meta.dirname,
+      'pnpm bench sql --rounds 5',
+      result,
+      join(folder, 'sql.md'),
+    );
+    return readFileSync(file, 'utf8');
+  };
+  write(7);
+  expect(write(50).match(/^(!\[|\| a < b).*/gm)).toEqual([
+    expect.stringMatching(/\| 50 /),
+    '![The rates as bars](sql.svg)',
+  ]);
+  const plot = readFileSync(join(folder, 'sql.svg'), 'utf8');
+  expect([...plot.matchAll(/<rect x.* width="([\d.]+)"/g)].map(([, width]) => Number(width))).toEqual([
+    250, 500, 125,
+  ]);
+  expect(plot).toContain('a &lt; b');
+  rmSync(folder, { recursive: true });
 });

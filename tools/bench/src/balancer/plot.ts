@@ -2,6 +2,7 @@
  * The comparison as a picture: a panel for each size and load, a line for each scenario, and on it a dot for each strategy, placed by
  * its p99 beside the oracle's.
  */
+import { svg, text } from '../svg.ts';
 import { type Comparison, errorShareMax } from './comparison.ts';
 
 const colors: Readonly<Record<string, string>> = {
@@ -39,9 +40,7 @@ export function plotComparisons(comparisons: readonly Comparison[]): string {
     const at = `translate(${margin.side + x * panel.width} ${margin.top + y * panel.height})`;
     return `<g transform="${at}">${drawPanel(title, group)}</g>`;
   });
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" font-family="Helvetica, Arial, sans-serif" font-size="12" fill="#222222">`,
-    `<rect width="${width}" height="${height}" fill="#ffffff"/>`,
+  return svg(width, height, [
     text(
       margin.side,
       26,
@@ -62,14 +61,9 @@ export function plotComparisons(comparisons: readonly Comparison[]): string {
       'Simulated: 4 workers a server, lognormal service times of 10 ms, a router on every server. A hollow dot lost over 2% of the answers.',
       'fill="#666666" font-size="11"',
     ),
-    '</svg>',
-    '',
-  ].join('\n');
+  ]);
 }
 
-const escape = (value: string): string => value.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
-const text = (x: number, y: number, value: string, attributes = ''): string =>
-  `<text x="${x.toFixed(1)}" y="${y.toFixed(1)}" ${attributes}>${escape(value)}</text>`;
 const line = (x1: number, y1: number, x2: number, y2: number, color: string): string =>
   `<line x1="${x1.toFixed(1)}" y1="${y1.toFixed(1)}" x2="${x2.toFixed(1)}" y2="${y2.toFixed(1)}" stroke="${color}"/>`;
 

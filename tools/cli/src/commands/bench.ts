@@ -1,4 +1,5 @@
 import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type {
   BalancerBenchOptions,
   BenchResult,
@@ -44,7 +45,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .description('measure the packages beside the bare limit and other projects, in one run')
     .argument(
       '[benchmarks...]',
-      'stepper, balancer, transport, raft, manager, sql, swim, sim, sim-cost, cluster; without a name all of them',
+      'stepper, balancer, transport, raft, manager, sql, swim, sim, sim-cost, cluster; without a name, a short round of all, on one page with plots',
     )
     .option('--rounds <n>', 'number of rounds for each contender', integer(1, 1000))
     .option('--quick', 'short runs that show whether it works; their figures are worth little')
@@ -117,7 +118,11 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
       'manager: how many are opened to see what they take in memory (50000)',
       integer(1, 1_000_000),
     )
-    .option('--peers <list>', 'transport: compare with these peers only, e.g. net,http2, or none', words)
+    .option(
+      '--peers <list>',
+      'transport, raft: compare with these peers only, e.g. net,http2 or libraft, or none',
+      words,
+    )
     .option(
       '--dir <folder>',
       'raft, manager, sql: folder for the logs; balancer: folder for the picture',
@@ -130,8 +135,9 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .option('--json', 'print one line of JSON for each benchmark; tables go to standard error')
     .option('--write', 'put the tables on the pages in docs/benchmarks, each in the place of its last one')
     .action(async (names: string[], options: Options, command: Command) => {
-      if (options.write && options.quick) throw usageError('Figures of short runs are worth little', 'bench');
-      const { rounds, failover, steady, away, restart, beside, clients, dir, profile, quick, json } = options;
+      const { rounds, failover, steady, away, restart, beside, clients, dir, profile, json } = options;
+      const quick = options.quick === true || names.length === 0;
+      if (options.write && quick) throw usageError('Figures of short runs are worth little', 'bench');
       const bench = await import('@cluster/bench');
       const say = (line: string): void => err(`${line}\n`);
       const chosen = rounds === undefined ? {} : { rounds };
@@ -162,6 +168,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
               ...chosen,
               ...profiled,
               ...(clients === undefined ? {} : { clients }),
+              ...(options.peers && { peers: chosenFrom(bench.raftDefaults.peers, options.peers, 'peer') }),
               failover,
               steady,
               away,
@@ -218,9 +225,11 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
         const result = await (benches[name] as () => Promise<BenchResult>)();
         (json ? err : out)(bench.renderBench(result));
         if (json) out(`${JSON.stringify(result)}\n`);
-        if (options.write) {
-          const { workspaceRoot } = await import('@cluster/check');
-          say(`written to ${bench.writeBenchPage(workspaceRoot(), commandLine(name, command), result)}`);
+        if (options.write || names.length === 0) {
+          const root = (await import('@cluster/check')).workspaceRoot();
+          const page = options.write ? undefined : join(root, '.cluster/bench/short-round.md');
+          const typed = `${commandLine(name, command)}${quick && options.quick !== true ? ' --quick' : ''}`;
+          say(`written to ${bench.writeBenchPage(root, typed, result, page)}`);
         }
         allHeld &&= result.expectations?.every(({ held }) => held) ?? true;
       }
