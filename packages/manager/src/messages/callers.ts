@@ -38,7 +38,7 @@ export class Callers {
     return this.#context === undefined ? work() : this.#context.run(caller, work);
   }
 
-  readonly serve: Serve = (message, context, handle) => {
+  readonly serve: Serve = (message, context, handle, isBuiltIn) => {
     const refusal = this.#guard.refusalOf(message, context);
     if (message.kind !== 'Query') {
       if (refusal !== null) throw refusal;
@@ -46,10 +46,10 @@ export class Callers {
     }
     // An answer is final for the client. After an error it would ask the other nodes.
     if (refusal !== null) return { kind: 'QueryResult', nodeId: this.#nodeId, failure: failureOf(refusal) };
+    // Before Node 24, the first use of a context makes every promise of the process slower, for good.
+    if (isBuiltIn || this.#context === undefined) return handle();
     const sender = identityOf(context.role, context.from);
     const actor = context.role === 'node' ? (message.actor ?? sender) : sender;
-    return this.#context === undefined
-      ? handle()
-      : this.#context.run({ actor, isRouted: message.routed }, handle);
+    return this.#context.run({ actor, isRouted: message.routed }, handle);
   };
 }

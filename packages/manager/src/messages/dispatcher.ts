@@ -67,8 +67,13 @@ const isNoFaultOf = (failure: MessageOf<'QueryResult'>['failure']): boolean =>
 
 type AnyHandler = MessageHandler<MessageKind>;
 type Answer = ReturnType<AnyHandler>;
-/** Answers a message of another process: by its handler, or by a refusal. */
-export type Serve = (message: ClusterMessage, context: PeerContext, handle: () => Answer) => Answer;
+/** Answers a message of another process: by its handler, or by a refusal. @param isBuiltIn the application has no handler for it. */
+export type Serve = (
+  message: ClusterMessage,
+  context: PeerContext,
+  handle: () => Answer,
+  isBuiltIn: boolean,
+) => Answer;
 
 const kindsById = new Map<unknown, MessageKind>(messageKinds.map((kind) => [messageTypeIds[kind], kind]));
 
@@ -228,10 +233,16 @@ export class Dispatcher {
       this.#onRefused();
       throw error;
     }
-    const handler = this.#handlers.get(kind) ?? this.#builtIn.get(kind);
+    const own = this.#handlers.get(kind);
+    const handler = own ?? this.#builtIn.get(kind);
     if (handler === undefined)
       throw managerError('MANAGER_NO_HANDLER', `This node has no handler for ${kind}.`);
-    const answer = this.#serve(message, context, () => handler(message, context.from, context));
+    const answer = this.#serve(
+      message,
+      context,
+      () => handler(message, context.from, context),
+      own === undefined,
+    );
     if (!isPromise(answer)) return this.#respond(answer);
     const later = answer.then((message) => this.#respond(message));
     // Whoever asks for changes waits until there are some, and can go on elsewhere.
