@@ -225,7 +225,11 @@ export interface RosterCall {
 export interface LogComponent {
   propose(
     command: Uint8Array,
-    options: { readonly session?: SessionMark; readonly timeoutMs: number; readonly signal?: AbortSignal },
+    options: {
+      readonly session?: SessionMark;
+      readonly timeoutMs: number;
+      readonly signal?: AbortSignal | undefined;
+    },
   ): Promise<Committed>;
   openSession(options: {
     readonly owner: string;

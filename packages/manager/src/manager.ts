@@ -430,7 +430,7 @@ export class PortableManager implements AsyncDisposable {
   async propose(command: Uint8Array, options: ProposeOptions = {}): Promise<ProposeResult> {
     calls.check('propose', { command }, options);
     this.#node.services('propose');
-    return this.#traced(
+    return await this.#traced(
       () => callSpan('propose'),
       () => this.#runtime.underWay.during(() => this.#writes.propose(command, options)),
     );

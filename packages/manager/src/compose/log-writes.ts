@@ -29,7 +29,7 @@ export class LogWrites {
         ? proposer.propose(command, deadline)
         : proposer.proposeAs(command, session, deadline);
     });
-    if (environment.database === null) await this.#applied(committed.index, deadline);
+    if (environment.database === null && !this.#isApplied(committed.index)) await this.#applied(deadline);
     return committed;
   }
 
@@ -42,12 +42,16 @@ export class LogWrites {
     return this.#node.runtime.shardLogs.take(group).proposer.openWriter(services.self, deadline);
   }
 
-  /** Waits until this node has applied its own write: without a database, an application reads its own state machine here. */
-  async #applied(index: number, { leftMs, signal }: Deadline): Promise<void> {
+  #isApplied(index: number): boolean {
     const log = this.#node.runtime.logOf(0);
-    if (log === null || (log.position?.() ?? log.status()).appliedIndex >= index) return;
+    return log === null || (log.position?.() ?? log.status()).appliedIndex >= index;
+  }
+
+  /** Waits until this node has applied its own write: without a database, an application reads its own state machine here. */
+  async #applied({ leftMs, signal }: Deadline): Promise<void> {
+    const log = this.#node.runtime.logOf(0);
     const timeoutMs = Math.min(leftMs, this.#node.environment.config.attemptTimeoutMs);
     // Errors are ignored: the command is agreed on and has its result, even if this node does not apply it in time.
-    await log.barrier({ timeoutMs, signal }).catch(() => undefined);
+    await log?.barrier({ timeoutMs, signal }).catch(() => undefined);
   }
 }

@@ -9,6 +9,8 @@ export class Sequencer {
   readonly #window: number;
   readonly #open = new Set<number>();
   #next = 1;
+  /** The lowest number in doubt; `#next` if there is none. */
+  #oldest = 1;
 
   /** @param window at most what the log remembers per writer. */
   constructor(clientId: number, window = 256) {
@@ -18,7 +20,7 @@ export class Sequencer {
 
   /** Null while the window is full. */
   take(): number | null {
-    if (this.#next - this.#oldest() >= this.#window) return null;
+    if (this.#next - this.#oldest >= this.#window) return null;
     const sequence = this.#next++;
     this.#open.add(sequence);
     return sequence;
@@ -27,15 +29,10 @@ export class Sequencer {
   /** To be called when the result is known, or is not needed any more. */
   settle(sequence: number): void {
     this.#open.delete(sequence);
+    while (this.#oldest < this.#next && !this.#open.has(this.#oldest)) this.#oldest++;
   }
 
   get inDoubt(): number {
     return this.#open.size;
-  }
-
-  // Insertion order is the order of the numbers.
-  #oldest(): number {
-    for (const sequence of this.#open) return sequence;
-    return this.#next;
   }
 }

@@ -54,15 +54,7 @@ export class Proposer {
 
   /** Proposes a command of this node's own writer, in an entry of its own. */
   propose(command: Uint8Array, deadline: Deadline): Promise<Committed> {
-    return this.#writer.use(deadline, async (mark) => {
-      try {
-        return await this.proposeAs(command, mark, deadline);
-      } catch (error) {
-        // A repetition is safe only with the same mark, which the caller does not have.
-        if (ClusterError.is(error) && error.code === 'RAFT_STOPPED') throw stoppedMeanwhile(error);
-        throw error;
-      }
-    });
+    return this.#writer.useOnce(deadline, (mark) => this.proposeAs(command, mark, deadline, false));
   }
 
   /**
@@ -87,18 +79,28 @@ export class Proposer {
     return this.#writer.use(deadline, work);
   }
 
-  /** Proposes a command of the caller's writer: a repetition with the same mark gives the same result. */
-  async proposeAs(command: Uint8Array, mark: SessionMark, deadline: Deadline): Promise<Committed> {
+  /**
+   * Proposes a command with a mark: a repetition with the same mark gives the same result.
+   * @param isOfCaller whether the caller has the mark, and so can repeat the command elsewhere.
+   */
+  async proposeAs(
+    command: Uint8Array,
+    session: SessionMark,
+    deadline: Deadline,
+    isOfCaller = true,
+  ): Promise<Committed> {
     let last: ClusterError | undefined;
-    let until = deadline.with(notProposed);
+    let mayBeInLog = false;
     for (let attempt = 1; ; attempt++) {
-      until.check('MANAGER_QUERY_TIMEOUT', last);
+      const { leftMs: timeoutMs, signal } = deadline;
+      if (timeoutMs <= 0 || signal?.aborted === true)
+        throw (mayBeInLog ? deadline : deadline.with(notProposed)).error('MANAGER_QUERY_TIMEOUT', last);
       try {
-        return await this.#options.log.propose(command, { session: mark, ...callOf(deadline) });
+        return await this.#options.log.propose(command, { session, timeoutMs, signal });
       } catch (error) {
         last = sessionFailure(error, attempt);
-        // From now on, the command may be in the log.
-        if (!refusedBeforeLog.has(last.code)) until = deadline;
+        mayBeInLog ||= !refusedBeforeLog.has(last.code);
+        if (last.code === 'RAFT_STOPPED' && !isOfCaller) throw stoppedMeanwhile(last);
         if (isFinal(last)) throw last;
         await deadline.sleep(pauseMs);
       }

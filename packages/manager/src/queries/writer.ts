@@ -44,17 +44,18 @@ export class Writer {
 
   /** Runs `work` with the next mark. When a transaction held the data, it runs again, because that refusal is the result of the first mark. */
   use<T>(deadline: Deadline, work: (mark: SessionMark) => Promise<T>): Promise<T> {
-    return untilFree(deadline, () => this.#use(deadline, work));
+    return untilFree(deadline, () => this.useOnce(deadline, work));
   }
 
   /**
-   * When the log has forgotten the client id, and `work` says that nothing can have happened (`retry: safe`), it runs once more with a new one.
+   * For work that is not refused because of a transaction. When the log has forgotten the client id, and `work` says that nothing can have happened
+   * (`retry: safe`), it runs once more with a new one.
    */
-  async #use<T>(deadline: Deadline, work: (mark: SessionMark) => Promise<T>): Promise<T> {
+  async useOnce<T>(deadline: Deadline, work: (mark: SessionMark) => Promise<T>): Promise<T> {
     let fresh = false;
     for (;;) {
-      const sequencer = await this.#opened(deadline);
-      const sequence = await this.#takeSequence(sequencer, deadline);
+      const sequencer = this.#sequencer ?? (await this.#opened(deadline));
+      const sequence = sequencer.take() ?? (await this.#takeSequence(sequencer, deadline));
       try {
         return await work({ clientId: sequencer.clientId, sequence });
       } catch (error) {
@@ -70,8 +71,7 @@ export class Writer {
     }
   }
 
-  async #opened(deadline: Deadline): Promise<Sequencer> {
-    if (this.#sequencer !== null) return this.#sequencer;
+  #opened(deadline: Deadline): Promise<Sequencer> {
     // All waiting calls share it, so it must not end with the deadline of the first one.
     this.#opening ??= this.#open(new Deadline(this.#clock, openTimeoutMs, undefined))
       .then((clientId) => (this.#sequencer = new Sequencer(clientId)))

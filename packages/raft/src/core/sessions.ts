@@ -86,10 +86,13 @@ export class Sessions {
     const slot: Slot = { result: null, position };
     const session = this.#sessions.get(clientId);
     if (session === undefined) return slot;
+    // A session whose last use is the entry before this one is at the end already. Moving it would make garbage.
+    if (session.lastIndex !== index - 1) {
+      this.#sessions.delete(clientId);
+      this.#sessions.set(clientId, session);
+    }
     session.lastIndex = index;
     session.slots.set(sequence, slot);
-    this.#sessions.delete(clientId);
-    this.#sessions.set(clientId, session);
     if (sequence > session.highest) {
       const floor = sequence - this.#resultsMax;
       if (sequence === session.highest + 1) session.slots.delete(floor);

@@ -3,6 +3,7 @@
  * small requests in it, all other sockets would wait for seconds. So a socket whose bytes take long to handle pauses until the next turn.
  */
 import type { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 
 /** After so much time in one turn, it is the turn of others. Few reads take a tenth of it. */
 const turnMs = 20;
