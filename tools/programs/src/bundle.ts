@@ -37,7 +37,8 @@ export async function bundle<Name extends string>({
     platform: 'node',
     target: 'node20',
     format: 'esm',
-    conditions: ['@cluster/source'],
+    // esbuild has `module` by default, until others are named. Without it, all of xstate would be in each bundle.
+    conditions: ['@cluster/source', 'module'],
     splitting: true,
     minifySyntax: true,
     // The engine keeps the source in its heap, with two bytes a character if a comment has one beyond Latin-1.

@@ -66,7 +66,11 @@ export function sessionRows(
     await serveSessions(apart.slice(1));
     const contenders: Readonly<Record<ContenderName, Contender>> = {
       requests: { nodes: await startPlain(['client', 'server'].map(start)), work: 'request' },
-      messages: { nodes: example, work: 'message' },
+      // Nodes that serve sessions follow their calls through all promises, which slows each of them.
+      messages: {
+        nodes: await startManagers(['from', 'to'].map(start), 'messages', place.folder),
+        work: 'message',
+      },
       calls: { nodes: example, work: 'session' },
       callsFromOutside: { nodes: apart, work: 'session' },
     };
@@ -120,7 +124,7 @@ export function sessionRows(
           higherIsBetter,
           ours: median,
           limit: summarize(limit).median,
-          peers: { sendMessage: summarize(samples.messages.map(read)).median },
+          peers: {},
           ratioToLimit: ratio.median,
           ratioInterval: ratio.interval,
           spread,
@@ -134,6 +138,7 @@ export function sessionRows(
     };
     return {
       rows: [
+        ...rowsOf('messages', 'sendMessage'),
         ...rowsOf('calls', 'calls to sessions'),
         ...rowsOf('callsFromOutside', 'calls from a node that serves none'),
       ],

@@ -33,8 +33,14 @@ export const zookeeper: Peer = {
     const commands = [0, 1, 2].map(async (at) => {
       const own = join(folder, `n${at + 1}`);
       const settings = [
-        ...['tickTime=2000', 'initLimit=10', 'syncLimit=5', 'admin.enableServer=false', `dataDir=${own}`],
-        ...['clientPortAddress=127.0.0.1', `clientPort=${ports[at]}`, ...servers],
+        'tickTime=2000',
+        'initLimit=10',
+        'syncLimit=5',
+        'admin.enableServer=false',
+        `dataDir=${own}`,
+        'clientPortAddress=127.0.0.1',
+        `clientPort=${ports[at]}`,
+        ...servers,
       ];
       await writeFile(join(own, 'myid'), `${at + 1}`);
       await writeFile(join(own, 'zoo.cfg'), settings.join('\n'));
