@@ -123,6 +123,19 @@ it('the examples of the reference run, and its page of metrics has all that thei
   expect(told.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
 }, 180_000);
 
+it('each example that is only a part of a program runs in parts.ts, as it stands', async () => {
+  const file = 'tools/check/examples/parts.ts';
+  const code = readFileSync(join(root, file), 'utf8');
+  // The formatter may break lines elsewhere.
+  const bare = (text: string): string => text.replaceAll(/^import .*|\s|,(?=\s*[)}\]])/gm, '');
+  const parts = guides.flatMap((page) => [
+    ...readFileSync(join(root, page), 'utf8').matchAll(/```ts \w+\n(.*?)```/gs),
+  ]);
+  expect(parts.length).toBeGreaterThan(15);
+  expect(parts.map(([, part = '']) => part).filter((part) => !bare(code).includes(bare(part)))).toEqual([]);
+  await expectToPrint('parts', exampleOf(file, code));
+}, 180_000);
+
 it('the program for several machines makes a cluster of them', async () => {
   vi.spyOn(process.stderr, 'write').mockImplementation(() => true);
   const [, program = ''] =
