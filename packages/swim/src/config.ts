@@ -144,6 +144,19 @@ const shape = z.strictObject({
     'A member that is slow itself probes less often, down to this factor.',
   ),
 
+  datacenterTag: z
+    .string()
+    .min(1)
+    .optional()
+    .describe('The tag that names the datacenter of a member. Default: none, all members are near.'),
+  wanTimes: z
+    .number()
+    .min(1)
+    .max(20)
+    .default(3)
+    .describe('Between datacenters, probePeriodMs, pingTimeoutMs and suspicions are so many times as long.')
+    .meta({ advice: '1 where datacenters are as well connected as the machines in one.' }),
+
   buddySystem: z
     .boolean()
     .default(true)
@@ -403,6 +416,7 @@ export const swimPresets: Readonly<Record<SwimPreset, Partial<z.input<typeof swi
     gossipToTheDeadMs: 60_000,
     pushPullPeriodMs: 60_000,
     streamTimeoutMs: 30_000,
+    wanTimes: 1,
   },
   local: {
     pingTimeoutMs: 200,

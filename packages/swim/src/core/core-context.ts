@@ -1,6 +1,7 @@
 /** What the parts of the membership core share: settings, random numbers, and this member's own record. */
 import type { Address, Prng } from '@cluster/core';
 import type { SwimConfig } from '../config.ts';
+import type { Distances } from './distances.ts';
 import type { Message } from './messages.ts';
 
 /** The settings that the core uses. */
@@ -31,4 +32,5 @@ export interface CoreContext {
   readonly options: CoreOptions;
   readonly prng: Prng;
   readonly self: Self;
+  readonly distances: Distances;
 }

@@ -271,8 +271,8 @@ export class Membership {
         if (!this.#isTooEarly(row, claim, nowMs)) return { type: 'DEAD_HEARD', claim, known };
         return this.#eventOf(row, { ...claim, type: 'suspect' }, nowMs);
       case 'suspect': {
-        const fresh = this.#suspicionOf(claim, nowMs);
-        const next = row.suspicion === null ? fresh : confirm(row.suspicion, claim.from);
+        const fresh = this.#suspicionOf(row, claim, nowMs);
+        const next = withAccuser(row.suspicion, fresh);
         return {
           type: 'SUSPECT_HEARD',
           claim,
@@ -299,12 +299,34 @@ export class Membership {
     if (suspicion === null || incarnation > row.incarnation) return true;
     // An accusation in the name of the accused does not come from a probe: see `claimOf`.
     const isAlone = suspicion.accusers.every((accuser) => accuser === from || accuser === node);
-    return isAlone && nowMs - suspicion.startedAtMs < suspicion.bounds.minMs;
+    // Accusers afar may all be behind one broken link, and their claims arrive together when it works again.
+    const needsTime = isAlone || suspicion.isFromAfar === true;
+    return needsTime && nowMs - suspicion.startedAtMs < suspicion.bounds.minMs;
   }
 
-  #suspicionOf(claim: Suspect, nowMs: number): Suspicion {
-    const bounds = suspicionBounds(this.#context.options.config, this.size);
-    return { startedAtMs: nowMs, bounds, accusers: [claim.from] };
+  /** Its length depends on how far the accuser is from the accused, not on where we are. So all members agree on a death at the same time. */
+  #suspicionOf(row: MemberRow, { from }: Suspect, nowMs: number): Suspicion {
+    const { distances, options, self } = this.#context;
+    const begun = { startedAtMs: nowMs, accusers: [from] };
+    // An accusation in the name of the accused does not come from a probe (see `claimOf`), so it has no accuser nearby.
+    const isProbed = from !== row.name;
+    const accuser = isProbed && from !== self.name ? this.#rows.find(from) : self;
+    if (distances.areFar(row, accuser))
+      return { ...begun, bounds: suspicionBounds(distances.wan, this.size), isFromAfar: true };
+    const witnesses = isProbed ? this.#countNear(row) : this.size;
+    return { ...begun, bounds: suspicionBounds(options.config, this.size, witnesses) };
+  }
+
+  /** Alive and suspect members that are not far from this one, itself included. Counts only as many as a suspicion waits for. */
+  #countNear(row: MemberRow): number {
+    const { distances, options, self } = this.#context;
+    if (distances.datacenterOf(row) === '') return this.size;
+    let count = distances.areFar(row, self) ? 0 : 1;
+    for (const other of this.#rows.rows()) {
+      if (count >= options.config.suspicionConfirmations + 2) break;
+      if ((other.state === 'alive' || other.state === 'suspect') && !distances.areFar(row, other)) count++;
+    }
+    return count;
   }
 
   #perform(row: MemberRow, action: MemberAction, nowMs: number, out: Out): void {
@@ -325,7 +347,7 @@ export class Membership {
       case 'startSuspicion': {
         const { claim } = action.params;
         const isNews = row.state !== 'suspect';
-        row.suspicion = this.#suspicionOf(claim, nowMs);
+        row.suspicion = this.#suspicionOf(row, claim, nowMs);
         row.incarnation = claim.incarnation;
         this.#enter(row, 'suspect', nowMs);
         this.#spread(claim, out);
@@ -334,7 +356,7 @@ export class Membership {
       }
       case 'confirmSuspicion': {
         const { claim } = action.params;
-        if (row.suspicion !== null) row.suspicion = confirm(row.suspicion, claim.from);
+        row.suspicion = withAccuser(row.suspicion, this.#suspicionOf(row, claim, nowMs));
         return this.#spread(claim, out);
       }
       case 'acceptDeath':
@@ -420,6 +442,12 @@ export class Membership {
     out.emit({ type: 'notify', notice, member: recordOf(row) });
   }
 }
+
+/** The first accuser near the accused begins the suspicion anew, with the shorter times of a datacenter. */
+const withAccuser = (known: Suspicion | null, fresh: Suspicion): Suspicion =>
+  known === null || (known.isFromAfar === true && fresh.isFromAfar !== true)
+    ? fresh
+    : confirm(known, fresh.accusers[0] as string);
 
 /** Most claims only repeat the record on file. No state of the machine acts on such a claim, so the machine is skipped. */
 const isOldNews = (row: MemberRow, claim: Claim): boolean =>

@@ -1,4 +1,8 @@
-/** Probing: this member's own rounds, its answers to the probes of others, and its probes on behalf of others. */
+/**
+ * Probing: this member's own rounds, its answers to the probes of others, and its probes on behalf of others.
+ *
+ * Members of other datacenters are probed in slower rounds of their own. So a slow or broken link to them delays no probe of a neighbour.
+ */
 import {
   type ActionOf,
   type Address,
@@ -9,6 +13,7 @@ import {
 } from '@cluster/core';
 import type { SwimEffect } from './effects.ts';
 import type { Gossip } from './gossip.ts';
+import type { MemberRow } from './member-table.ts';
 import type { Membership } from './membership.ts';
 import {
   type IndirectPing,
@@ -18,7 +23,7 @@ import {
   type PingSource,
   type RejectReason,
 } from './messages.ts';
-import { probeMachine } from './probe.machine.ts';
+import { type ProbeEvent, probeMachine } from './probe.machine.ts';
 import type { CoreContext } from './core-context.ts';
 import { failedProbeDelta, healthScore } from './scaling.ts';
 import { protocolMax } from './versions.ts';
@@ -31,6 +36,16 @@ interface Relay {
   readonly replyTo: Address;
   /** Whether the requester still has to get a nack when no answer comes. */
   nack: boolean;
+  /** The target is in another datacenter. */
+  readonly isFar: boolean;
+}
+
+/** One sequence of probes. */
+interface Rounds {
+  readonly machine: MachineInstance<typeof probeMachine, SwimEffect>;
+  expectedNacks: number;
+  /** Incarnation of the target when the ping was sent. */
+  incarnation: number;
 }
 
 export interface ProberCheckpoint {
@@ -41,9 +56,16 @@ export interface ProberCheckpoint {
   readonly health: number;
   readonly ackPayload: Uint8Array;
   readonly relays: readonly (readonly [number, Relay])[];
+  /** Absent while no member of another datacenter is probed. */
+  readonly far?: {
+    readonly probe: InstanceCheckpoint;
+    readonly incarnation: number;
+    readonly order: readonly string[];
+  };
 }
 
 const relayTimer = 'relay/';
+const farName = 'farProbe';
 // A nack is sent after this share of the time that the requester has left. A nack that arrives after the end of the requester's period
 // counts as missing, and the requester would take itself for slow whenever it probes a dead member (Lifeguard, LHA-Probe).
 // Deviation: memberlist waits for a whole ping timeout, which is all the time left by its defaults and ours.
@@ -59,12 +81,13 @@ export class Prober {
   readonly #context: CoreContext;
   readonly #members: Membership;
   readonly #gossip: Gossip;
-  readonly #machine: MachineInstance<typeof probeMachine, SwimEffect>;
+  readonly #near: Rounds;
+  /** Null while no member of another datacenter is known to be alive. */
+  #far: Rounds | null = null;
+  /** The members of other datacenters that are left in this round, the next one last. */
+  #farOrder: string[] = [];
   readonly #relays = new Map<number, Relay>();
   #nextSeqNo: number;
-  #expectedNacks = 0;
-  /** Incarnation of the target when the ping was sent. */
-  #incarnation = 0;
   #health = 0;
   #answerPayload = noBytes;
   /** Payload of every ack that this member sends, set by the layer above. */
@@ -76,9 +99,18 @@ export class Prober {
     this.#gossip = gossip;
     // A random start, so that an answer to a ping from before a restart does not match a new one.
     this.#nextSeqNo = context.prng.u32();
-    this.#machine = new MachineInstance('probe', stepper, (action, nowMs, out) =>
-      this.#perform(action, nowMs, out),
-    );
+    this.#near = this.#makeRounds('probe');
+  }
+
+  #makeRounds(name: string): Rounds {
+    const rounds: Rounds = {
+      machine: new MachineInstance(name, stepper, (action, nowMs, out) =>
+        this.#perform(rounds, action, nowMs, out),
+      ),
+      expectedNacks: 0,
+      incarnation: 0,
+    };
+    return rounds;
   }
 
   /** Local health score: 0 is well; the probe period grows by one period for each point. */
@@ -91,13 +123,13 @@ export class Prober {
   }
 
   init(nowMs: number, out: Out): void {
-    this.#machine.start(undefined, nowMs, out);
+    this.#near.machine.start(undefined, nowMs, out);
   }
 
   /** Starts at a random moment of the first period, so that members that start together do not probe at the same time. */
   start(nowMs: number, out: Out): void {
     const { probePeriodMs } = this.#context.options.config;
-    this.#machine.send(
+    this.#near.machine.send(
       { type: 'START', firstDelayMs: this.#context.prng.float() * probePeriodMs },
       nowMs,
       out,
@@ -105,7 +137,25 @@ export class Prober {
   }
 
   stop(nowMs: number, out: Out): void {
-    this.#machine.send({ type: 'STOP' }, nowMs, out);
+    this.#tell({ type: 'STOP' }, nowMs, out);
+    this.#far = null;
+  }
+
+  /** Makes this member the next one of its rounds. */
+  probeNext(name: string): void {
+    if (this.#isFar(name)) this.#farOrder = [...this.#farOrder.filter((other) => other !== name), name];
+    else this.#members.order.bringForward(name);
+  }
+
+  /** Each machine knows the answers to its own round by their number. */
+  #tell(event: ProbeEvent, nowMs: number, out: Out): void {
+    this.#near.machine.send(event, nowMs, out);
+    this.#far?.machine.send(event, nowMs, out);
+  }
+
+  #isFar(name: string): boolean {
+    const { distances, self } = this.#context;
+    return distances.datacenterOf(self) !== '' && distances.areFar(self, this.#members.find(name));
   }
 
   adjustHealth(delta: number): void {
@@ -113,7 +163,10 @@ export class Prober {
   }
 
   fire(timer: string, nowMs: number, out: Out): boolean {
-    if (!timer.startsWith(relayTimer)) return this.#machine.fire(timer, nowMs, out);
+    if (!timer.startsWith(relayTimer))
+      return (
+        this.#near.machine.fire(timer, nowMs, out) || this.#far?.machine.fire(timer, nowMs, out) === true
+      );
     this.#relayUnanswered(Number(timer.slice(relayTimer.length)), out);
     return true;
   }
@@ -142,12 +195,13 @@ export class Prober {
 
   /** Pings a member on behalf of another one. @returns why the request was refused, if it was. */
   relay(request: IndirectPing, from: Address, out: Out): RejectReason | undefined {
-    const { relaysMax, pingTimeoutMs } = this.#context.options.config;
+    const { relaysMax } = this.#context.options.config;
     if (this.#relays.size >= relaysMax) return 'relays';
     const seqNo = this.takeSeqNo();
     const replyTo = request.source?.address ?? from;
-    this.#relays.set(seqNo, { seqNo: request.seqNo, replyTo, nack: request.nack });
-    const delayMs = request.nack ? this.#nackAfterMs : pingTimeoutMs;
+    const isFar = this.#isFar(request.node);
+    this.#relays.set(seqNo, { seqNo: request.seqNo, replyTo, nack: request.nack, isFar });
+    const delayMs = request.nack ? this.#nackAfterMs : this.#pingTimeoutMs(isFar);
     out.emit({ type: 'setTimer', timer: `${relayTimer}${seqNo}`, delayMs });
     this.#gossip.send(request.target, [this.#ping(seqNo, request.node)], false, out);
     return undefined;
@@ -165,7 +219,7 @@ export class Prober {
     const relay = this.#relays.get(seqNo);
     if (relay === undefined) {
       this.#answerPayload = payload;
-      return this.#machine.send({ type: 'ACK_RECEIVED', seqNo, atMs: nowMs }, nowMs, out);
+      return this.#tell({ type: 'ACK_RECEIVED', seqNo, atMs: nowMs }, nowMs, out);
     }
     this.#relays.delete(seqNo);
     out.emit({ type: 'cancelTimer', timer: `${relayTimer}${seqNo}` });
@@ -173,45 +227,53 @@ export class Prober {
   }
 
   nackReceived(seqNo: number, nowMs: number, out: Out): void {
-    this.#machine.send({ type: 'NACK_RECEIVED', seqNo }, nowMs, out);
+    this.#tell({ type: 'NACK_RECEIVED', seqNo }, nowMs, out);
   }
 
   answeredOverStream(seqNo: number, nowMs: number, out: Out): void {
-    this.#machine.send({ type: 'STREAM_ANSWERED', seqNo }, nowMs, out);
+    this.#tell({ type: 'STREAM_ANSWERED', seqNo }, nowMs, out);
   }
 
   checkpoint(): ProberCheckpoint {
+    const far = this.#far;
     return {
-      probe: this.#machine.checkpoint(),
+      probe: this.#near.machine.checkpoint(),
       nextSeqNo: this.#nextSeqNo,
-      expectedNacks: this.#expectedNacks,
-      incarnation: this.#incarnation,
+      expectedNacks: this.#near.expectedNacks,
+      incarnation: this.#near.incarnation,
       health: this.#health,
       ackPayload: this.ackPayload,
       relays: Array.from(this.#relays, ([seqNo, relay]) => [seqNo, { ...relay }] as const),
+      ...(far && {
+        far: { probe: far.machine.checkpoint(), incarnation: far.incarnation, order: [...this.#farOrder] },
+      }),
     };
   }
 
   restore(checkpoint: ProberCheckpoint): void {
-    const { probe, nextSeqNo, expectedNacks, incarnation, health, ackPayload, relays } = checkpoint;
-    this.#machine.restore(probe);
+    const { probe, nextSeqNo, expectedNacks, incarnation, health, ackPayload, relays, far } = checkpoint;
+    this.#near.machine.restore(probe);
     this.#nextSeqNo = nextSeqNo;
-    this.#expectedNacks = expectedNacks;
-    this.#incarnation = incarnation;
+    Object.assign(this.#near, { expectedNacks, incarnation });
+    this.#far = far ? Object.assign(this.#makeRounds(farName), { incarnation: far.incarnation }) : null;
+    if (far) this.#far?.machine.restore(far.probe);
+    this.#farOrder = [...(far?.order ?? [])];
     this.#health = health;
     this.ackPayload = ackPayload;
     this.#relays.clear();
     for (const [seqNo, relay] of relays) this.#relays.set(seqNo, { ...relay });
   }
 
-  #perform(action: ActionOf<typeof probeMachine>, nowMs: number, out: Out): void {
+  #perform(rounds: Rounds, action: ActionOf<typeof probeMachine>, nowMs: number, out: Out): void {
+    // Silence from afar does not mean that this member is slow.
+    const isNear = rounds === this.#near;
     switch (action.type) {
       case 'chooseTarget':
-        return this.#chooseTarget(nowMs, out);
+        return isNear ? this.#chooseTarget(nowMs, out) : this.#chooseFarTarget(rounds, nowMs, out);
       case 'sendPing':
-        return this.#sendPing(action.params.target, action.params.seqNo, out);
+        return this.#sendPing(rounds, action.params.target, action.params.seqNo, out);
       case 'askOthers':
-        return this.#askOthers(action.params.target, action.params.seqNo, out);
+        return this.#askOthers(rounds, action.params.target, action.params.seqNo, out);
       case 'reportAnswer': {
         const { target, roundTripMs } = action.params;
         this.adjustHealth(-1);
@@ -234,10 +296,10 @@ export class Prober {
       }
       case 'reportFailure': {
         const { target, nacks } = action.params;
-        this.adjustHealth(failedProbeDelta(this.#expectedNacks, nacks));
+        if (isNear) this.adjustHealth(failedProbeDelta(rounds.expectedNacks, nacks));
         out.emit({ type: 'countProbe', target, outcome: 'failed', roundTripMs: null, payload: noBytes });
         // The old incarnation keeps the accusation from hitting a member that has refuted since the ping.
-        this.#members.accuse(target, this.#incarnation, nowMs, out);
+        this.#members.accuse(target, rounds.incarnation, nowMs, out);
         return;
       }
       case 'beginRound':
@@ -254,20 +316,56 @@ export class Prober {
   #chooseTarget(nowMs: number, out: Out): void {
     const members = this.#members;
     const target = members.order.take(
-      (name) => members.isIn(name, 'alive', 'suspect'),
+      (name) => {
+        if (!members.isIn(name, 'alive', 'suspect')) return false;
+        if (!this.#isFar(name)) return true;
+        if (this.#far === null) this.#startFar(nowMs, out);
+        return false;
+      },
       this.#context.prng,
       () => members.reap(nowMs, out),
     );
     const periodMs = this.#periodMs;
-    if (target === undefined) return this.#machine.send({ type: 'NOBODY_TO_PROBE', periodMs }, nowMs, out);
+    const { machine } = this.#near;
+    if (target === undefined) return machine.send({ type: 'NOBODY_TO_PROBE', periodMs }, nowMs, out);
     const { pingTimeoutMs } = this.#context.options.config;
     const round = { target, seqNo: this.takeSeqNo(), periodMs, pingTimeoutMs, startedAtMs: nowMs };
-    this.#machine.send({ type: 'TARGET_CHOSEN', round }, nowMs, out);
+    machine.send({ type: 'TARGET_CHOSEN', round }, nowMs, out);
   }
 
-  #sendPing(target: string, seqNo: number, out: Out): void {
+  #startFar(nowMs: number, out: Out): void {
+    this.#far = this.#makeRounds(farName);
+    this.#farOrder = [];
+    this.#far.machine.start(undefined, nowMs, out);
+    this.#far.machine.send({ type: 'START', firstDelayMs: 0 }, nowMs, out);
+  }
+
+  #chooseFarTarget({ machine }: Rounds, nowMs: number, out: Out): void {
+    const { options, prng } = this.#context;
+    const passes = (name: string): boolean =>
+      this.#members.isIn(name, 'alive', 'suspect') && this.#isFar(name);
+    let target = this.#farOrder.pop();
+    while (target !== undefined && !passes(target)) target = this.#farOrder.pop();
+    if (target === undefined) this.#farOrder = prng.shuffle(this.#members.order.names.filter(passes));
+    target ??= this.#farOrder.pop();
+    if (target === undefined) {
+      this.#far = null;
+      return machine.send({ type: 'STOP' }, nowMs, out);
+    }
+    const periodMs = options.config.wanTimes * this.#periodMs;
+    const pingTimeoutMs = this.#pingTimeoutMs(true);
+    const round = { target, seqNo: this.takeSeqNo(), periodMs, pingTimeoutMs, startedAtMs: nowMs };
+    machine.send({ type: 'TARGET_CHOSEN', round }, nowMs, out);
+  }
+
+  #pingTimeoutMs(isFar: boolean): number {
+    const { pingTimeoutMs, wanTimes } = this.#context.options.config;
+    return isFar ? wanTimes * pingTimeoutMs : pingTimeoutMs;
+  }
+
+  #sendPing(rounds: Rounds, target: string, seqNo: number, out: Out): void {
     const row = this.#members.row(target);
-    this.#incarnation = row.incarnation;
+    rounds.incarnation = row.incarnation;
     const messages: Message[] = [this.#ping(seqNo, target)];
     // A suspected member learns of the suspicion with the ping, so that it can refute at once (Lifeguard, buddy system).
     if (row.state === 'suspect' && this.#context.options.config.buddySystem)
@@ -280,17 +378,16 @@ export class Prober {
     this.#gossip.send(row.address, messages, false, out);
   }
 
-  #askOthers(target: string, seqNo: number, out: Out): void {
+  #askOthers(rounds: Rounds, target: string, seqNo: number, out: Out): void {
     const { config } = this.#context.options;
     // The target may have been reaped since the ping.
     const row = this.#members.find(target);
-    this.#expectedNacks = 0;
+    rounds.expectedNacks = 0;
     if (row === undefined) return;
-    const helps = (name: string): boolean => name !== target && this.#members.isIn(name, 'alive');
-    for (const name of this.#members.order.sample(config.indirectProbes, helps, this.#context.prng)) {
+    for (const name of this.#helpersFor(row)) {
       const helper = this.#members.row(name);
       const nack = protocolMax(helper) >= nackVersion;
-      if (nack) this.#expectedNacks++;
+      if (nack && !this.#isFar(name)) rounds.expectedNacks++;
       const request: IndirectPing = {
         type: 'indirectPing',
         seqNo,
@@ -306,12 +403,30 @@ export class Prober {
       out.emit({ type: 'streamPing', to: row.address, ping: this.#ping(seqNo, target) });
   }
 
+  /** Members near the target are asked first, because they have its answer soonest. */
+  #helpersFor(target: MemberRow): readonly string[] {
+    const { distances, options, prng } = this.#context;
+    const members = this.#members;
+    const sample = (count: number, isFar: boolean): string[] =>
+      members.order.sample(
+        count,
+        (name) =>
+          name !== target.name &&
+          members.isIn(name, 'alive') &&
+          distances.areFar(target, members.find(name)) === isFar,
+        prng,
+      );
+    const near = sample(options.config.indirectProbes, false);
+    const missing = options.config.indirectProbes - near.length;
+    return missing === 0 || this.#far === null ? near : [...near, ...sample(missing, true)];
+  }
+
   /** Sends a nack, and waits for the rest of the ping timeout: a late answer still helps the requester. */
   #relayUnanswered(relaySeqNo: number, out: Out): void {
     const relay = this.#relays.get(relaySeqNo);
     if (!relay?.nack) return void this.#relays.delete(relaySeqNo);
     relay.nack = false;
-    const delayMs = this.#context.options.config.pingTimeoutMs - this.#nackAfterMs;
+    const delayMs = this.#pingTimeoutMs(relay.isFar) - this.#nackAfterMs;
     out.emit({ type: 'setTimer', timer: `${relayTimer}${relaySeqNo}`, delayMs });
     this.#gossip.send(relay.replyTo, [{ type: 'nack', seqNo: relay.seqNo }], false, out);
   }

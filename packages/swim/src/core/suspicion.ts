@@ -21,14 +21,21 @@ export interface SuspicionSettings {
   readonly suspectTimeoutMs: number;
 }
 
-/** @param members alive or suspect, ourselves and the accused included. */
-export function suspicionBounds(settings: SuspicionSettings, members: number): SuspicionBounds {
+/**
+ * @param members alive or suspect, ourselves and the accused included.
+ * @param witnesses those of them whose probes count, and the accused.
+ */
+export function suspicionBounds(
+  settings: SuspicionSettings,
+  members: number,
+  witnesses = members,
+): SuspicionBounds {
   const scale = Math.max(1, Math.log10(Math.max(1, members)));
   const floorMs = settings.suspicionMult * scale * settings.probePeriodMs;
   const minMs = Math.min(floorMs, settings.suspectTimeoutMs);
   const maxMs = Math.min(settings.suspicionMaxMult * floorMs, settings.suspectTimeoutMs);
   // The accused and the first accuser cannot confirm. If too few other members are left, the suspicion does not wait for confirmations.
-  const canConfirm = members - 2 >= settings.suspicionConfirmations;
+  const canConfirm = witnesses - 2 >= settings.suspicionConfirmations;
   return { minMs, maxMs, confirmations: canConfirm ? settings.suspicionConfirmations : 0 };
 }
 
@@ -48,6 +55,8 @@ export interface Suspicion {
   readonly bounds: SuspicionBounds;
   /** The first accuser, then those that confirmed. Accusers that no longer shorten the suspicion are not stored. */
   readonly accusers: readonly string[];
+  /** All accusers are in other datacenters than the accused. */
+  readonly isFromAfar?: true;
 }
 
 /** Adds an accuser. @returns the same object when the accuser does not count. */

@@ -20,6 +20,7 @@ import {
 import { Agent, type AgentCheckpoint } from './agent.ts';
 import { type Check, Checks, type ChecksCheckpoint } from './checks.ts';
 import { claimOf } from './claims.ts';
+import { Distances } from './distances.ts';
 import type { MemberRecord, SwimEffect, SwimInput } from './effects.ts';
 import { type Exchange, Exchanges, type ExchangesCheckpoint } from './exchanges.ts';
 import { Gossip, type GossipCheckpoint, type QueueName } from './gossip.ts';
@@ -89,6 +90,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
       options,
       prng: Prng.fromSeed(options.seed, name),
       self: { name, address: options.config.advertise ?? bind, meta: options.meta, vsn },
+      distances: new Distances(options.config),
     };
     this.#gossip = new Gossip(this.#context, () => this.#members.size);
     this.#members = new Membership(this.#context, {
@@ -272,7 +274,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
       case 'FORGOTTEN':
         return this.#members.forgetNow(input.name, nowMs, out);
       case 'DOUBTED':
-        return this.#members.order.bringForward(input.name);
+        return this.#prober.probeNext(input.name);
       case 'REMEMBERED':
         if (this.#agent.isActive) this.#rejoin.remember(input.peers, nowMs, out);
         return;

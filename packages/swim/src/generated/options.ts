@@ -98,6 +98,10 @@ export type SwimConfigInput = {
   suspicionConfirmations?: SwimConfigInputValues['suspicionConfirmations'];
   /** A member that is slow itself probes less often, down to this factor. Default `8`, 1 to 64. */
   healthScoreMax?: SwimConfigInputValues['healthScoreMax'];
+  /** The tag that names the datacenter of a member. Default: none, all members are near. */
+  datacenterTag?: SwimConfigInputValues['datacenterTag'];
+  /** Between datacenters, probePeriodMs, pingTimeoutMs and suspicions are so many times as long. 1 where datacenters are as well connected as the machines in one. Default `3`, 1 to 20. */
+  wanTimes?: SwimConfigInputValues['wanTimes'];
   /** Tells a suspected member of the suspicion when pinging it, so that it can refute at once (Lifeguard). Turn it off only to compare. Default `true`. */
   buddySystem?: SwimConfigInputValues['buddySystem'];
   /** When others report the death of a member that was not suspected here, this member only suspects it, so that it can refute. Default: true. Turn it off only to compare: then a member that is cut off in one direction makes others declare healthy members dead. */

@@ -1,0 +1,43 @@
+/**
+ * Tells which members are in different datacenters, by the tag `datacenterTag`. Between them, the times of probes and suspicions are `wanTimes`
+ * as long. A member without the tag is near to all.
+ *
+ * Deviation: Consul has a second pool for the WAN, with a second socket and a second list of members. Here there is one pool (decision 0040).
+ */
+import type { SwimConfig } from '../config.ts';
+import { decodeTags } from '../wire/meta.ts';
+import type { SuspicionSettings } from './suspicion.ts';
+
+type Placed = { readonly meta: Uint8Array } | undefined;
+
+export class Distances {
+  /** The settings for a suspicion that only members of other datacenters have raised. */
+  readonly wan: SuspicionSettings;
+  readonly #tag: string | undefined;
+  readonly #names = new WeakMap<Uint8Array, string>();
+
+  constructor(config: SwimConfig) {
+    const { datacenterTag, wanTimes, probePeriodMs, suspectTimeoutMs } = config;
+    this.#tag = wanTimes === 1 ? undefined : datacenterTag;
+    this.wan = {
+      ...config,
+      probePeriodMs: wanTimes * probePeriodMs,
+      suspectTimeoutMs: wanTimes * suspectTimeoutMs,
+    };
+  }
+
+  areFar(one: Placed, other: Placed): boolean {
+    const here = this.datacenterOf(one);
+    if (here === '') return false;
+    const there = this.datacenterOf(other);
+    return there !== '' && there !== here;
+  }
+
+  /** `''`: not known. */
+  datacenterOf(member: Placed): string {
+    if (this.#tag === undefined || member === undefined) return '';
+    let name = this.#names.get(member.meta);
+    if (name === undefined) this.#names.set(member.meta, (name = decodeTags(member.meta)[this.#tag] ?? ''));
+    return name;
+  }
+}

@@ -1,0 +1,122 @@
+/** One pool over several datacenters. */
+import type { SwimConfigInput } from '@cluster/swim';
+import { expect, test } from 'vitest';
+import { Pool } from './pool.ts';
+
+const without = { wanTimes: 1 };
+const placeOf = (name: string): string => name.slice(0, -1);
+const twoEach = ['east1', 'east2', 'west1', 'west2', 'north1', 'north2'];
+
+/** The name of a member is its datacenter and a digit. `none` has no tag. */
+function poolOf(names: readonly string[], seed: number, config: Partial<SwimConfigInput> = {}): Pool {
+  const pool = new Pool(0, seed, {}, { trace: false });
+  (pool.names as string[]).push(...names);
+  for (const name of names) {
+    const tags = placeOf(name) === 'none' ? {} : { dc: placeOf(name) };
+    pool.spawn(name, { datacenterTag: 'dc', tags, ...config });
+  }
+  setRoundTrip(pool, 100);
+  pool.world.runFor(8000);
+  expect(pool.converged()).toBe(true);
+  return pool;
+}
+
+function setRoundTrip({ world, names }: Pool, ms: number): void {
+  for (const from of names)
+    for (const to of names)
+      if (placeOf(from) !== placeOf(to))
+        world.setLink(from, to, { delayMinMs: ms / 2, delayMeanMs: ms / 2 + 1 });
+}
+
+function cutOff({ world, names }: Pool, place: string): void {
+  for (const inside of names.filter((name) => placeOf(name) === place))
+    for (const outside of names.filter((name) => placeOf(name) !== place)) {
+      world.cut(inside, outside);
+      world.cut(outside, inside);
+    }
+}
+
+const count = ({ seen }: Pool, type: string): number => seen.filter((event) => event.type === type).length;
+
+/** From the crash of a member until these hold it dead. */
+function foundAfterMs(pool: Pool, name: string, by = pool.names): number {
+  const { world } = pool;
+  const fromMs = world.nowMs;
+  world.crash(name);
+  expect(world.runWhileNot(() => pool.agree(by, [name], 'Dead'), 60_000)).toBe(true);
+  return world.nowMs - fromMs;
+}
+
+const meanOf = (measure: (seed: number) => number): number =>
+  [1, 2, 3, 4, 5, 6].reduce((sum, seed) => sum + measure(seed), 0) / 6;
+
+test('nobody is suspected while a round trip between datacenters takes two seconds', () => {
+  const suspicions = (config: Partial<SwimConfigInput>): number => {
+    const pool = poolOf(twoEach, 1, config);
+    setRoundTrip(pool, 2000);
+    pool.world.runFor(30_000);
+    return count(pool, 'Suspect');
+  };
+  expect(suspicions({})).toBe(0);
+  expect(suspicions(without)).toBeGreaterThan(0);
+});
+
+test.each([2, 4])(
+  'with %i members in a datacenter, all learn of a death there as fast as with one profile',
+  (size) => {
+    const names = ['east', 'west'].flatMap((place) => Array.from({ length: size }, (_, i) => `${place}${i}`));
+    const foundMs = (config: Partial<SwimConfigInput>): number =>
+      meanOf((seed) => foundAfterMs(poolOf(names, seed, config), 'east1'));
+    expect(foundMs({})).toBeLessThan(1.1 * foundMs(without));
+  },
+);
+
+test('a datacenter that is cut off is found dead, and finds its own dead as fast as ever', () => {
+  const foundMs = meanOf((seed) => {
+    const pool = poolOf(twoEach, seed);
+    cutOff(pool, 'east');
+    pool.world.runFor(7000);
+    const ms = foundAfterMs(pool, 'east1', ['east2']);
+    const isFound = (): boolean => pool.agree(twoEach.slice(2), ['east1', 'east2'], 'Dead');
+    expect(pool.world.runWhileNot(isFound, 30_000)).toBe(true);
+    return ms;
+  });
+  // Up to a period until the next probe, the probe, and the shortest suspicion.
+  expect(foundMs).toBeLessThanOrEqual(3000);
+});
+
+test('when a cut heals, nobody takes the news from the other side for the death of a neighbour', () => {
+  const deaths = meanOf((seed) => {
+    const pool = poolOf(twoEach, seed);
+    cutOff(pool, 'east');
+    pool.world.runFor(8000 + 2000 * seed);
+    for (const from of twoEach) for (const to of twoEach) pool.world.mend(from, to);
+    pool.world.runFor(15_000);
+    const isEast = (name: string): boolean => placeOf(name) === 'east';
+    return pool.seen.filter(({ type, on, member }) => type === 'Dead' && isEast(on) === isEast(member.name))
+      .length;
+  });
+  expect(deaths).toBe(0);
+});
+
+test('the death of the only member of a datacenter is found from afar, again after its return', () => {
+  const pool = poolOf(['east1', 'east2', 'west1'], 1);
+  expect(foundAfterMs(pool, 'west1')).toBeGreaterThan(6000);
+  pool.world.runFor(10_000);
+  pool.world.restart('west1');
+  pool.world.runFor(8000);
+  expect(pool.converged()).toBe(true);
+  expect(foundAfterMs(pool, 'west1')).toBeLessThan(10_000);
+});
+
+test('a member without a datacenter is near to all', () => {
+  expect(foundAfterMs(poolOf(['east1', 'west1', 'none1'], 1), 'none1')).toBeLessThan(3500);
+});
+
+test('neighbours without a link between them stay alive through another datacenter', () => {
+  const pool = poolOf(twoEach, 1);
+  pool.world.cut('east1', 'east2');
+  pool.world.cut('east2', 'east1');
+  pool.world.runFor(20_000);
+  expect(count(pool, 'Suspect')).toBe(0);
+});
