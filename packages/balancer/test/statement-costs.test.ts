@@ -1,6 +1,6 @@
 /** What adaptive learns of statements, and when it chooses by that. */
 import { ListRecorder, plainEqual, Prng, replay, Tracer, unpackPlain } from '@cluster/core';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { explanationLine, type LoadReport, parseBalancerConfig } from '../src/index.ts';
 import { BalancerCore } from '../src/internal.ts';
 import { StatementCosts } from '../src/core/statement-costs.ts';
@@ -64,8 +64,15 @@ describe('adaptive, told the text of each statement', () => {
     const [off, fooled] = [workbench(nodes, { learning: false }), workbench(nodes)];
     expect(ask(off, 5000)).toBeLessThan(0.6);
     expect(explained(off)).toMatch(/^n\d: chosen by adaptive$/);
+    // In the shadow, no choice belongs to a side of the trial.
+    const side = vi.spyOn(Trial.prototype, 'side');
+    onTestFinished(() => side.mockRestore());
+    const hasTrialBegun = (): boolean => side.mock.results.some(({ value }) => value !== 0);
     ask(fooled, 5000, nonsense);
     expect(explained(fooled)).toContain('not decisive yet');
+    expect(hasTrialBegun()).toBe(false);
+    ask(workbench(nodes), 1000);
+    expect(hasTrialBegun()).toBe(true);
   });
 
   it.each([
