@@ -25,6 +25,17 @@ export const sessionsConfigSchema = z.strictObject({
     .default(3_600_000)
     .describe('How long a session stays open without a request.')
     .meta({ unit: 'ms' }),
+  followCallers: z
+    .boolean()
+    .optional()
+    .describe('Moves sessions to the datacenter from which they are called most. Default: true.'),
+  copyAt: z
+    .enum(['home', 'elsewhere'])
+    .optional()
+    .describe(
+      'Whether the copy of such a session is in that datacenter. Default: only if it was beside its owner before.',
+    )
+    .meta({ advice: '`home`: calls stay in the datacenter. `elsewhere`: sessions survive its loss.' }),
 });
 
 /** The settings with their defaults. */

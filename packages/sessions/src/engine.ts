@@ -17,6 +17,7 @@ import { BatchedRequests, isBatched, type SendMessage } from './calls/batched-ca
 import { sessionsError } from './errors.ts';
 import type { OpenSession } from './handler.ts';
 import type { SessionLimits } from './limits.ts';
+import { type HomeOptions, Homes } from './serving/homes.ts';
 import { answerListing, isListing } from './serving/listing.ts';
 import type { PendingRequest } from './serving/request-queue.ts';
 import { SessionStore } from './serving/session-store.ts';
@@ -74,6 +75,8 @@ export interface SessionEngineOptions {
   readonly limits: SessionLimits;
   /** Default 1,024. Only small simulated clusters have another number. */
   readonly slotCount?: number;
+  /** Absent: this node does not ask from where its sessions are called. */
+  readonly homes?: HomeOptions | undefined;
   readonly onMoved: (move: SlotMove) => void;
   /** Called when a session is opened here that another node has served before. */
   readonly onMigrated: () => void;
@@ -110,6 +113,7 @@ export class SessionEngine {
   readonly #batched: BatchedRequests;
   readonly #watches: Cancellable[] = [];
   #open: OpenSession | null = null;
+  #homes: Homes | null = null;
   #need: Cancellable | null = null;
   #swept = 0;
   #sweeping: { cancel(): void } | null = null;
@@ -142,13 +146,17 @@ export class SessionEngine {
         return held?.value.id === id && !held.value.ended ? held.revision : null;
       },
     });
+    const self = `node/${nodeId}`;
     this.caller = new Caller({
       nodeId,
       clock,
       table: this.table,
       afterTurn: options.afterTurn,
       send: channel.call,
-      receive: (slot, request, from, reply) => this.slots.receive(slot, request, from, reply),
+      receive: (slot, request, from, reply) => {
+        this.#homes?.count(slot, self);
+        return this.slots.receive(slot, request, from, reply);
+      },
     });
     this.table.onChange((slot, { value }, before) => {
       const [from, to] = [
@@ -199,6 +207,9 @@ export class SessionEngine {
   /** This node may own slots from now on. */
   serve(open: OpenSession): void {
     this.#open = open;
+    const { homes, clock, limits } = this.#options;
+    if (homes !== undefined && !this.#isStopped)
+      this.#homes ??= new Homes({ ...homes, clock, limits, table: this.table, slots: this.slots });
     this.follow();
     this.#need = this.#options.lease.need({ sessions: true });
   }
@@ -246,6 +257,7 @@ export class SessionEngine {
     const slot = this.table.slotOf(request.sessionId);
     if (role === 'node' && request.isRouted) {
       const from = request.actor ?? identity;
+      this.#homes?.count(slot, identity);
       if (!this.slots.receive(slot, request, from, reply))
         reply(answerKinds.moved, this.table.epochOf(slot), noBytes);
       return;
@@ -284,6 +296,7 @@ export class SessionEngine {
     this.#isStopped = true;
     for (const watch of this.#watches) watch.cancel();
     this.#sweeping?.cancel();
+    this.#homes?.stop();
     this.slots.stop();
     this.#batched.stop();
     this.caller.stop(error);

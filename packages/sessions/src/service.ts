@@ -197,7 +197,8 @@ export class SessionService implements Sessions {
       { key: slotRecord.key(slot), revision },
       { key: nodeLeaseRecord.key(nodeOfLease(owner)), revision: leaseRevision },
     ];
-    const put = [slotRecord.put(slot, { ...value, next: { owner, copy } })];
+    // With its home, the slot would be moved back at once.
+    const put = [slotRecord.put(slot, { ...value, next: { owner, copy }, home: undefined })];
     await toPromise((done: Done<unknown>) =>
       this.#options.controlStore.commit({ if: conditions, put, remove: [] }, () =>
         done({ ok: true, value: undefined }),

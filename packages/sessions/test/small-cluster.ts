@@ -5,6 +5,7 @@ import {
   nodeLeaseRecord,
   MemoryStore,
   type ControllerContext,
+  type Reconciler,
   RecordsView,
 } from '@cluster/leases';
 import { FakeLease } from '@cluster/leases/testing';
@@ -13,6 +14,7 @@ import { type AnswerEpochs, CallNumbers } from '../src/calls/call-numbers.ts';
 import { SessionEngine, type SlotMove } from '../src/engine.ts';
 import type { OpenSession } from '../src/handler.ts';
 import type { SessionLimits } from '../src/limits.ts';
+import type { HomePolicy } from '../src/slots/home-placement.ts';
 import { sessionReconcilers } from '../src/slots/reconcilers.ts';
 import { type SlotRecord, slotRecord } from '../src/slots/slot-record.ts';
 import { answerKinds, decodeFailure } from '../src/wire/call-wire.ts';
@@ -55,12 +57,8 @@ export class SmallCluster {
   /** Messages between them are lost: `a>b`. */
   readonly cut = new Set<string>();
   readonly #numbers = new CallNumbers({ sessionsMax: 1000, keptMs: 3_600_000 });
-  readonly #reconcilers = sessionReconcilers({
-    clock: this.clock,
-    wallClock: this.clock,
-    settleMs: 10_000,
-    gatherMs: 0,
-  });
+  readonly #reconcilers: readonly Reconciler[];
+  readonly #homes: HomePolicy | undefined;
   readonly #records: RecordsView;
   /** Told of each further turn that a node asks for. */
   readonly #afterTurn: (() => void) | undefined;
@@ -71,8 +69,12 @@ export class SmallCluster {
       open = counter,
       with: more = {},
       afterTurn,
-    }: { open?: OpenSession; with?: Partial<SessionLimits>; afterTurn?: () => void } = {},
+      homes,
+    }: { open?: OpenSession; with?: Partial<SessionLimits>; afterTurn?: () => void; homes?: HomePolicy } = {},
   ) {
+    const { clock } = this;
+    this.#reconcilers = sessionReconcilers({ clock, wallClock: clock, settleMs: 10_000, gatherMs: 0, homes });
+    this.#homes = homes;
     this.#afterTurn = afterTurn;
     for (const name of names) this.add(name, open, { ...limits, ...more });
     this.#records = this.#view();
@@ -112,6 +114,7 @@ export class SmallCluster {
           run();
         }),
       limits: allowed,
+      homes: this.#homes,
       onMoved: (move) => moves.push(move),
       onMigrated: () => node.migrated++,
       onBug: (error) => {

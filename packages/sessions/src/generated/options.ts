@@ -11,4 +11,8 @@ export type SessionsConfigInput = {
   bytesMax?: SessionsConfigInputValues['bytesMax'];
   /** How long a session stays open without a request. Default `3600000` ms, 60000 to 604800000. */
   idleMs?: SessionsConfigInputValues['idleMs'];
+  /** Moves sessions to the datacenter from which they are called most. Default: true. */
+  followCallers?: SessionsConfigInputValues['followCallers'];
+  /** Whether the copy of such a session is in that datacenter. Default: only if it was beside its owner before. `home`: calls stay in the datacenter. `elsewhere`: sessions survive its loss. */
+  copyAt?: SessionsConfigInputValues['copyAt'];
 };

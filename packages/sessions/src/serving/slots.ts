@@ -207,6 +207,16 @@ export class Slots {
     for (const owned of this.#owned) if (owned?.isAwaitingCopy === true) this.#answerAlone(owned);
   }
 
+  get serving(): readonly string[] {
+    return this.#serving;
+  }
+
+  /** Writes into the record from where a slot is called most, unless the slot is being changed. */
+  setHome({ slot, record, revision, isChangingCopy }: OwnedSlot, home: string | undefined): void {
+    if (record.next === null && !isChangingCopy)
+      this.#writer.write({ slot, revision, record: { ...record, home }, needs: [] });
+  }
+
   get #isAnotherServing(): boolean {
     return this.#serving.some((lease) => lease !== this.#options.lease.id);
   }

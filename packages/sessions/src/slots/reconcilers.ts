@@ -10,6 +10,7 @@ import {
   type RecordsView,
 } from '@cluster/leases';
 import { pausesAfterCrashes } from './crashes.ts';
+import { type HomePolicy, moveSlots } from './home-placement.ts';
 import { balanceSlots, fitInCommit, type Placement, type PlacementInput, placeSlots } from './placement.ts';
 import { restartUnderWay, servingLeases } from './serving-leases.ts';
 import { slotCount, slotRecord } from './slot-record.ts';
@@ -25,6 +26,8 @@ export interface SlotReconcilerOptions {
   readonly gatherMs: number;
   /** Default 1,024. Only small simulated clusters have another number. */
   readonly slotCount?: number;
+  /** Absent: slots are spread over all nodes, wherever they are called from. */
+  readonly homes?: HomePolicy | undefined;
 }
 
 const movesMax = 2;
@@ -109,7 +112,10 @@ export function sessionReconcilers(options: SlotReconcilerOptions): readonly Rec
         // out, changes the records, and so leads to another pass.
         const by = restartUnderWay(context.records)?.by ?? null;
         if (context.records.stands(by)) return done({ ok: true, value: { left: new Set() } });
-        const moves = balanceSlots(inputOf(context.records, count, settled, settled), movesMax);
+        const input = inputOf(context.records, count, settled, settled);
+        const { homes } = options;
+        const hasHomes = homes !== undefined && input.slots.some((held) => held?.value.home !== undefined);
+        const moves = hasHomes ? moveSlots(input, homes, movesMax) : balanceSlots(input, movesMax);
         commit(context, moves, new Set(moves.map(({ record }) => record.owner)), againMs, done);
       },
     },

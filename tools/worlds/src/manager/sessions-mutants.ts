@@ -126,3 +126,7 @@ export const eventsLeftBehind = mutant('events do not go with the state', {
 export const replacedAtOnce = mutant('nodes are replaced without waiting for their sessions', {
   replacesAtOnce: true,
 });
+
+export const homesIgnored = mutant('slots stay away from the datacenter that calls them', {
+  ignoresHomes: true,
+});

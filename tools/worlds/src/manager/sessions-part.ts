@@ -1,5 +1,5 @@
 /** Tests sessions, with callers at all nodes, and a few slots that are moved on purpose and by failures. */
-import { nodeLeaseRecord } from '@cluster/leases';
+import { nodeLeaseRecord, nodeOfLease } from '@cluster/leases';
 import { NodeReplacement } from '@cluster/manager/sessions';
 import {
   type AnswerEpochs,
@@ -31,6 +31,13 @@ const listenersCount = 3;
 const leaveMs = 60_000;
 /** The largest number of requests to a session, so that its state stays short. */
 const requestsMax = 120;
+/** Every so many seeds have datacenters, and slots that follow their callers. */
+const homesEvery = 4;
+const datacenters = ['east', 'west', 'north'];
+const datacenterOf = (name: string): string => datacenters[Number(name.slice(1)) % datacenters.length] ?? '';
+const copyPlaces = [undefined, 'home', 'elsewhere'] as const;
+/** For so long, a slot is called from one datacenter. */
+const homeLastsMs = 2500;
 
 /** A planted bug, which changes the ports of an engine, so that production code stays unchanged. */
 export interface SessionsMutant {
@@ -43,6 +50,8 @@ export interface SessionsMutant {
   readonly ignoresOthers?: boolean;
   /** Nodes are replaced without waiting for their sessions. */
   readonly replacesAtOnce?: boolean;
+  /** The lease controller spreads the slots evenly, wherever they are called from. */
+  readonly ignoresHomes?: boolean;
 }
 
 /** The facts that a planted bug may use. */
@@ -67,6 +76,7 @@ export const sessionsWith = (mutant: SessionsMutant): PartKind => ({
     'slotsWanted',
     'callsTimedOut',
     'eventsHeard',
+    'homesChanged',
   ],
   make: (frame) => new SessionsPart(frame, mutant),
 });
@@ -94,6 +104,7 @@ class SessionsPart implements Part {
   readonly #listeners = new Map<string, SessionListener>();
   /** Requests that were answered, and the sessions that they went to. */
   readonly #answered = new Map<string, string>();
+  readonly #hasHomes: boolean;
   #requests = 0;
   #checkedAt = 0;
 
@@ -101,6 +112,8 @@ class SessionsPart implements Part {
     this.#frame = frame;
     this.#mutant = mutant;
     this.#history = new SessionHistory(frame.world);
+    const isPlanted = Object.keys(mutant).length > 0;
+    this.#hasHomes = isPlanted ? mutant.ignoresHomes === true : frame.world.seed % homesEvery === 0;
   }
 
   boot(node: ManagerNode): void {
@@ -151,6 +164,7 @@ class SessionsPart implements Part {
       afterTurn,
       limits: { ownMax: 1000, bytesMax: 1e8, idleMs: 3_600_000, copySilenceMs: ttlMs / 8 },
       slotCount,
+      homes: this.#hasHomes ? { datacenterOf, lookMs: ttlMs / 4, callsMin: 1 } : undefined,
       onMoved: () => world.counters.add('sessionsMoved'),
       onMigrated: () => world.counters.add('sessionsMigrated'),
       onBug: (error) => world.fail('no core throws', `${name}: ${String(error)}`),
@@ -171,6 +185,10 @@ class SessionsPart implements Part {
       settleMs: ttlMs * 2,
       gatherMs: ttlMs / 4,
       slotCount,
+      homes:
+        this.#mutant.ignoresHomes === true
+          ? undefined
+          : { datacenterOf, copyAt: copyPlaces[world.seed % copyPlaces.length] },
     }))
       coordination.addReconciler(reconciler);
     engine.serve(this.#opener(node));
@@ -238,6 +256,7 @@ class SessionsPart implements Part {
       if (before === undefined) continue;
       if (record.epoch < before.epoch || (record.epoch === before.epoch && record.owner !== before.owner))
         world.fail('epochs of a slot only rise', `${key} went from ${before.epoch} to ${record.epoch}`);
+      if (record.home !== before.home) world.counters.add('homesChanged');
       if (record.since > before.since) this.#stateLost(Number(slotRecord.nameOf(key)));
       if (record.copy === null && before.copy !== null && record.owner === before.owner)
         world.counters.add('ownersAlone');
@@ -254,8 +273,11 @@ class SessionsPart implements Part {
     for (let slot = 0; slot < slotCount; slot++) {
       const entry = records.get(slotRecord.key(slot));
       if (entry === undefined) return `slot ${slot} has no owner`;
-      const { owner, copy, next } = slotRecord.decode(entry);
+      const { owner, copy, next, home } = slotRecord.decode(entry);
       if (next !== null) return `slot ${slot} is on its way`;
+      const isAtHome = (name: string): boolean => datacenterOf(name) === home;
+      if ([...this.#processes.keys()].some(isAtHome) && !isAtHome(nodeOfLease(owner)))
+        return `slot ${slot} is at ${owner}, and is called from ${home}`;
       for (const lease of [owner, copy])
         if (
           lease === null ||
@@ -318,7 +340,10 @@ class SessionsPart implements Part {
   #call(name: string): void {
     const { world } = this.#frame;
     const { prng, counters } = world;
-    const sessionId = prng.pick(sessionIds) as string;
+    const isCalledHere = (id: string): boolean =>
+      datacenterOf(name) ===
+      datacenters[(slotOf(id, slotCount) + Math.floor(world.nowMs / homeLastsMs)) % datacenters.length];
+    const sessionId = prng.pick(this.#hasHomes ? sessionIds.filter(isCalledHere) : sessionIds) as string;
     const process = this.#processes.get(name);
     if (
       process === undefined ||
