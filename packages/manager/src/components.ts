@@ -491,6 +491,8 @@ export interface Components {
   readonly coordination?: CoordinationComponent | null;
   /** Absent or null where `coordination` is false. */
   readonly revocations?: RevocationsComponent | null;
+  /** The datacenter of a node, by gossip. `''`: not known. */
+  readonly datacenterOf?: (nodeId: string) => string;
   /** Releases further resources, e.g. the data folder, after all other parts have closed. */
   release?(): Promise<void>;
 }

@@ -414,6 +414,31 @@ it('connect() goes on trying while no node answers yet', async () => {
   door.close();
 });
 
+it('log entries are compressed for other datacenters only', async () => {
+  const places = { n1: 'east', n2: 'east', n3: 'west' };
+  const voters = Object.keys(places);
+  // Without this setting, the transport waits until it has measured a slow path.
+  const messaging = { compression: 'deflate', drainTimeoutMs: 100 } as const;
+  const nodes = await Promise.all(
+    Object.entries(places).map(([id, datacenter]) => makeNode(id, { voters, datacenter, messaging })),
+  );
+  const [first, second, far] = nodes as [Node, Node, Node];
+  const expanded = ({ manager }: Node): number =>
+    Number(/^cluster_messages_expanded_total\S* (\d+)/m.exec(manager.prometheus())?.[1]);
+  await Promise.all(nodes.map(({ manager }) => manager.start()));
+  const write = async (key: string): Promise<void> => void (await first.manager.query(`SET ${key} 1`));
+  const seeds = [formatAddress(first.manager.gossipAddress)];
+  const [before, after] = ['a'.repeat(8000), 'b'.repeat(8000)];
+  await second.manager.joinCluster(seeds);
+  await write(before);
+  expect([first, second].map(expanded)).toEqual([0, 0]);
+  await far.manager.joinCluster(seeds);
+  await until(() => nodes.every(({ manager }) => manager.getAliveMembers().length === 3), 'all see three');
+  await write(after);
+  await until(() => far.database.values.has(before) && far.database.values.has(after), 'the third has both');
+  expect(expanded(far)).toBeGreaterThan(0);
+});
+
 describe('a session', () => {
   it('serves the certificate that opened it and no other, at a voter and through a gateway', async () => {
     const sessionOpens = { perSecond: 0.01, burst: 3 };

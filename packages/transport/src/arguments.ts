@@ -3,7 +3,11 @@ import { CallChecks, rules, waitRules } from '@cluster/core';
 import { priorities } from './peer/outgoing.ts';
 
 const message = { priority: rules.oneOf(priorities), traceparent: rules.text, compress: rules.flag };
-const handler = { roles: rules.list, limit: rules.any, lent: rules.flag, compress: rules.flag };
+const forPeers = {
+  accepts: (value: unknown) => rules.flag.accepts(value) || rules.callable.accepts(value),
+  expected: 'true, false or a function',
+};
+const handler = { roles: rules.list, limit: rules.any, lent: rules.flag, compress: forPeers };
 
 export const calls = new CallChecks('TRANSPORT_ARGUMENT_INVALID', {
   arguments: {

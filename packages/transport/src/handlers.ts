@@ -60,8 +60,8 @@ export interface HandlerOptions {
    * may keep its bytes.
    */
   readonly lent?: boolean | undefined;
-  /** Large answers are compressed, where both sides have compression on. Default: no. */
-  readonly compress?: boolean | undefined;
+  /** Large answers are compressed, where both sides have compression on. A function says for which peers. Default: no. */
+  readonly compress?: boolean | ((peer: string) => boolean) | undefined;
 }
 
 export interface Registration<H> {
@@ -71,7 +71,7 @@ export interface Registration<H> {
   readonly limit: TokenBuckets | null;
   /** Its bytes are valid only until it returns: the option `lent`. */
   readonly borrows: boolean;
-  readonly compresses: boolean;
+  readonly compresses: (peer: string) => boolean;
 }
 
 /** Why a message or stream reaches no handler. */
@@ -106,7 +106,7 @@ export class Handlers<H> {
       isAllowed: { node: roles.includes('node'), client: roles.includes('client') },
       limit: limit === undefined ? null : new TokenBuckets(limit, this.#bucketsMax),
       borrows: lent,
-      compresses: compress,
+      compresses: typeof compress === 'function' ? compress : () => compress,
     });
   }
 

@@ -14,6 +14,7 @@ export class MemberDirectory {
   readonly #configured: Readonly<Record<string, Address>>;
   readonly #prefersConfigured: boolean;
   readonly #learned = new Map<string, Address>();
+  readonly #datacenters = new Map<string, string>();
   /** Nodes that were unreachable at their preferred address, and are dialled at the other one. */
   readonly #atOther = new Set<string>();
   /** Provides relays to nodes; null: relays are off. */
@@ -32,6 +33,9 @@ export class MemberDirectory {
   get nodes(): readonly string[] {
     return [...new Set([...Object.keys(this.#configured), ...this.#learned.keys()])];
   }
+
+  /** `''`: not known. */
+  readonly datacenterOf = (nodeId: string): string => this.#datacenters.get(nodeId) ?? '';
 
   lookup(nodeId: string): Place | undefined {
     const address = this.#addressOf(nodeId);
@@ -59,6 +63,7 @@ export class MemberDirectory {
   /** A dead member keeps its address: gossip may be wrong, and a voter must stay reachable. */
   learn({ type, member }: MembershipChange): void {
     if (member === null) return;
+    if (type === 'Reaped') this.#datacenters.delete(member.id);
     if (type === 'Left' || type === 'Reaped') this.#learned.delete(member.id);
     else this.#learnMember(member);
   }
@@ -81,6 +86,7 @@ export class MemberDirectory {
   }
 
   #learnMember({ id, tags }: MemberView): void {
+    this.#datacenters.set(id, tags[tagNames.datacenter] ?? '');
     const address = splitAddress(tags[tagNames.transport] ?? '');
     if (address === null || address.port === 0) return;
     const known = this.#learned.get(id);
@@ -89,3 +95,15 @@ export class MemberDirectory {
     this.#learned.set(id, address);
   }
 }
+
+/** Whether a node is in another datacenter than this one. */
+export type IsFar = (nodeId: string) => boolean;
+
+/** Undefined where this node names no datacenter: then none is far. */
+export const farFrom = (own: string, datacenterOf: (nodeId: string) => string): IsFar | undefined =>
+  own === ''
+    ? undefined
+    : (nodeId) => {
+        const other = datacenterOf(nodeId);
+        return other !== own && other !== '';
+      };

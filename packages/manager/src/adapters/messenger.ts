@@ -2,17 +2,24 @@ import type { Transport } from '@cluster/transport';
 import type { MessengerComponent, SendOptions } from '../components.ts';
 import { managerError } from '../errors.ts';
 import { type MetricsRegistry, withFirstAbort } from '@cluster/core';
+import { controlTypeIds, messageTypeIds } from '../messages/messages.ts';
+import type { IsFar } from './directory.ts';
 import type { Loopback } from './loopback.ts';
+
+/** Statements and rows. Not sessions and messages of the application: the compressed length could give away a secret in them. */
+const compressible: ReadonlySet<number> = new Set([messageTypeIds.Query, controlTypeIds.rows]);
 
 /**
  * @param scope label of the transport's series in the registry.
  * @param loopback delivers messages of a node to itself; null for a client.
+ * @param isFar statements and rows for these nodes are compressed, where the transport finds that it pays.
  */
 export function messengerComponent(
   transport: Transport,
   registry: MetricsRegistry,
   scope: Readonly<Record<string, string>>,
   loopback: Loopback | null = null,
+  isFar?: IsFar,
 ): MessengerComponent {
   const connected = new Set(
     transport
@@ -63,14 +70,15 @@ export function messengerComponent(
     address: transport.local,
     requestTimeoutMs,
     handle: (typeId, roles, handler, { lent } = { lent: false }) => {
-      transport.handle(typeId, handler, { roles, lent });
+      transport.handle(typeId, handler, { roles, lent, compress: compressible.has(typeId) && isFar });
       loopback?.handle(typeId, roles, handler);
     },
     request: (to, typeId, bytes, { failFast, priority, signal, timeoutMs, traceparent }) => {
       if (loopback?.isFor(to) === true)
         return loopback.request(typeId, bytes, { signal, timeoutMs: timeoutMs ?? requestTimeoutMs });
-      const isPlain = (priority ?? signal ?? timeoutMs ?? traceparent) === undefined;
-      const options = isPlain ? undefined : { priority, signal, timeoutMs, traceparent };
+      const compress = isFar?.(to) === true ? compressible.has(typeId) : undefined;
+      const isPlain = (priority ?? signal ?? timeoutMs ?? traceparent ?? compress) === undefined;
+      const options = isPlain ? undefined : { priority, signal, timeoutMs, traceparent, compress };
       const answer =
         failFast === true
           ? requestOrLose(to, typeId, bytes, options)

@@ -33,7 +33,7 @@ import { tagNames } from '../members/node-info.ts';
 import { messageCodecHash } from '../messages/codec.ts';
 import type { ReplicaMap } from '../types.ts';
 import { balancerComponent } from './balancer.ts';
-import { MemberDirectory } from './directory.ts';
+import { farFrom, MemberDirectory } from './directory.ts';
 import { Logs } from './logs.ts';
 import { Loopback } from './loopback.ts';
 import { membershipComponent } from './membership.ts';
@@ -145,7 +145,15 @@ async function openNode(
     );
     closers.push(() => transport.stop());
     const { tracing } = parts;
-    const plain = messengerComponent(transport, metrics, scopes.transport, new Loopback(nodeId, clock));
+    const { datacenterOf } = directory;
+    const isFar = farFrom(config.datacenter, datacenterOf);
+    const plain = messengerComponent(
+      transport,
+      metrics,
+      scopes.transport,
+      new Loopback(nodeId, clock),
+      isFar,
+    );
     const fair =
       ports.nextTurn === undefined ? plain : withClientTurns(plain, new ClientTurns(clock, ports.nextTurn));
     const messenger = tracing === undefined ? fair : tracedMessenger(fair, tracing);
@@ -173,7 +181,7 @@ async function openNode(
       ports,
       folder,
       hasLog,
-      channel: raftChannel(transport),
+      channel: raftChannel(transport, isFar),
       onError,
     });
     const { ownLogs, opened } =
@@ -242,6 +250,7 @@ async function openNode(
       revocations,
       balancer: balancerComponent(balancer, paths, clock),
       paths,
+      datacenterOf,
       release: async () => {
         await endBackups?.();
         await folder.release();
@@ -315,6 +324,7 @@ function membershipSettings(
     label: config.clusterName,
     // The name belongs to the process that the transport admits by its certificate: see introductions.ts.
     nameConflict: 'report',
+    datacenterTag: tagNames.datacenter,
     ...config.swim,
     name: nodeId,
     // Gossip only binds to addresses; only seeds may be names.

@@ -5,10 +5,16 @@
 import type { RaftChannel } from '@cluster/raft';
 import type { Transport } from '@cluster/transport';
 import { controlTypeIds } from '../messages/messages.ts';
+import type { IsFar } from './directory.ts';
 
-export function raftChannel(transport: Pick<Transport, 'handle' | 'post' | 'onEvent'>): RaftChannel {
+/** @param isFar entries and snapshots for these nodes are compressed, where the transport finds that it pays. */
+export function raftChannel(
+  transport: Pick<Transport, 'handle' | 'post' | 'onEvent'>,
+  isFar?: IsFar,
+): RaftChannel {
   return {
-    send: (to, bytes) => void transport.post(to, controlTypeIds.raft, bytes, { priority: 'High' }),
+    send: (to, bytes) =>
+      void transport.post(to, controlTypeIds.raft, bytes, { priority: 'High', compress: isFar?.(to) }),
     onMessage: (receive) =>
       transport.handle(
         controlTypeIds.raft,

@@ -42,6 +42,8 @@ export interface NodeSessionsOptions {
   readonly timeoutMs: number;
   readonly members: () => readonly MemberView[];
   readonly node: (id: string) => NodeInfo;
+  /** `''`: not known. */
+  readonly datacenterOf?: ((id: string) => string) | undefined;
   /** Replicated logs of this node. */
   readonly groups: () => readonly RestartGroup[];
   readonly transactions: () => { readonly count: number; readonly oldestMs: number };
@@ -71,7 +73,9 @@ export class NodeSessions {
     const { nodeId, clock, tracer, coordination, messenger, config, lifeTtlMs, timeoutMs, onBug } = options;
     const { records, lease, controlStore } = coordination;
     const shared = { nodeId, clock, tracer, records, lease, controlStore, onBug };
-    const { idleMs } = config;
+    const { idleMs, followCallers = true, copyAt } = config;
+    const datacenterOf = followCallers ? options.datacenterOf : undefined;
+    const homes = datacenterOf && { datacenterOf, copyAt };
     const copySilenceMs = Math.max(100, lifeTtlMs / 8);
     // Answers to all requests from one read of a socket are sent together.
     const afterTurn = options.afterTurn ?? ((run: () => void) => void clock.setTimer(0, run));
@@ -83,6 +87,7 @@ export class NodeSessions {
       channel,
       afterTurn,
       limits: { ownMax: config.max, bytesMax: config.bytesMax, idleMs, copySilenceMs },
+      homes: datacenterOf?.(nodeId) ? homes : undefined,
       onMoved: options.onMoved,
       onMigrated: options.onMigrated,
     });
@@ -107,6 +112,7 @@ export class NodeSessions {
       wallClock: options.wallClock,
       settleMs: lifeTtlMs * 2.5,
       gatherMs,
+      homes,
     }))
       coordination.addReconciler(reconciler);
     this.#agent = new RestartAgent({

@@ -52,6 +52,7 @@ export function openSessions({
     timeoutMs: config.queryTimeoutMs,
     members: () => components.membership.members(),
     node,
+    datacenterOf: components.datacenterOf,
     groups: () => {
       const { log: data, coordination: records } = runtime.components;
       const shards = runtime.shardLogs.logs.map((shard, at) => [`shard ${at + 1}`, shard] as const);

@@ -178,6 +178,10 @@ export type ManagerConfigInput = {
     bytesMax?: NonNullable<ManagerConfigInputValues['sessions']>['bytesMax'];
     /** How long a session stays open without a request. Default `3600000` ms, 60000 to 604800000. */
     idleMs?: NonNullable<ManagerConfigInputValues['sessions']>['idleMs'];
+    /** Moves sessions to the datacenter from which they are called most. Default: true. */
+    followCallers?: NonNullable<ManagerConfigInputValues['sessions']>['followCallers'];
+    /** Whether the copy of such a session is in that datacenter. Default: only if it was beside its owner before. `home`: calls stay in the datacenter. `elsewhere`: sessions survive its loss. */
+    copyAt?: NonNullable<ManagerConfigInputValues['sessions']>['copyAt'];
   } | undefined;
   /** Settings of the replicated log, see its reference. Default `{}`. */
   raft?: ManagerConfigInputValues['raft'];

@@ -124,7 +124,13 @@ export class InboundMessages {
       return this.#refuse(typeId, taken);
     }
     const message = isRequest
-      ? new InboundMessage(session, frame, taken.compresses, this.#local.closing, this.#answered)
+      ? new InboundMessage(
+          session,
+          frame,
+          taken.compresses(session.peer),
+          this.#local.closing,
+          this.#answered,
+        )
       : this.#oneWay(frame);
     message.cost = cost;
     let body = taken.borrows ? payload : retain(payload);
