@@ -1,15 +1,24 @@
 import { World } from '@cluster/sim';
 import { expect, it } from 'vitest';
-import { playDatacenters } from '../src/datacenters/datacenters-world.ts';
+import { type DatacentersSummary, playDatacenters } from '../src/datacenters/datacenters-world.ts';
+import { showDatacenters } from '../src/datacenters/show-datacenters.ts';
 
-it('a datacenter that is cut off stops nobody else, loses nothing, and writes again when it is back', async () => {
-  const world = new World({ seed: 3 });
-  const summary = await playDatacenters(world, 400);
-  expect(world.counters.snapshot()).toMatchObject({ partitions: 1 });
+it('demo --datacenters: one that is cut off stops nobody else, loses nothing, and writes again when it is back', async () => {
+  let text = '';
+  expect(await showDatacenters((more) => (text += more), true, { cutMs: 800, seed: 3 })).toBe(0);
+  const summary = JSON.parse(text) as DatacentersSummary;
   expect(summary).toMatchObject({ lost: 0 });
   expect(summary.writes).toBeGreaterThan(30);
-  expect(summary.nearShare).toBeGreaterThan(0.95);
+  expect(summary.nearShare).toBeGreaterThanOrEqual(0.99);
   // An election, and trips over the slow links.
   expect(summary.writesAgainMs).toBeLessThan(3000);
   expect(summary.backAgainMs).toBeLessThan(3000);
+});
+
+it.each([
+  ['ownMajority', 'a term has one leader'],
+  ['writesForgotten', 'nothing acknowledged is lost'],
+] as const)('the planted bug %s is found', async (bug, rule) => {
+  const plan = { cut: 'whole', beforeMs: 300, cutMs: 100, readEveryMs: 500, bug } as const;
+  await expect(playDatacenters(new World({ seed: 1 }), plan)).rejects.toThrow(rule);
 });

@@ -1,9 +1,9 @@
 /**
- * Three datacentres of two nodes each, far apart, with a client in each. One is cut off, and comes back. Whole nodes, as `create()` makes them, in
- * virtual time.
+ * Three datacenters of two nodes each, far apart, with a client in each. One is cut off, and comes back. Whole nodes, as `create()` makes them, in
+ * virtual time. The demo plays it once; `sim` plays it with other cuts, too.
  */
 import { simulatedManager } from '@cluster/manager/simulated';
-import type { NodePorts, OwnWorld, World } from '@cluster/sim';
+import type { Fault, NodePorts, OwnWorld, World } from '@cluster/sim';
 import { Tally } from '../manager/tally.ts';
 
 type Manager = ReturnType<typeof simulatedManager>;
@@ -20,9 +20,29 @@ const nodesOf = (datacenter: Datacenter): readonly string[] => [`${datacenter}1`
 const names = datacenters.flatMap(nodesOf);
 const datacenterOf = (name: string): string => name.slice(0, -1);
 
-const [writeEveryMs, readEveryMs] = [100, 25];
-const calmMs = 60_000;
+const writeEveryMs = 100;
+const calmMs = 20_000;
 const callTimeoutMs = 3000;
+
+/** How a datacenter is cut off: from both others, from one of them, or in one direction. */
+const cuts = {
+  whole: (inside, outside) => [{ type: 'partition', sides: [inside, outside] }],
+  fromOne: (inside, outside) => [
+    { type: 'partition', sides: [inside, outside.slice(0, 2)], isBridged: true },
+  ],
+  unheard: (inside, outside) => inside.flatMap((from) => outside.map((to) => ({ type: 'cut', from, to }))),
+  deaf: (inside, outside) => inside.flatMap((to) => outside.map((from) => ({ type: 'cut', from, to }))),
+} satisfies Record<string, (inside: readonly string[], outside: readonly string[]) => readonly Fault[]>;
+
+export interface DatacentersPlan {
+  readonly cut: keyof typeof cuts;
+  /** How long all are connected before the cut, and how long it lasts. */
+  readonly beforeMs: number;
+  readonly cutMs: number;
+  readonly readEveryMs: number;
+  /** A planted bug: the voters of a node are only itself and its neighbour, or a node forgets writes. */
+  readonly bug?: 'ownMajority' | 'writesForgotten';
+}
 
 /** What the clients saw. */
 export interface DatacentersSummary {
@@ -47,21 +67,23 @@ class Datacenters {
     readonly begunMs: number;
     readonly doneMs: number;
   }[] = [];
-  /** How long one is cut off, and how long all are connected before and after it. */
-  readonly #phaseMs: number;
+  readonly #plan: DatacentersPlan;
+  /** By term. */
+  readonly #leaders = new Map<number, string>();
   #written = 0;
   /** Whether each read was answered in the datacentre of its client. */
   readonly #reads: boolean[] = [];
   #underWay = 0;
   #isOpen = true;
 
-  constructor(world: World, phaseMs: number) {
+  constructor(world: World, plan: DatacentersPlan) {
     this.#world = world;
-    this.#phaseMs = phaseMs;
+    this.#plan = plan;
   }
 
   async play(): Promise<DatacentersSummary> {
-    const [world, phaseMs] = [this.#world, this.#phaseMs];
+    const world = this.#world;
+    const { cut, beforeMs, cutMs, bug } = this.#plan;
     for (const name of names) world.spawn(name, (ports) => this.#boot(ports), { down: true });
     for (const name of names) world.restart(name);
     for (const [a, b, roundTripMs] of roundTripsMs)
@@ -72,26 +94,43 @@ class Datacenters {
           world.setLink(other, one, options);
         }
     await world.settle(Promise.all([...this.#nodes.values()].map(({ manager }) => manager.start())));
-    await world.settle(this.#canWrite());
+    // Until a replica has the log, its reads have to go elsewhere.
+    await world.settle(Promise.all(names.map((name) => this.#writeAt(name))));
     for (const datacenter of datacenters) this.#ask(datacenter);
-    await world.pass(phaseMs);
-    const cutOff = world.prng.pick(datacenters) ?? 'east';
+    await world.pass(beforeMs);
+    // The cut that does most is that of the leader.
+    const [leader] = this.#checkLeaders();
+    const cutOff = datacenterOf(
+      leader !== undefined && world.prng.chance(0.5) ? leader : (world.prng.pick(names) ?? ''),
+    ) as Datacenter;
     const cutAtMs = world.nowMs;
     const others = names.filter((name) => datacenterOf(name) !== cutOff);
     world.schedule([
-      { atMs: 0, type: 'partition', sides: [[...nodesOf(cutOff)], others] },
-      { atMs: phaseMs, type: 'heal' },
+      ...cuts[cut](nodesOf(cutOff), world.prng.chance(0.5) ? others : others.toReversed()).map((fault) => ({
+        ...fault,
+        atMs: 0,
+      })),
+      { atMs: cutMs, type: 'heal' },
     ]);
-    await world.pass(2 * phaseMs);
-    this.#isOpen = false;
-    while (this.#underWay > 0) await world.pass(50);
-    await this.#settled();
+    await world.pass(cutMs);
+    if (bug === 'writesForgotten') this.#nodes.get('west2')?.tally.counts.clear();
     const againAfter = (ms: number, isMeant: (from: Datacenter) => boolean): number =>
       Math.min(
         ...this.#acknowledged
           .filter(({ begunMs, from }) => begunMs >= ms && isMeant(from))
           .map(({ doneMs }) => doneMs - ms),
       );
+    await this.#until('every datacenter writes again', () =>
+      datacenters.filter((one) => againAfter(cutAtMs + cutMs, (from) => from === one) === Infinity),
+    );
+    this.#isOpen = false;
+    await this.#until('every call ends', () => (this.#underWay > 0 ? [`${this.#underWay} are open`] : []));
+    await this.#until('nothing acknowledged is lost', () => this.#lost());
+    await this.#until('there is one leader in the end', () => {
+      const leaders = this.#checkLeaders();
+      return leaders.length === 1 ? [] : [`${leaders.length} nodes lead`];
+    });
+    world.counters.add('leaderChanges', this.#leaders.size - 1);
     return {
       cutOff,
       writes: this.#acknowledged.length,
@@ -99,7 +138,7 @@ class Datacenters {
       reads: this.#reads.length,
       nearShare: this.#reads.filter(Boolean).length / this.#reads.length,
       writesAgainMs: againAfter(cutAtMs, (from) => from !== cutOff),
-      backAgainMs: againAfter(cutAtMs + phaseMs, (from) => from === cutOff),
+      backAgainMs: againAfter(cutAtMs + cutMs, (from) => from === cutOff),
     };
   }
 
@@ -109,15 +148,19 @@ class Datacenters {
     const join = names
       .filter((other) => other !== name)
       .map((other) => `${this.#world.addressOf(other)}:7946`);
-    const config = { voters: names, join, datacenter: datacenterOf(name) };
+    const datacenter = datacenterOf(name) as Datacenter;
+    const voters = this.#plan.bug === 'ownMajority' ? [...nodesOf(datacenter)] : names;
+    const config = { voters, join, datacenter };
     this.#nodes.set(name, { manager: simulatedManager(ports, { database: tally, config }), tally });
     return {};
   }
 
-  async #canWrite(): Promise<void> {
-    const { manager } = this.#nodes.get('east1') ?? {};
+  async #writeAt(name: string): Promise<void> {
+    const { manager } = this.#nodes.get(name) ?? {};
     for (;;) {
-      const first = await manager?.query('first', { timeoutMs: callTimeoutMs }).catch(() => null);
+      const first = await manager
+        ?.query(`first at ${name} ${++this.#written}`, { timeoutMs: callTimeoutMs })
+        .catch(() => null);
       if (first) return;
       await this.#world.wait(100);
     }
@@ -149,22 +192,22 @@ class Datacenters {
       isNear()
         .then((near) => void this.#reads.push(near))
         .catch(() => undefined);
-      if (this.#isOpen) world.after(world.prng.exponential(readEveryMs), read);
+      if (this.#isOpen) world.after(world.prng.exponential(this.#plan.readEveryMs), read);
     };
     write();
     read();
   }
 
-  #checkLeaders(): void {
-    const terms = new Map<number, string>();
-    for (const [name, { manager }] of this.#nodes) {
+  /** @returns the nodes that believe to lead. */
+  #checkLeaders(): readonly string[] {
+    return [...this.#nodes].flatMap(([name, { manager }]) => {
       const { role, term } = manager.leadership.status();
-      if (role !== 'leader') continue;
-      const other = terms.get(term);
-      if (other !== undefined)
-        this.#world.fail('a term has one leader', `${other} and ${name} lead term ${term}`);
-      terms.set(term, name);
-    }
+      if (role !== 'leader') return [];
+      const other = this.#leaders.get(term) ?? name;
+      if (other !== name) this.#world.fail('a term has one leader', `${other} and ${name} lead term ${term}`);
+      this.#leaders.set(term, name);
+      return [name];
+    });
   }
 
   #lost(): readonly string[] {
@@ -173,23 +216,30 @@ class Datacenters {
     );
   }
 
-  async #settled(): Promise<void> {
-    for (let waitedMs = 0; this.#lost().length > 0; waitedMs += 500) {
-      if (waitedMs >= calmMs)
-        return this.#world.fail('nothing acknowledged is lost', this.#lost().join(', '));
-      await this.#world.pass(500);
+  /** Waits until nothing is left that breaks the rule. */
+  async #until(rule: string, left: () => readonly string[]): Promise<void> {
+    for (let waitedMs = 0; left().length > 0; waitedMs += 50) {
+      if (waitedMs >= calmMs) this.#world.fail(rule, left().join(', '));
+      await this.#world.pass(50);
     }
   }
 }
 
-export const playDatacenters = (world: World, phaseMs: number): Promise<DatacentersSummary> =>
-  new Datacenters(world, phaseMs).play();
+export const playDatacenters = (world: World, plan: DatacentersPlan): Promise<DatacentersSummary> =>
+  new Datacenters(world, plan).play();
 
 export default {
   run: async (world) => {
-    const { writes, reads } = await playDatacenters(world, 500 + 1500 * world.prng.float());
+    const { prng } = world;
+    const { writes, reads } = await playDatacenters(world, {
+      cut: prng.pick(['whole', 'whole', 'fromOne', 'unheard', 'deaf'] as const) ?? 'whole',
+      beforeMs: 200 * prng.float(),
+      // Most cuts last for about one election. A few last until the members afar are held dead.
+      cutMs: (prng.chance(0.01) ? 20_000 : 1000) * prng.float(),
+      readEveryMs: 500,
+    });
     world.counters.add('writes', writes);
     world.counters.add('reads', reads);
   },
-  mustHappen: ['writes', 'reads'],
+  mustHappen: ['writes', 'reads', 'leaderChanges', 'partitions', 'cuts'],
 } satisfies OwnWorld;

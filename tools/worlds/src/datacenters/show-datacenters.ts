@@ -1,25 +1,36 @@
-/** `demo --datacenters`: plays the world of three datacentres once, and says what its clients saw. */
+/** `demo --datacenters`: plays the world of three datacenters once, and says what its clients saw. */
 import { systemRandom } from '@cluster/core/node';
 import { World } from '@cluster/sim';
 import { type DatacentersSummary, playDatacenters } from './datacenters-world.ts';
 
-const phaseMs = 5000;
 /** The share of reads that has to be answered nearby. */
-const nearMin = 0.95;
+const nearMin = 0.99;
 
-/** @returns the exit code: 1 when a write was lost, or reads did not stay near. */
-export async function showDatacenters(out: (text: string) => void, json: boolean): Promise<number> {
+/**
+ * @param cutMs how long a datacenter is cut off, and how long all are connected before.
+ * @returns the exit code: 1 when a write was lost, or reads did not stay near.
+ */
+export async function showDatacenters(
+  out: (text: string) => void,
+  json: boolean,
+  { cutMs = 5000, seed = systemRandom.u32() } = {},
+): Promise<number> {
   if (!json)
     out(
       'Three datacenters of two nodes: east and west are 30 ms apart, west and north 80, east and north 120.\n',
     );
-  const summary = await playDatacenters(new World({ seed: systemRandom.u32() }), phaseMs);
-  out(json ? `${JSON.stringify(summary)}\n` : summaryText(summary));
+  const summary = await playDatacenters(new World({ seed }), {
+    cut: 'whole',
+    beforeMs: cutMs,
+    cutMs,
+    readEveryMs: 25,
+  });
+  out(json ? `${JSON.stringify(summary)}\n` : summaryText(summary, cutMs));
   return summary.lost === 0 && summary.nearShare >= nearMin ? 0 : 1;
 }
 
-const summaryText = (summary: DatacentersSummary): string => `
-${summary.cutOff} was cut off for ${phaseMs / 1000} s, and came back.
+const summaryText = (summary: DatacentersSummary, cutMs: number): string => `
+${summary.cutOff} was cut off for ${cutMs / 1000} s, and came back.
 
   lost writes              ${summary.lost} of ${summary.writes}
   reads answered nearby    ${(100 * summary.nearShare).toFixed(1)}% of ${summary.reads}
