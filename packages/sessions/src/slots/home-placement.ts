@@ -25,8 +25,7 @@ export function moveSlots(input: PlacementInput, policy: HomePolicy, movesMax: n
   }
   const moves: Placement[] = [];
   for (const [slot, held] of slots.entries()) {
-    const near = leasesAt.get(held?.value.home);
-    const next = held && near ? wanted(slot, held, near, targets, policy) : null;
+    const next = held && leasesAt.has(held.value.home) ? wanted(slot, held, targets, policy) : null;
     if (held === undefined || next === null) continue;
     const record = { ...held.value, next };
     if (moves.push({ slot, revision: held.revision, record, orphanOf: null, isLost: false }) === movesMax)
@@ -43,24 +42,28 @@ export function moveSlots(input: PlacementInput, policy: HomePolicy, movesMax: n
   return moves;
 }
 
-/** Null: owner and copy are where they belong. @param near the targets in the slot's home. */
+/** Null: owner and copy are where they belong. */
 function wanted(
   slot: number,
-  { value: { owner, copy }, revision }: Held<SlotRecord>,
-  near: readonly string[],
+  { value: { owner, copy, home }, revision }: Held<SlotRecord>,
   targets: readonly string[],
   { datacenterOf, copyAt }: HomePolicy,
 ): SlotRecord['next'] {
-  // A lease that is not a target yet keeps what it has.
-  if (copy === null || !targets.includes(owner) || !targets.includes(copy)) return null;
+  if (copy === null) return null;
+  const placeOf = (lease: string): string => datacenterOf(nodeOfLease(lease));
   // Owner and copy have the state already. Others take turns, so that one which the owner cannot reach is not chosen for ever.
-  const oneOf = (leases: readonly string[]): string | undefined =>
-    [owner, copy].find((lease) => leases.includes(lease)) ?? leases[(slot + revision) % leases.length];
-  const nextOwner = oneOf(near) as string;
-  const others = targets.filter((lease) => lease !== nextOwner);
-  const wasNear = datacenterOf(nodeOfLease(owner)) === datacenterOf(nodeOfLease(copy));
-  const isCopyAtHome = copyAt === undefined ? wasNear : copyAt === 'home';
-  const fitting = others.filter((lease) => near.includes(lease) === isCopyAtHome);
-  const nextCopy = oneOf(fitting) ?? oneOf(others) ?? copy;
+  const oneOf = (holders: readonly string[], fits: (lease: string) => boolean): string | undefined => {
+    const others = targets.filter(fits);
+    return holders.find(fits) ?? others[(slot + revision) % others.length];
+  };
+  const nextOwner = oneOf(
+    targets.includes(copy) ? [owner, copy] : [owner],
+    (lease) => placeOf(lease) === home,
+  );
+  if (nextOwner === undefined) return null;
+  const isCopyAtHome = copyAt === undefined ? placeOf(owner) === placeOf(copy) : copyAt === 'home';
+  const fitsCopy = (lease: string): boolean =>
+    lease !== nextOwner && (placeOf(lease) === home) === isCopyAtHome;
+  const nextCopy = oneOf([owner, copy], fitsCopy) ?? (nextOwner === owner ? copy : owner);
   return nextOwner === owner && nextCopy === copy ? null : { owner: nextOwner, copy: nextCopy };
 }

@@ -1,5 +1,5 @@
 /** Tests sessions, with callers at all nodes, and a few slots that are moved on purpose and by failures. */
-import { nodeLeaseRecord, nodeOfLease } from '@cluster/leases';
+import { failoverRecord, nodeLeaseRecord, nodeOfLease } from '@cluster/leases';
 import { NodeReplacement } from '@cluster/manager/sessions';
 import {
   type AnswerEpochs,
@@ -270,13 +270,18 @@ class SessionsPart implements Part {
       if (this.#listeners.get(id)?.lacks(text) === true)
         return `${text} was answered, and nobody has heard it`;
     const { records } = this.#frame.truth;
+    // A node that has lost a lease may get no slots for a long time.
+    const failed = records
+      .read([failoverRecord.prefix])
+      .entries.map(({ key }) => nodeOfLease(failoverRecord.nameOf(key) ?? ''));
+    const steady = [...this.#processes.keys()].filter((name) => !failed.includes(name));
     for (let slot = 0; slot < slotCount; slot++) {
       const entry = records.get(slotRecord.key(slot));
       if (entry === undefined) return `slot ${slot} has no owner`;
       const { owner, copy, next, home } = slotRecord.decode(entry);
       if (next !== null) return `slot ${slot} is on its way`;
       const isAtHome = (name: string): boolean => datacenterOf(name) === home;
-      if ([...this.#processes.keys()].some(isAtHome) && !isAtHome(nodeOfLease(owner)))
+      if (steady.some(isAtHome) && !isAtHome(nodeOfLease(owner)))
         return `slot ${slot} is at ${owner}, and is called from ${home}`;
       for (const lease of [owner, copy])
         if (
