@@ -414,29 +414,24 @@ it('connect() goes on trying while no node answers yet', async () => {
   door.close();
 });
 
-it('log entries are compressed for other datacenters only', async () => {
-  const places = { n1: 'east', n2: 'east', n3: 'west' };
-  const voters = Object.keys(places);
+it.each([
+  ['west', true],
+  ['east', false],
+])('log entries between east and %s are compressed: %s', async (place, isCompressed) => {
   // Without this setting, the transport waits until it has measured a slow path.
   const messaging = { compression: 'deflate', drainTimeoutMs: 100 } as const;
-  const nodes = await Promise.all(
-    Object.entries(places).map(([id, datacenter]) => makeNode(id, { voters, datacenter, messaging })),
-  );
-  const [first, second, far] = nodes as [Node, Node, Node];
-  const expanded = ({ manager }: Node): number =>
-    Number(/^cluster_messages_expanded_total\S* (\d+)/m.exec(manager.prometheus())?.[1]);
+  const voters = ['n1', 'n2'];
+  const nodes = await Promise.all([
+    makeNode('n1', { voters, messaging, datacenter: 'east' }),
+    makeNode('n2', { voters, messaging, datacenter: place }),
+  ]);
+  const [first, second] = nodes;
   await Promise.all(nodes.map(({ manager }) => manager.start()));
-  const write = async (key: string): Promise<void> => void (await first.manager.query(`SET ${key} 1`));
-  const seeds = [formatAddress(first.manager.gossipAddress)];
-  const [before, after] = ['a'.repeat(8000), 'b'.repeat(8000)];
-  await second.manager.joinCluster(seeds);
-  await write(before);
-  expect([first, second].map(expanded)).toEqual([0, 0]);
-  await far.manager.joinCluster(seeds);
-  await until(() => nodes.every(({ manager }) => manager.getAliveMembers().length === 3), 'all see three');
-  await write(after);
-  await until(() => far.database.values.has(before) && far.database.values.has(after), 'the third has both');
-  expect(expanded(far)).toBeGreaterThan(0);
+  await second.manager.joinCluster([formatAddress(first.manager.gossipAddress)]);
+  await until(() => nodes.some(({ manager }) => manager.leadership.isLeader), 'one leads');
+  await leaderOf(nodes).manager.query(`SET ${'a'.repeat(8000)} 1`);
+  const compressed = /^cluster_messages_compressed_total\S* [1-9]/m;
+  expect(nodes.some(({ manager }) => compressed.test(manager.prometheus()))).toBe(isCompressed);
 });
 
 describe('a session', () => {

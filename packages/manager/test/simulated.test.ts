@@ -1,4 +1,5 @@
 // Whole nodes in virtual time, as people test their services: see docs/guides/simulate.md.
+import { counter } from '@cluster/sessions/testing';
 import { World } from '@cluster/sim';
 import { encode, rejection } from '@cluster/sim/testing';
 import { KvDatabase } from '@cluster/transactions/testing';
@@ -49,6 +50,25 @@ it('a simulated node holds quorum while it is with most others', async () => {
   world.partition([['n1', 'n2'], ['n3']]);
   await world.pass(9000);
   expect(held()).toEqual([true, true, false]);
+});
+
+it('the names of datacenters are enough for sessions to follow their callers, and for gossip to wait longer', async () => {
+  // Few heartbeats, so that a minute passes quickly.
+  const raft = { heartbeatMs: 400, electionTimeoutMinMs: 1200, electionTimeoutMaxMs: 2000 };
+  const { world, managers, events } = await cluster({ raft });
+  const [, , south] = managers;
+  for (const { sessions } of managers) sessions.serve(counter);
+  const ownerAfterCall = async (): Promise<string | undefined> => {
+    await world.settle(south.sessions.call('basket', encode('1')));
+    return (await world.settle(south.sessions.get('basket')))?.ownerId;
+  };
+  expect(await ownerAfterCall()).not.toBe('n3');
+  while ((await ownerAfterCall()) !== 'n3' && world.nowMs < 100_000) await world.pass(500);
+  expect(await ownerAfterCall()).toBe('n3');
+
+  for (const name of ['n1', 'n2']) world.setLink('n3', name, { delayMinMs: 2000, delayMeanMs: 2001 });
+  await world.pass(6000);
+  expect(events.filter(({ type }) => type === 'Suspect')).toEqual([]);
 });
 
 it('a simulated node has shards, and transactions over them', async () => {

@@ -1,7 +1,7 @@
 /** What memberlist promises of membership, and what we add, each as a sentence; a core driven by hand, no network. */
 import { describe, expect, it } from 'vitest';
 import type { Message, PeerRecord } from '../src/core/messages.ts';
-import { encodeMessage } from '../src/wire.ts';
+import { encodeMessage, encodeTags } from '../src/wire.ts';
 import { addressOf, alive, CoreRig, dead, killed, noBytes, peer, suspect, vsn } from './core-rig.ts';
 
 const others = ['a', 'b', 'c', 'd'];
@@ -1160,24 +1160,40 @@ describe('a checkpoint', () => {
     expect(rig.core.checkpoint().length).toBeGreaterThan(rig.core.checkpointBytes);
   });
 
-  it('restored in a fresh core goes on exactly alike', () => {
-    const rig = CoreRig.with(others, { pushPullPeriodMs: 3000, reconnectPeriodMs: 4000 });
-    rig.hear(suspect('a'), ...killed('b'), alive('n', 3, { meta: Uint8Array.of(1) }), suspect('me', 2));
-    rig.hear({ type: 'indirectPing', seqNo: 5, target: addressOf('t'), node: 't', nack: true, source: null });
-    rig.input({ type: 'JOIN', join: 1, seeds: [addressOf('s')] });
-    rig.run(1700);
-    const copy = new CoreRig({ pushPullPeriodMs: 3000, reconnectPeriodMs: 4000 }, 99);
-    copy.core.restore(rig.core.checkpoint());
-    copy.nowMs = rig.nowMs;
-    copy.answering = false;
-    for (const [timer, dueMs] of rig.timers) (copy.timers as Map<string, number>).set(timer, dueMs);
-    rig.take();
-    for (const it of [rig, copy]) {
-      it.hear(suspect('c', 1, 'x'), { ...alive('d', 2), vsn });
-      it.run(15_000);
-    }
-    const said = rig.take();
-    expect(said.length).toBeGreaterThan(50);
-    expect(copy.take()).toEqual(said);
-  });
+  it.each([{}, { datacenterTag: 'dc' }])(
+    'restored in a fresh core goes on exactly alike, with %o',
+    (more) => {
+      const config = { pushPullPeriodMs: 3000, reconnectPeriodMs: 4000, ...more };
+      const rig = CoreRig.with(others, config);
+      rig.input({ type: 'TAGS_SET', meta: encodeTags({ dc: 'east' }) });
+      rig.hear(...['w1', 'w2', 'w3'].map((name) => alive(name, 1, { meta: encodeTags({ dc: 'west' }) })));
+      rig.answering = true;
+      rig.run(8000);
+      rig.answering = false;
+      rig.hear(suspect('a'), ...killed('b'), alive('n', 3, { meta: Uint8Array.of(1) }), suspect('me', 2));
+      rig.hear({
+        type: 'indirectPing',
+        seqNo: 5,
+        target: addressOf('t'),
+        node: 't',
+        nack: true,
+        source: null,
+      });
+      rig.input({ type: 'JOIN', join: 1, seeds: [addressOf('s')] });
+      rig.run(1700);
+      const copy = new CoreRig(config, 99);
+      copy.core.restore(rig.core.checkpoint());
+      copy.nowMs = rig.nowMs;
+      copy.answering = false;
+      for (const [timer, dueMs] of rig.timers) (copy.timers as Map<string, number>).set(timer, dueMs);
+      rig.take();
+      for (const it of [rig, copy]) {
+        it.hear(suspect('c', 1, 'x'), { ...alive('d', 2), vsn });
+        it.run(15_000);
+      }
+      const said = rig.take();
+      expect(said.length).toBeGreaterThan(50);
+      expect(copy.take()).toEqual(said);
+    },
+  );
 });
