@@ -35,7 +35,7 @@ const examplesOf = (page: string): readonly Example[] =>
     exampleOf(page, code),
   );
 
-const examples = ['README.md', ...guides].flatMap(examplesOf);
+const examples = ['README.md', 'packages/swim/TWO-POOLS.md', ...guides].flatMap(examplesOf);
 
 /** The examples on the pages of the main classes are one program. */
 const classes: Example = exampleOf(classExamples, readFileSync(join(root, classExamples), 'utf8'));
