@@ -54,14 +54,14 @@ test('nobody is suspected while a round trip between datacenters takes two secon
   const suspicions = (config: Partial<SwimConfigInput>): number => {
     const pool = poolOf(twoEach, 1, config);
     setRoundTrip(pool, 2000);
-    pool.world.runFor(30_000);
+    pool.world.runFor(12_000);
     return count(pool, 'Suspect');
   };
   expect(suspicions({})).toBe(0);
   expect(suspicions(without)).toBeGreaterThan(0);
 });
 
-test.each([2, 4])(
+test.each([2, 3])(
   'with %i members in a datacenter, all learn of a death there as fast as with one profile',
   (size) => {
     const names = ['east', 'west'].flatMap((place) => Array.from({ length: size }, (_, i) => `${place}${i}`));

@@ -19,6 +19,6 @@ it.each([
   ['ownMajority', 'a term has one leader'],
   ['writesForgotten', 'nothing acknowledged is lost'],
 ] as const)('the planted bug %s is found', async (bug, rule) => {
-  const plan = { cut: 'whole', beforeMs: 300, cutMs: 100, readEveryMs: 500, bug } as const;
+  const plan = { cut: 'whole', beforeMs: 300, cutMs: 100, readEveryMs: 500, calmMs: 1500, bug } as const;
   await expect(playDatacenters(new World({ seed: 1 }), plan)).rejects.toThrow(rule);
 });

@@ -21,7 +21,6 @@ const names = datacenters.flatMap(nodesOf);
 const datacenterOf = (name: string): string => name.slice(0, -1);
 
 const writeEveryMs = 100;
-const calmMs = 20_000;
 const callTimeoutMs = 3000;
 
 /** How a datacenter is cut off: from both others, from one of them, or in one direction. */
@@ -40,6 +39,8 @@ export interface DatacentersPlan {
   readonly beforeMs: number;
   readonly cutMs: number;
   readonly readEveryMs: number;
+  /** How long it may take after the cut until all is well. Default 20 s. */
+  readonly calmMs?: number;
   /** A planted bug: the voters of a node are only itself and its neighbour, or a node forgets writes. */
   readonly bug?: 'ownMajority' | 'writesForgotten';
 }
@@ -219,7 +220,7 @@ class Datacenters {
   /** Waits until nothing is left that breaks the rule. */
   async #until(rule: string, left: () => readonly string[]): Promise<void> {
     for (let waitedMs = 0; left().length > 0; waitedMs += 50) {
-      if (waitedMs >= calmMs) this.#world.fail(rule, left().join(', '));
+      if (waitedMs >= (this.#plan.calmMs ?? 20_000)) this.#world.fail(rule, left().join(', '));
       await this.#world.pass(50);
     }
   }
