@@ -245,7 +245,12 @@ function identityChecks({
     const names = odd.map(({ nodeId }) => nodeId).join(', ');
     // A node whose log differs from most others is in the wrong log itself.
     const isOdd = 2 * odd.length > voters.length;
-    const advice = isOdd ? 'this node is in the wrong one' : 'stop them, and remove their data';
+    // After a recovery, those who have no vote here are the lost nodes, and this one may have the only good copy.
+    const isOutvoted = odd.every(({ nodeId }) => voters.includes(nodeId));
+    const ofOdd = isOutvoted
+      ? 'this node is in the wrong one'
+      : 'find out which one counts, and stop the other side';
+    const advice = isOdd ? ofOdd : 'stop them, and remove their data';
     fail('strangers', `the log of ${names} is another one: ${advice}`, isOdd);
   }
   const behind = followers.filter(

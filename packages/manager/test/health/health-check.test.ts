@@ -123,6 +123,11 @@ describe('a node is not ready, and says why', () => {
       /^strangers: the log of n2, n3 is another one: this node is in the wrong one$/,
     ],
     [
+      'it was recovered alone, and a lost node is back with the old log',
+      { log: { ...log, status: { ...status, voters: ['n1'], strangers: [foreignMember('n2')] } } },
+      /^strangers: the log of n2 is another one: find out which one counts, and stop the other side$/,
+    ],
+    [
       'it may not act for the cluster',
       { quorum: { holdsQuorum: false, partition: 'downed', missing: ['n2'] } },
       /^partition: may not act for the cluster \(downed, without n2\)$/,

@@ -73,12 +73,12 @@ function problems({ id, state, votes, health }: NodeStatus, hasMajority: boolean
 
 const lookAgainMs = 500;
 
-/** A node that has just been started has yet to find the others. */
+/** A node that has just been started has yet to find the others. They may still know it from before. */
 async function untilMember(id: string, data: string, timeout: number, say: Context['err']): Promise<void> {
   const { askRunning } = await import('@cluster/manager/node');
   for (let waitedMs = 0; waitedMs < 1000 * timeout; waitedMs += lookAgainMs) {
     const { nodes } = JSON.parse(await askRunning(data, '/status')) as ClusterStatus;
-    if (nodes.some((node) => node.id === id)) return;
+    if (nodes.some((node) => node.id === id && node.health !== null)) return;
     if (waitedMs === 0) say(line`${id} is no member yet: start it with --join`);
     await setTimeout(lookAgainMs);
   }
