@@ -1,6 +1,6 @@
 /**
  * Finds the home of each slot that this node owns: the datacenter from which its sessions are called most. The owner only writes the home into
- * the slot's record. The lease controller moves the slot (decision 0041).
+ * the slot's record. The lease controller moves the slot (decision 0035).
  *
  * A datacenter becomes the home when it makes twice as many calls as any other, and stays it until another one makes as many. Either has to be
  * seen at several looks in a row, so that neither chance nor a burst moves a slot.
