@@ -627,13 +627,17 @@ export class PortableManager implements AsyncDisposable {
     await writeBackup(path, backupOf({ log, shards }, options.signal));
   }
 
+  /** Forgets an unfinished rolling restart. */
+  rollingRestart(options: CallOptions & { readonly abandon: true }): Promise<void>;
   /**
    * Restarts all nodes with your function, one after another. A node goes down when the cluster can do without it, and after it has
    * given away what it owns. The next one follows when it is back and well. This node is the last. After a failure, call it again, at
    * any node: it goes on from there.
    * @throws ClusterError `MANAGER_RESTART_HALTED` with the reason, `MANAGER_RESTART_RUNNING`, `MANAGER_COORDINATION_REQUIRED`.
    */
-  async rollingRestart(options: RollingRestartOptions): Promise<void> {
+  rollingRestart(options: RollingRestartOptions): Promise<void>;
+  async rollingRestart(given: Partial<RollingRestartOptions>): Promise<void> {
+    const options = given as RollingRestartOptions;
     checkRestartOptions(options);
     return this.#nodeSessions('rollingRestart').restarts.rollingRestart(options);
   }

@@ -63,11 +63,11 @@ await manager.query('CREATE TABLE towns (name TEXT)');
     load: () => workers.load(), // the router avoids nodes where statements wait
     ...rest,
   };
-  console.log(await database.read('a', [1])); // → { columns: [ 'a' ], rows: [ [ 1 ] ] }
+  console.log(await database.read('a', [1], new AbortController().signal)); // → { columns: [ 'a' ], rows: [ [ 1 ] ] }
 }
 {
   const [sql, signal, checkWhetherItHappened] = ['SELECT 1', AbortSignal.abort(), (): void => undefined];
-  const console = { error: globalThis.console.log };
+  const console = { error: (line: string): void => globalThis.console.log(line) };
   try {
     await manager.query(sql, { signal });
   } catch (error) {
@@ -110,7 +110,7 @@ await ClusterNetworkManager.create({
 }
 const report = await clientCertificate('report');
 {
-  const refusal = { code: 'SALARIES_SECRET', fault: 'caller', message: 'No.', advice: 'Ask.' } as const;
+  const refusal = { code: 'MANAGER_RIGHT_MISSING', fault: 'caller', message: 'No.', advice: 'Ask.' } as const;
   const forbidden = failureOf(new ClusterError(refusal));
   for (const manager of nodes)
     manager.onMessage('Query', async ({ sql, params, session }, from) => {
@@ -128,7 +128,7 @@ const report = await clientCertificate('report');
     nodes: [{ nodeId: 'n1', address }],
   });
   console.log((await client.query('SELECT 7')).rows); // → [ [ 7 ] ]
-  console.log(await client.query("SELECT 'salaries'").catch(codeOf)); // → SALARIES_SECRET
+  console.log(await client.query("SELECT 'salaries'").catch(codeOf)); // → MANAGER_RIGHT_MISSING
   await client.stop();
 }
 
