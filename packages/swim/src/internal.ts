@@ -1,6 +1,6 @@
 /** @packageDocumentation What this package is made of, for tests and tools. It may change with every release. */
 export type { MemberRecord, SeedFailure, SwimEffect, SwimInput } from './core/effects.ts';
-export type { PeerRecord } from './core/messages.ts';
+export type { Message, PeerRecord } from './core/messages.ts';
 export type { CoreOptions } from './core/core-context.ts';
 export { SwimCore } from './core/swim-core.ts';
 export { withWanAddress } from './datacenter/config.ts';
@@ -21,4 +21,13 @@ export type { QuorumEffect, QuorumInput } from './quorum/quorum-effects.ts';
 export { stabilityWindowMs } from './quorum/stability.ts';
 export type { SerfEffect, SerfInput } from './serf/effects.ts';
 export { SerfCore, type SerfOptions } from './serf/serf-core.ts';
-export { decodeMetadata, decodePacket, decodeTags, encodeMetadata, encodeTags, isMetadata } from './wire.ts';
+export {
+  decodeMetadata,
+  decodePacket,
+  decodeTags,
+  encodeMessage,
+  encodeMetadata,
+  encodePacket,
+  encodeTags,
+  isMetadata,
+} from './wire.ts';

@@ -567,6 +567,20 @@ describe('what is said of ourselves', () => {
     expect(rig.incarnationOf('me')).toBe(6);
   });
 
+  it('whoever holds us dead gets the refutation, also when its gossip has run out', () => {
+    const rig = CoreRig.with(others);
+    const answersTo = (claim: Message): unknown[] => {
+      rig.drain();
+      rig.take();
+      rig.hear(claim);
+      return rig.said('send').map(({ messages }) => messages[0]);
+    };
+    const refutation = [{ type: 'alive', node: 'me', incarnation: 5 }];
+    expect(answersTo(dead('me', 4))).toMatchObject(refutation);
+    expect(answersTo(dead('me', 4))).toMatchObject(refutation);
+    expect(answersTo(dead('a', 4))).toEqual([]);
+  });
+
   it('an accusation is followed by an exchange with somebody, once in a while: what was said meanwhile has missed us', () => {
     const rig = CoreRig.with(others, { pushPullPeriodMs: 3_600_000 });
     rig.answering = true;

@@ -5,6 +5,7 @@
  * the other periodic work. The state machines in these parts decide; see `*.machine.ts`.
  */
 import {
+  type Address,
   emptyView,
   type MachineStep,
   OwnValues,
@@ -340,8 +341,21 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
       case 'alive':
       case 'suspect':
       case 'dead':
-        return this.#handleClaim(message, 'packets', nowMs, out);
+        this.#handleClaim(message, 'packets', nowMs, out);
+        return this.#answerDeath(message, from, out);
     }
+  }
+
+  /**
+   * Sends our refutation straight to whoever holds us dead.
+   *
+   * Deviation: memberlist only gossips a refutation, and ignores an accusation that it has refuted before. A member that has
+   * missed the gossip then holds us dead until a push/pull, although it answers our pings.
+   */
+  #answerDeath({ type, node, incarnation }: Claim, from: Address, out: Out): void {
+    if (type !== 'dead' || node !== this.#context.self.name || !this.#agent.isRunning) return;
+    const own = this.#agent.peerRecord();
+    if (own.incarnation > incarnation) this.#gossip.send(from, [claimOf(own)], false, out);
   }
 
   #handleClaim(claim: Claim, channel: 'packets' | 'streams', nowMs: number, out: Out, isNews = true): void {
