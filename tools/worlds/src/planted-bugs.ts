@@ -21,7 +21,7 @@ import {
 } from './raft/mutants.ts';
 import { raftWorldWith } from './raft/raft-world.ts';
 import { wipedVoterVotes } from './raft/storage-mutants.ts';
-import { refutationsIgnored } from './swim/mutants.ts';
+import * as swim from './swim/mutants.ts';
 import { swimWorldWith } from './swim/swim-world.ts';
 import * as transport from './transport/mutants.ts';
 import { type TransportMutant } from './transport/mutants.ts';
@@ -51,7 +51,7 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
     raftWorldWith,
   ),
   'raft-groups': worldsOf({ ...groups }, groupsWorldWith),
-  swim: worldsOf({ refutationsIgnored }, swimWorldWith),
+  swim: worldsOf<swim.SwimMutant>({ ...swim }, swimWorldWith),
   metadata: worldsOf({ collectionUntold }, metadataWorldWith),
   quorum: worldsOf({ ...quorum }, quorumWorldWith),
   transport: worldsOf<TransportMutant>({ ...transport }, transportWorldWith),

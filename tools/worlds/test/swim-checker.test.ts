@@ -2,8 +2,10 @@ import { SimulationFailure, World } from '@cluster/sim';
 import type { Member, MemberState } from '@cluster/swim';
 import { describe, expect, test } from 'vitest';
 import { SwimChecker } from '../src/swim/checker.ts';
-import { refutationsIgnored } from '../src/swim/mutants.ts';
+import * as mutants from '../src/swim/mutants.ts';
 import { swimWorldWith } from '../src/swim/swim-world.ts';
+
+const quietly = { trace: false, started: () => undefined };
 
 const member = (name: string, state: MemberState, incarnation: number): Member => ({
   name,
@@ -121,8 +123,15 @@ describe('the checker of SWIM', () => {
   });
 });
 
-test('a member that ignores refutations is found', () => {
-  expect(() => swimWorldWith(refutationsIgnored).run(3, { trace: false, started: () => undefined })).toThrow(
-    'a refutation ends a suspicion',
-  );
+test.each([
+  ['refutationsIgnored', 3, 'a refutation ends a suspicion'],
+  ['deathsUntold', 8, 'a member that is heard from does not stay dead'],
+  ['deadNeverSought', 1, 'a living, connected member does not stay dead'],
+  ['suspicionsProlonged', 1, 'a suspicion ends in time'],
+] as const)('the bug %s is found by seed %i: %s', (bug, seed, invariant) => {
+  expect(() => swimWorldWith(mutants[bug]).run(seed, quietly)).toThrow(invariant);
+});
+
+test('a member that has missed a refutation gets it with the next ping', () => {
+  expect(() => swimWorldWith(null).run(71, quietly)).not.toThrow();
 });

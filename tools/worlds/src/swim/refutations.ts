@@ -3,38 +3,29 @@
  * node that ignored such messages would declare living members dead. In the end all would agree nevertheless, because
  * dead members refute, too. So this has to be checked when the message arrives.
  */
-import type { DatagramPort } from '@cluster/core';
 import type { World } from '@cluster/sim';
-import { decodePacket, type SwimEngine } from '@cluster/swim/internal';
+import type { Message, SwimEngine } from '@cluster/swim/internal';
 
-const wire = { label: new Uint8Array(0), cipher: undefined, inflateBytesMax: 1 << 20 };
-
-/** Returns a port that checks incoming messages while a member is suspected. */
-export const watchRefutations = (
+/** Lets a member receive a packet, and checks the suspicions that it has to end. */
+export function watchRefutations(
   world: World,
-  node: string,
-  datagrams: DatagramPort,
-  member: () => SwimEngine,
-): DatagramPort => ({
-  bind: (local, handlers, done) => {
-    const onMessage: typeof handlers.onMessage = (bytes, from) => {
-      const engine = member();
-      const refuted = engine.counts.suspect === 0 ? [] : refutedBy(bytes, engine);
-      handlers.onMessage(bytes, from);
-      if (refuted.length === 0 || !engine.agentState.startsWith('running')) return;
-      world.counters.add('refutationsHeard', refuted.length);
-      for (const { name, incarnation, claimed } of refuted) {
-        const now = engine.members().find((one) => one.name === name);
-        if (now === undefined || now.incarnation >= claimed) continue;
-        world.fail(
-          'a refutation ends a suspicion',
-          `${node} suspects ${name} at incarnation ${incarnation}, and goes on after hearing that it is alive at ${claimed}`,
-        );
-      }
-    };
-    datagrams.bind(local, { ...handlers, onMessage }, done);
-  },
-});
+  engine: SwimEngine,
+  messages: readonly Message[],
+  receive: () => void,
+): void {
+  const refuted = refutedBy(messages, engine);
+  receive();
+  if (refuted.length === 0 || !engine.agentState.startsWith('running')) return;
+  world.counters.add('refutationsHeard', refuted.length);
+  for (const { name, incarnation, claimed } of refuted) {
+    const now = engine.members().find((one) => one.name === name);
+    if (now === undefined || now.incarnation >= claimed) continue;
+    world.fail(
+      'a refutation ends a suspicion',
+      `${engine.self().name} suspects ${name} at incarnation ${incarnation}, and goes on after hearing that it is alive at ${claimed}`,
+    );
+  }
+}
 
 interface Refuted {
   readonly name: string;
@@ -43,8 +34,7 @@ interface Refuted {
 }
 
 /** The members whose suspicion this message ends. */
-function refutedBy(bytes: Uint8Array, engine: SwimEngine): readonly Refuted[] {
-  const { messages } = decodePacket(bytes, wire);
+function refutedBy(messages: readonly Message[], engine: SwimEngine): readonly Refuted[] {
   return messages.flatMap((message) => {
     if (message.type !== 'alive') return [];
     const { node: name, incarnation: claimed } = message;

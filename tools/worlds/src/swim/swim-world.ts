@@ -3,15 +3,16 @@
  * from the seed.
  *
  * Timings are a fifth of the defaults, so that more happens in a run. After all faults have ended, all members must
- * agree. Then one member crashes and, in some seeds, another leaves, which the others must notice.
+ * agree. Then some are cut off until they are held dead, and have to come back. One crashes and, in some seeds, another leaves, which the others must notice.
  */
-import type { Logger, Metrics } from '@cluster/core';
+import type { DatagramPort, Logger, Metrics } from '@cluster/core';
 import { nemesis, type NodePorts, type Process, World } from '@cluster/sim';
 import { diskIncarnations, type MemberHappening, type MemberState, parseSwimConfig } from '@cluster/swim';
-import { SwimEngine } from '@cluster/swim/internal';
+import { decodePacket, encodeMessage, encodePacket, SwimEngine } from '@cluster/swim/internal';
 import { pass, passForever, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';
 import { SwimChecker } from './checker.ts';
+import { Deadlines } from './deadlines.ts';
 import type { SwimMutant } from './mutants.ts';
 import { watchRefutations } from './refutations.ts';
 
@@ -37,8 +38,12 @@ const faultsMs = 6000;
  */
 const livelyMax = 20;
 const rejoinMs = 700;
-// Several rounds of reconnection and of push/pull.
-const agreeMs = 20_000;
+// Two rounds of push/pull, four of reconnection: members that hold one another dead meet only by chance.
+const deadMs = 2 * timings.pushPullPeriodMs;
+const agreeMs = deadMs + timings.suspectTimeoutMs;
+/** Until gossip about a death has run out. */
+const gossipMs = 10 * timings.gossipPeriodMs;
+const wire = { label: new Uint8Array(0), cipher: undefined, inflateBytesMax: 1 << 20 };
 // Every member is probed within 2n - 1 periods at the latest, then suspected, then the news spreads.
 const deathMs = (size: number): number => 2 * size * timings.probePeriodMs + timings.suspectTimeoutMs + 2000;
 // A member that has missed the message about a leave learns of it with the next push/pull.
@@ -51,6 +56,7 @@ const counted = [
   'refutations',
   'refutationsHeard',
   'deaths',
+  'pingsOfTheDead',
   'leaves',
   'pushPulls',
   'crashes',
@@ -92,6 +98,8 @@ class SwimRun {
   readonly #doubted = new Set<string>();
   readonly #mutant: SwimMutant | null;
   readonly #isWatched: boolean;
+  /** Null until the faults have ended. */
+  #deadlines: Deadlines | null = null;
   #leaver: string | null = null;
 
   constructor(seed: number, { trace, started, nodes, watched }: SeedOptions, mutant: SwimMutant | null) {
@@ -139,9 +147,13 @@ class SwimRun {
   *#settle(): Scenario {
     const { prng } = this.#world;
     const everyone = this.#names;
-    yield* this.#demand('all agree that all are alive after the network has healed', agreeMs, () =>
-      this.#agree(everyone, everyone, ['Alive']),
-    );
+    const limits = { suspect: timings.suspectTimeoutMs, dead: deadMs, heard: timings.probePeriodMs / 2 };
+    this.#deadlines = new Deadlines(this.#world, this.#engines, limits);
+    const isWell = (): boolean => this.#agree(everyone, everyone, ['Alive']);
+    yield* this.#demand('all agree that all are alive after the network has healed', agreeMs, isWell);
+    const isSuspended = prng.chance(0.7);
+    yield* this.#separate(prng.shuffle([...everyone]).slice(0, isSuspended ? 1 : 2), isSuspended);
+    yield* this.#demand('all agree that those who were cut off are back', agreeMs, isWell);
     const crashed = prng.pick(everyone) ?? '';
     const survivors = everyone.filter((name) => name !== crashed);
     this.#world.crash(crashed);
@@ -162,6 +174,28 @@ class SwimRun {
     yield* this.#demand('all learn that a member has left', leaveMs(everyone.length), () =>
       this.#agree(staying, [leaver], ['Left']),
     );
+  }
+
+  /**
+   * Cuts some members off until they are held dead, and gossip about it has run out.
+   *
+   * @param isSuspended as a suspended machine is: then they suspect nobody in turn.
+   */
+  *#separate(away: readonly string[], isSuspended: boolean): Scenario {
+    const world = this.#world;
+    const others = this.#names.filter((name) => !away.includes(name));
+    for (const node of isSuspended ? away : []) world.perform({ type: 'pause', node });
+    world.perform({ type: 'partition', sides: [away, others] });
+    // Unanswered probes make a member probe less often.
+    const withinMs = 3 * deathMs(this.#names.length);
+    yield* this.#demand(
+      'all declare dead whom they do not reach',
+      withinMs,
+      () => this.#agree(others, away, ['Dead']) && (isSuspended || this.#agree(away, others, ['Dead'])),
+    );
+    yield* pass(gossipMs);
+    world.perform({ type: 'heal' });
+    for (const node of isSuspended ? away : []) world.perform({ type: 'resume', node });
   }
 
   *#demand(what: string, withinMs: number, isTrue: () => boolean): Scenario {
@@ -193,12 +227,14 @@ class SwimRun {
     const { name, clock, host, datagrams, streams, disk, seed, tracer } = ports;
     const world = this.#world;
     this.#checker.gone(name);
+    this.#engines.delete(name);
     const isQuiet = this.#isWatched && this.#names.length > livelyMax;
-    const config = parseSwimConfig({ name, bind: { host, port }, ...(isQuiet ? {} : timings) });
+    const settings = { ...(isQuiet ? {} : timings), ...this.#mutant?.settings };
+    const config = parseSwimConfig({ name, bind: { host, port }, ...settings });
     const engine: SwimEngine = new SwimEngine(config, {
       clock,
-      datagrams: watchRefutations(world, name, datagrams, () => engine),
-      admission: this.#mutant?.admission(() => engine),
+      datagrams: this.#watched(name, datagrams, () => engine),
+      admission: this.#mutant?.admission?.(() => engine),
       streams,
       seed,
       tracer,
@@ -214,6 +250,37 @@ class SwimRun {
       this.#join(ports, engine);
     });
     return { stop: () => engine.stop() };
+  }
+
+  /** A port that shows packets to the checkers while the member doubts another. */
+  #watched(name: string, datagrams: DatagramPort, member: () => SwimEngine): DatagramPort {
+    const { ignores } = this.#mutant ?? {};
+    const without = (bytes: Uint8Array): Uint8Array => {
+      const kept = decodePacket(bytes, wire).messages.filter((message) => !ignores?.(message, name));
+      return encodePacket(
+        kept.map((message) => encodeMessage(message)),
+        false,
+        wire,
+      );
+    };
+    return {
+      bind: (local, handlers, done) => {
+        const onMessage: typeof handlers.onMessage = (bytes, from) => {
+          const engine = member();
+          const { suspect, dead } = engine.counts;
+          const isLookedAt = suspect > 0 || (dead > 0 && this.#deadlines !== null);
+          const messages = isLookedAt ? decodePacket(bytes, wire).messages : [];
+          const pinger = messages.find((message) => message.type === 'ping')?.source?.node;
+          const known =
+            pinger === undefined ? undefined : engine.members().find((one) => one.name === pinger);
+          if (known !== undefined) this.#deadlines?.pinged(name, known);
+          watchRefutations(this.#world, engine, messages, () =>
+            handlers.onMessage(ignores === undefined ? bytes : without(bytes), from),
+          );
+        };
+        datagrams.bind(local, { ...handlers, onMessage }, done);
+      },
+    };
   }
 
   /**
