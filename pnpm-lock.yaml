@@ -30,6 +30,9 @@ catalogs:
     '@prisma/adapter-libsql':
       specifier: ^7.10.1
       version: 7.10.1
+    '@swc/wasm-typescript':
+      specifier: ^1.16.2
+      version: 1.16.2
     commander:
       specifier: 14.0.3
       version: 14.0.3
@@ -98,6 +101,9 @@ importers:
       '@photostructure/sqlite':
         specifier: 1.2.1
         version: 1.2.1
+      '@swc/wasm-typescript':
+        specifier: ^1.16.2
+        version: 1.16.2
       commander:
         specifier: 14.0.3
         version: 14.0.3
@@ -318,6 +324,12 @@ importers:
       '@cluster/core':
         specifier: workspace:^
         version: link:../core
+      '@swc/wasm-typescript':
+        specifier: 'catalog:'
+        version: 1.16.2
+      xstate:
+        specifier: 'catalog:'
+        version: 5.33.3
 
   packages/sql:
     dependencies:
@@ -1791,6 +1803,9 @@ packages:
 
   '@standard-schema/spec@1.1.0':
     resolution: {integrity: sha512-l2aFy5jALhniG5HgqrD6jXLi/rUWrKvqN/qJx6yoJsgKhblVd+iqqU4RCXavm/jPityDo5TCvKMnpjKnOriy0w==}
+
+  '@swc/wasm-typescript@1.16.2':
+    resolution: {integrity: sha512-ll8qaJBPyBNYRZ3MyRBB7KwM/BEWsxiNPSeX34wtFvRrWFO8wHgn1xoQbEp6Zoe3Um+rbd6Jtsb8Xhn96hiz2g==}
 
   '@turbo/darwin-64@2.11.11':
     resolution: {integrity: sha512-HMMeUIEAsmyIbSYn1ySvF/4gGMa0joiTMq4dQDuloIAnOpbtFT3JEiVsYnASdTWDXvplbRbZlqjU1EBeSR9G1A==}
@@ -3663,6 +3678,8 @@ snapshots:
   '@sindresorhus/is@4.6.0': {}
 
   '@standard-schema/spec@1.1.0': {}
+
+  '@swc/wasm-typescript@1.16.2': {}
 
   '@turbo/darwin-64@2.11.11':
     optional: true

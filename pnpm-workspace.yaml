@@ -11,6 +11,7 @@ catalog:
   '@photostructure/sqlite': 1.2.1
   '@preact/signals': ^2.11.4
   '@prisma/adapter-libsql': ^7.10.1
+  '@swc/wasm-typescript': ^1.16.2
   '@types/node': ^20.19.0
   commander: 14.0.3
   drizzle-orm: ^0.45.4

@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { guardSources, machineCharts, workspaceRoot } from '@cluster/check';
 import { ClusterError, decodeTraceHeader, describeError } from '@cluster/core';
 import { type Chart, layoutOutline, outlineOf } from '@cluster/diagrams';
-import { isWorldFile, loadModule } from '@cluster/worlds';
+import { asTyped, isWorldFile, loadModule } from '@cluster/worlds';
 import { isMachine } from '@cluster/worlds/lab';
 import { buildPage } from './build-page.ts';
 import { nodeAddress } from './page/run/live-steps.ts';
@@ -35,8 +35,8 @@ const refused = (path: string, why: string): ClusterError =>
 
 /** @returns the address of the page. @throws ClusterError `LAB_TRACE_REFUSED`, `LAB_NODE_REFUSED`, before anything is written. */
 export async function writeLab({ traces: given, live = [], file, opens }: WriteLabOptions): Promise<string> {
-  const traces = given.filter((path) => !isWorldFile(path));
-  const modules = given.filter(isWorldFile);
+  const traces = given.map(asTyped).filter((path) => !isWorldFile(path));
+  const modules = given.map(asTyped).filter(isWorldFile);
   for (const trace of traces) checkTrace(trace);
   for (const address of live) nodeAddress(address);
   const root = workspaceRoot();

@@ -86,7 +86,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     html = await buildPage({
       charts: charts.map(({ chart }) => chart),
       guards: guardSources(workspaceRoot()),
-      modules: [join(workspaceRoot(), 'tools/worlds/examples/door.ts'), lamp],
+      modules: [join(workspaceRoot(), 'tools/worlds/examples/locks.ts'), lamp],
     });
     writeFileSync(file, html);
     browser = await launch();
@@ -214,10 +214,11 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
   });
 
   test('a world of a user can be repeated otherwise, like ours', async () => {
-    await page.selectOption('[aria-label=World]', 'door');
+    await page.selectOption('[aria-label=World]', 'locks');
+    await page.fill('.seed', '2');
     await page.getByRole('button', { name: 'Run', exact: true }).click();
     await page.getByRole('button', { name: 'Find the turning point' }).click();
-    await page.getByText('Without this message, give key from porter to').waitFor();
+    await page.getByText('Without this message, grant from server to').waitFor();
     await page.press('body', 'k');
     await expect.poll(details).toContain('crashes');
     expect(await page.innerText('.forks .current')).toContain('crashes');

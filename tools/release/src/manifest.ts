@@ -7,6 +7,8 @@ export interface Manifest {
   readonly type?: string;
   readonly sideEffects?: boolean;
   readonly bin?: Readonly<Record<string, string>>;
+  /** A command that only the release writes. */
+  readonly publishConfig?: Pick<Manifest, 'bin'>;
   readonly files?: readonly string[];
   readonly exports: Readonly<Record<string, string | Readonly<Record<string, string>>>>;
   readonly dependencies?: Readonly<Record<string, string>>;
@@ -23,7 +25,8 @@ const sourceCondition = '@cluster/source';
 
 /** The manifest as it is published: no scripts, no way into the sources but the source maps. */
 export function publishedManifest(manifest: Manifest): Manifest {
-  const { name, version, description, license, bin, type, sideEffects, files, engines } = manifest;
+  const { name, version, description, license, type, sideEffects, files, engines } = manifest;
+  const { bin } = manifest.publishConfig ?? manifest;
   const { dependencies, peerDependencies, peerDependenciesMeta } = manifest;
   const exports = Object.fromEntries(
     Object.entries(manifest.exports)

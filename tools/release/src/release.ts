@@ -15,6 +15,7 @@ import { bundle, unbundled } from './bundle.ts';
 import { type Manifest, withPeers } from './manifest.ts';
 import { unpackedFolder } from './repository-manifest.ts';
 import { readManifest, writeWholePackage } from './whole-package.ts';
+import { writeSimCommand } from './sim-command.ts';
 import { run } from './run.ts';
 
 export interface ReleaseOptions {
@@ -113,6 +114,7 @@ async function stagePackages(root: string, work: string): Promise<Map<string, st
     const manifest = readManifest(folder);
     writeManifest(folder, manifest);
     copyLicences(root, folder);
+    if (manifest.name === '@cluster/sim') await writeSimCommand(root, folder);
     staged.set(manifest.name.replace(/^@[^/]+\//, ''), folder);
   }
   return staged;

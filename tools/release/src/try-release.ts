@@ -73,6 +73,10 @@ export async function tryRelease({ root, release, print = () => {} }: TryOptions
       const operator = join(single, `try-${version}`);
       mkdirSync(operator);
       print((await run(node, [join(root, 'tools/release/try/command.mjs')], operator, env)).trim());
+      for (const project of [whole, single]) {
+        const world = join(root, 'tools/worlds/examples/locks.ts');
+        print((await run(node, [join(root, 'tools/release/try/sim.mjs'), world], project, env)).trim());
+      }
       for (const example of examples) await run(node, [example], single, env);
       print(`node ${version}: ${examples.length} examples of the READMEs run`);
     }

@@ -46,12 +46,12 @@ export async function writeWholePackage(
 export const readManifest = (folder: string): Manifest =>
   publishedManifest(JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest);
 
-/** The command, and with it the database. The manager depends on neither. */
-const companion = 'cli';
+/** The command, and with it the database; and the simulator. The manager depends on none of them. */
+const companions = ['cli', 'sim'];
 
-/** A package and the siblings that it needs, directly or not; and the command. */
+/** A package and the siblings that it needs, directly or not; and the companions. */
 function membersOf(main: string, manifests: ReadonlyMap<string, Manifest>): readonly string[] {
-  const members = new Set([main, companion].filter((name) => manifests.has(name)));
+  const members = new Set([main, ...companions].filter((name) => manifests.has(name)));
   for (const name of members)
     for (const dependency of Object.keys(manifests.get(name)?.dependencies ?? {}))
       if (dependency.startsWith(scope)) members.add(dependency.slice(scope.length));

@@ -74,7 +74,7 @@ describe('the package that holds everything', () => {
         ),
       ],
       ['core', stage('core', {}, { 'dist/index.js': `export const core = 'core';\n`, 'dist/node.js': '' })],
-      ['sim', stage('sim', { '@cluster/core': '^1.2.3', other: '1' }, { 'dist/index.js': '' })],
+      ['spare', stage('spare', { '@cluster/core': '^1.2.3', other: '1' }, { 'dist/index.js': '' })],
     ]);
   const whole = (): string => join(folder, 'whole');
   const load = (path: string): Promise<Record<string, unknown>> =>
@@ -120,8 +120,8 @@ describe('the package that holds everything', () => {
 
   it('refuses a sibling that it does not hold', async () => {
     const packages = staged();
-    writeFileSync(join(folder, 'core/dist/index.js'), `import '@cluster/sim';\n`);
-    await expect(writeWholePackage('manager', packages, whole())).rejects.toThrow('@cluster/sim is not in');
+    writeFileSync(join(folder, 'core/dist/index.js'), `import '@cluster/spare';\n`);
+    await expect(writeWholePackage('manager', packages, whole())).rejects.toThrow('@cluster/spare is not in');
   });
 });
 

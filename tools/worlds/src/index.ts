@@ -3,7 +3,7 @@ export { runSim } from './run-sim.ts';
 export type { RunSimOptions } from './sim-plan.ts';
 export { type ProcessesOptions, runSimInProcesses } from './run-sim-in-processes.ts';
 export { renderScript, shrink, type Shrunk } from './shrink.ts';
-export { isWorldFile, loadModule, loadWorld, runOwnWorld } from './own-worlds.ts';
+export { asTyped, isWorldFile, loadModule, loadWorld, runOwnWorld } from './own-worlds.ts';
 export { parseSeeds, runSeeds, type SeedRange, type SeedsReport, type Violation } from './run-seeds.ts';
 export {
   type BalancerMutant,

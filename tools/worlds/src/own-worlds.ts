@@ -2,6 +2,7 @@
  * Runs a world that a user has written over a range of seeds. For a seed that fails, it removes the faults that the
  * failure does not need, and writes the trace.
  */
+import { existsSync } from 'node:fs';
 import { register } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -9,7 +10,7 @@ import { ClusterError, describeError, type TraceBreak, type TraceHeader } from '
 import type { OwnWorld } from '@cluster/sim';
 import { OwnRun } from './lab/own.ts';
 import { type SeedsReport, type Violation, writeTrace } from './run-seeds.ts';
-import { planSim, type RunSimOptions, type SimPlan } from './sim-plan.ts';
+import { planSeeds, type RunSimOptions, type SimPlan } from './sim-plan.ts';
 import { tellReports } from './sim-report.ts';
 
 /** A world with its name, and the file that it came from. */
@@ -34,13 +35,30 @@ const fileInvalid = (path: string, why: string, cause?: unknown): ClusterError =
  * from here. Without a `package.json` beside it, it would count as CommonJS, and get other copies of these packages.
  */
 const resolveFromHere = `
+  const here = { parentURL: ${JSON.stringify(import.meta.url)} };
+  function others(name) {
+    // TypeScript lets the ending be missing, or be that of the compiled file.
+    if (name.startsWith('.')) return [[name.replace(/(\\.js)?$/, '.ts')], [name + '/index.ts']];
+    // Where all packages are installed as one, they are entries of the manager.
+    return /^[@a-z][^:]*$/.test(name) ? [[name, here], [name.replace(/^@cluster/, '$&/manager'), here]] : [];
+  }
   export async function resolve(name, context, next) {
-    const found = await next(name, context).catch((error) => {
-      if (!/^[@a-z][^:]*$/.test(name) || !/NOT_FOUND/.test(error.code)) throw error;
-      return next(name, { ...context, parentURL: ${JSON.stringify(import.meta.url)} }).catch(() => { throw error; });
+    const { parentURL } = context;
+    const found = await next(name, context).catch(async (error) => {
+      for (const [other, from] of /NOT_FOUND|DIR_IMPORT/.test(error.code) ? others(name) : [])
+        try {
+          return await next(other, { ...context, parentURL, ...from });
+        } catch {}
+      throw error;
     });
     return /\\.ts(\\?|$)/.test(found.url) ? { ...found, format: 'module' } : found;
   }`;
+
+/** pnpm runs a script in the root of the repository. This finds a file from the folder in which the command was typed. */
+export function asTyped(path: string): string {
+  const there = resolve(process.env['INIT_CWD'] ?? '', path);
+  return there !== resolve(path) && existsSync(there) ? there : path;
+}
 
 /** Imports a user's file. @throws ClusterError `SIM_WORLD_INVALID` */
 export async function loadModule(path: string): Promise<Readonly<Record<string, unknown>>> {
@@ -63,7 +81,7 @@ export async function loadWorld(path: string): Promise<Named> {
 
 /** @returns the exit code, as that of `runSim`. */
 export async function runOwnWorld(world: Named, options: RunSimOptions): Promise<number> {
-  const plan = planSim([], [], options);
+  const plan = planSeeds(options);
   if (plan === null) return 2;
   const report = await runOwnSeeds(world, plan, options.trace);
   return tellReports([{ name: world.name, report, file: world.file }], plan);

@@ -13,39 +13,55 @@ export interface RunSimOptions {
   readonly json?: boolean | undefined;
   /** The name of a bug that is planted in the world, to see whether it is found. */
   readonly bug?: string | undefined;
+  /** The command is that of an installed package, which has no `step` and no `lab`. */
+  readonly isInstalled?: boolean | undefined;
   readonly out?: ((text: string) => void) | undefined;
   readonly err?: ((text: string) => void) | undefined;
 }
 
-/** The worlds and seeds to run, and where the output goes. */
+/** The seeds to run, and where the output goes. */
 export interface SimPlan {
   readonly range: SeedRange;
-  readonly chosen: readonly WorldKind[];
   /** Where traces of failing seeds go. */
   readonly failures: string;
   readonly out: (text: string) => void;
   readonly err: (text: string) => void;
   readonly json: boolean;
+  readonly isInstalled: boolean;
 }
 
 /** @returns null when the usage is wrong; then an error has been printed. */
+export function planSeeds(options: RunSimOptions): SimPlan | null {
+  const out = options.out ?? ((text) => void process.stdout.write(text));
+  const err = options.err ?? ((text) => void process.stderr.write(text));
+  const range = parseSeeds(options.seeds);
+  if (range === null) {
+    err(`SIM_SEEDS_INVALID: ${options.seeds} is no range of seeds. Give --seeds 1..500, or a single seed.\n`);
+    return null;
+  }
+  const failures = options.trace ?? join('.cluster', 'failures');
+  return {
+    range,
+    failures,
+    out,
+    err,
+    json: options.json === true,
+    isInstalled: options.isInstalled === true,
+  };
+}
+
+/** The same, with the worlds that are named. */
 export function planSim(
   kinds: readonly WorldKind[],
   names: readonly string[],
   options: RunSimOptions,
-): SimPlan | null {
-  const out = options.out ?? ((text) => void process.stdout.write(text));
-  const err = options.err ?? ((text) => void process.stderr.write(text));
+): (SimPlan & { readonly chosen: readonly WorldKind[] }) | null {
+  const plan = planSeeds(options);
+  if (plan === null) return null;
   const refuse = (line: string): null => {
-    err(`${line}\n`);
+    plan.err(`${line}\n`);
     return null;
   };
-  const range = parseSeeds(options.seeds);
-  if (range === null) {
-    return refuse(
-      `SIM_SEEDS_INVALID: ${options.seeds} is no range of seeds. Give --seeds 1..500, or a single seed.`,
-    );
-  }
   const chosen: WorldKind[] = [];
   for (const name of names.length === 0 ? kinds.map((kind) => kind.name) : names) {
     const kind = kinds.find((one) => one.name === name);
@@ -60,6 +76,5 @@ export function planSim(
     }
     chosen.push(planted);
   }
-  const failures = options.trace ?? join('.cluster', 'failures');
-  return { range, chosen, failures, out, err, json: options.json === true };
+  return { ...plan, chosen };
 }

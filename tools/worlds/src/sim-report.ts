@@ -1,6 +1,7 @@
 /** Prints the results of the `sim` command, and decides its exit code. */
 import type { SeedsReport, Violation } from './run-seeds.ts';
 import { renderScript } from './shrink.ts';
+import type { SimPlan } from './sim-plan.ts';
 import { addCounts } from './world-kind.ts';
 
 /** What the seeds of one world have shown. */
@@ -11,15 +12,12 @@ export interface WorldReport {
   readonly file?: string | undefined;
 }
 
-export interface Output {
-  readonly json: boolean;
-  readonly out: (text: string) => void;
-  readonly err: (text: string) => void;
-}
-
 /** @returns 0 when every check held and everything happened, else 1. */
-export function tellReports(reports: readonly WorldReport[], { json, out, err }: Output): number {
-  for (const report of reports) printReport(report, json ? err : out);
+export function tellReports(
+  reports: readonly WorldReport[],
+  { json, out, err, isInstalled }: SimPlan,
+): number {
+  for (const report of reports) printReport(report, json ? err : out, isInstalled);
   const violations = reports.flatMap(({ report }) => report.violations);
   const missing = reports.flatMap(({ name, report }) => report.missing.map((count) => `${name}: ${count}`));
   if (json) {
@@ -43,7 +41,12 @@ function summary(reports: readonly SeedsReport[], violations: readonly Violation
   };
 }
 
-function printReport({ name, report, file }: WorldReport, out: (text: string) => void): void {
+function printReport(
+  { name, report, file }: WorldReport,
+  out: (text: string) => void,
+  isInstalled: boolean,
+): void {
+  const where = isInstalled ? 'in a clone of the repository, ' : '';
   const lab = file === undefined ? 'pnpm lab' : `pnpm lab ${file}`;
   out(`${name}: ${report.seeds} seeds, ${report.steps} steps, ${report.violations.length} violations\n`);
   const width = Math.max(...Object.keys(report.coverage).map((key) => key.length), 0);
@@ -54,8 +57,14 @@ function printReport({ name, report, file }: WorldReport, out: (text: string) =>
     out(`  ${key.padEnd(width)}  ${String(count).padStart(9)}${zero}\n`);
   }
   for (const { message, trace, script, shrunkFrom } of report.violations) {
-    out(`  ${message}\n    pnpm step ${trace}, or ${lab} ${trace}, opens there\n`);
+    out(`  ${message}\n    ${where}pnpm step ${trace}, or ${lab} ${trace}, opens there\n`);
     if (script === undefined) continue;
     out(`    ${script.length} of its ${shrunkFrom} faults are enough:\n${renderScript(script)}`);
+  }
+  const invariants = new Set(report.violations.map(({ invariant }) => invariant));
+  // Among many failures of one kind, a second kind would go unnoticed.
+  for (const invariant of report.violations.length > 1 ? invariants : []) {
+    const seeds = report.violations.filter((one) => one.invariant === invariant).map(({ seed }) => seed);
+    out(`  broken in ${seeds.length} seeds, first in ${seeds[0]}: ${invariant}\n`);
   }
 }

@@ -27,6 +27,7 @@ async function sim(world: OwnWorld & { readonly name: string }, seeds: string) {
 }
 interface Violation {
   readonly seed: number;
+  readonly invariant: string;
   readonly step: number;
   readonly trace: string;
   readonly script?: readonly unknown[];
@@ -38,17 +39,25 @@ const isInGuide = (name: string): boolean =>
     `\`\`\`typescript\n${readFileSync(join(examples, `${name}.ts`), 'utf8')}\`\`\``,
   );
 
-test('the guide shows a machine as it is, and its bug is found', async () => {
-  expect(isInGuide('door')).toBe(true);
-  const world = await loadWorld(join(examples, 'door.ts'));
-  const { code, errors, report } = await sim(world, '1..2');
+test('the guide shows a lock server as it is, and its two bugs are told apart', async () => {
+  expect(isInGuide('locks')).toBe(true);
+  const world = await loadWorld(join(examples, 'locks.ts'));
+  const { code, errors, report } = await sim(world, '1..20');
   expect(code).toBe(1);
-  expect(errors).toMatch(/^FAILED door: Seed 1 failed at [\d.]+ ms: one guest is inside/);
-  const [violation] = report.violations;
-  const { header, records } = decodeTrace(readFileSync(violation?.trace ?? '', 'utf8'));
-  expect(header.broke).toMatchObject({ invariant: 'one guest is inside', seq: violation?.step });
-  expect(records).toContainEqual(expect.objectContaining({ view: { state: 'open' } }));
-  expect((await sim(world, '1')).report.violations[0]).toMatchObject({ step: violation?.step });
+  expect(errors).toMatch(/^FAILED locks: Seed \d+ failed at [\d.]+ ms: /);
+  for (const [invariant, fault] of [
+    ['a token is granted once', { type: 'crash', node: 'server' }],
+    ['holders take turns', { type: 'pause' }],
+  ] as const) {
+    expect(errors).toMatch(new RegExp(`broken in \\d+ seeds, first in \\d+: ${invariant}`));
+    const violation = report.violations.find((one) => one.invariant === invariant);
+    expect(violation?.script).toContainEqual(expect.objectContaining(fault));
+    const { header, records } = decodeTrace(readFileSync(violation?.trace ?? '', 'utf8'));
+    expect(header.broke).toMatchObject({ invariant, seq: violation?.step });
+    expect(records).toContainEqual(expect.objectContaining({ view: { state: 'held', token: 2 } }));
+    const again = await sim(world, String(violation?.seed));
+    expect(again.report.violations[0]).toMatchObject({ step: violation?.step });
+  }
 });
 
 // In a process of its own, as people run it: vitest takes ten times as long for all that a manager consists of.

@@ -21,10 +21,11 @@ export const simCommand: MakeCommand = ({ out, err }, done) =>
     .option('--bug <name>', 'plant a bug in the world, and see it found; a wrong name lists all names')
     .option('--json', 'print one line of JSON at the end')
     .action(async (worlds: string[], options: Options) => {
-      const { isWorldFile, loadWorld, runOwnWorld, runSim, runSimInProcesses, worldKinds } =
+      const { asTyped, isWorldFile, loadWorld, runOwnWorld, runSim, runSimInProcesses, worldKinds } =
         await import('@cluster/worlds');
       const [file = ''] = worlds;
-      if (isWorldFile(file)) return done(await runOwnWorld(await loadWorld(file), { ...options, out, err }));
+      if (isWorldFile(file))
+        return done(await runOwnWorld(await loadWorld(asTyped(file)), { ...options, out, err }));
       const isOneSeed = !options.seeds.includes('..');
       if (options.workers === 1 || isOneSeed)
         return done(await runSim(worldKinds, worlds, { ...options, out, err }));
