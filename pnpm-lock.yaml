@@ -687,6 +687,9 @@ importers:
         specifier: 'catalog:'
         version: 5.33.3
     devDependencies:
+      '@cluster/manager':
+        specifier: workspace:^
+        version: link:../../packages/manager
       playwright-core:
         specifier: 'catalog:'
         version: 1.66.1

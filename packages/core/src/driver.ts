@@ -6,7 +6,7 @@
 import type { ProtocolCore, Sink, TimerEffect, TimerInput, Typed } from './core.ts';
 import type { Clock, TimerHandle } from './ports.ts';
 import type { MachineStep } from './stepper.ts';
-import type { TraceCheckpoint, TraceTimer, TraceView } from './trace.ts';
+import type { CoreState, TraceCheckpoint, TraceTimer, TraceView } from './trace.ts';
 import type { Tracer } from './tracer.ts';
 import { ViewDifference } from './view-difference.ts';
 
@@ -30,6 +30,8 @@ export interface DriverOptions<I extends Typed, E extends Typed> {
    * be told from them. Null asks for everything.
    */
   readonly view?: ((changed: readonly MachineStep[] | null) => TraceView) | undefined;
+  /** What a simulator needs to go on from this moment. Asked only while somebody watches the node. */
+  readonly saved?: () => Pick<CoreState, 'settings' | 'state'>;
 }
 
 interface QueuedInput<I> {
@@ -61,7 +63,7 @@ export class Driver<I extends Typed, E extends Typed> {
 
   constructor(options: DriverOptions<I, E>) {
     this.#options = options;
-    const { tracer, view } = options;
+    const { tracer, view, saved, node, name } = options;
     this.#view = tracer && view ? new ViewDifference() : null;
     this.#sink = {
       observer: tracer ? { onMachineStep: (step) => void this.#machines.push(step) } : null,
@@ -75,6 +77,14 @@ export class Driver<I extends Typed, E extends Typed> {
       },
     };
     this.#checkpoint(options.clock.nowMs(), true);
+    if (saved === undefined) return;
+    const state = (): CoreState => ({
+      core: name,
+      nowMs: this.#now(),
+      timers: this.pendingTimers(),
+      ...saved(),
+    });
+    tracer?.cores.set(this, { node, core: name, view: () => view?.(null) ?? {}, state });
   }
 
   get core(): ProtocolCore<I, E> {
@@ -122,6 +132,7 @@ export class Driver<I extends Typed, E extends Typed> {
   /** Cancels all timers and ignores every later input. Idempotent. */
   stop(): void {
     this.#stopped = true;
+    this.#options.tracer?.cores.delete(this);
     this.#cancelTimers();
   }
 

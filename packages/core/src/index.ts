@@ -130,6 +130,8 @@ export {
   encodeTraceRecord,
   type MessageFate,
   networkCore,
+  nodeCore,
+  type CoreState,
   type TraceBreak,
   type TraceCheckpoint,
   type TraceEvent,
@@ -144,7 +146,7 @@ export {
   traceVersion,
   type TraceView,
 } from './trace.ts';
-export { Tracer, type TracerOptions } from './tracer.ts';
+export { Tracer, type TracerOptions, type WatchedCore } from './tracer.ts';
 export { emptyView, OwnValues } from './view-difference.ts';
 export { closestName } from './suggestion.ts';
 export { Workers, type WorkersOptions } from './workers.ts';

@@ -102,6 +102,20 @@ export interface TraceTimer {
   readonly dueMs: number;
 }
 
+/** A running core as plain data, from which a simulator can go on. */
+export interface CoreState {
+  readonly core: string;
+  /** By the clock of its node. */
+  readonly nowMs: number;
+  readonly timers: readonly TraceTimer[];
+  readonly settings: unknown;
+  /** What its checkpoint holds. */
+  readonly state: unknown;
+}
+
+/** In place of a core's name: the checkpoint is a list of {@link CoreState} of a live node, and `t` is its wall clock. */
+export const nodeCore = 'node';
+
 /** A simulated network was given a message to deliver. */
 export interface TraceMessage {
   readonly kind: 'message';

@@ -3,7 +3,15 @@
  * current one, and decides when to write a checkpoint.
  */
 import type { ProtocolCore, Typed } from './core.ts';
-import type { TraceFate, TraceMessage, TraceSink, TraceStep, TraceTimer, TraceView } from './trace.ts';
+import type {
+  CoreState,
+  TraceFate,
+  TraceMessage,
+  TraceSink,
+  TraceStep,
+  TraceTimer,
+  TraceView,
+} from './trace.ts';
 
 /** Where a tracer writes, and how often it writes the whole state. */
 export interface TracerOptions {
@@ -17,6 +25,14 @@ export interface TracerOptions {
   readonly checkpointBytesMax?: number;
   /** The time that all nodes share, where their own clocks differ from it: simulated time, or the wall clock. Default: none. */
   readonly sharedMs?: () => number;
+}
+
+/** What a running core shows on request. */
+export interface WatchedCore {
+  readonly node: string;
+  readonly core: string;
+  readonly view: () => TraceView;
+  readonly state: () => CoreState;
 }
 
 // A core with a large state is checkpointed less often, so that checkpoints cost at most this many bytes per step.
@@ -33,6 +49,8 @@ export class Tracer {
   #message: number | null = null;
   /** The effect of the current step that is being carried out; null outside of any. */
   effect: Typed | null = null;
+  /** The running cores that somebody who watches the node can ask, by their drivers. */
+  readonly cores = new Map<object, WatchedCore>();
 
   constructor(options: TracerOptions) {
     this.#sink = options.sink;

@@ -29,6 +29,7 @@ export type {
   SendOptions,
 } from './components.ts';
 export type { Environment } from './compose/environment.ts';
+export { shownState } from './compose/shown-state.ts';
 export { notAvailable, type UnavailableMethod } from './errors.ts';
 export { messageTypeIds } from './messages/messages.ts';
 export { givenName, withNumbers, checkedValue, pathOf } from '@cluster/transactions/internal';

@@ -21,13 +21,14 @@ export {
   type VoteResult,
   voteResult,
 } from './core/quorum.ts';
-export { RaftCore } from './core/raft-core.ts';
+export { type CoreCheckpoint, RaftCore } from './core/raft-core.ts';
 export { type Placed, type Rules, thesisRules } from './core/rules.ts';
 export type { CoreConfig } from './core/state.ts';
-export type { StorageRecord, Storages } from './core/storages.ts';
+export { drawStart, lastStart, type StorageRecord, type Storages, withStart } from './core/storages.ts';
 export { crc32c } from './crc32c.ts';
 export { RaftReplica } from './replica.ts';
 export { decodeStorages, encodeStorages } from './storages-codec.ts';
+export { raftView } from './view.ts';
 export type { Flush, FlushPurpose } from './wal/flushing.ts';
 export { cutWal, inspectWal, type WalReport, type WalSegmentReport } from './wal/repair.ts';
 export { decodeMessage, type Decoded, encodeMessage, type Envelope } from './wire.ts';

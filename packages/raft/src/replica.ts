@@ -124,6 +124,7 @@ export class RaftReplica {
       onBug: (error) => this.#stopWith(errors.bugFound(this.config.groupId, error)),
       tracer: ports.tracer,
       view: raftView(this.core),
+      saved: () => ({ settings: coreConfig, state: this.core.saved() }),
     });
   }
 

@@ -11,6 +11,7 @@ import {
   runTask,
   silentLogger,
   type Task,
+  unpackPlain,
 } from '@cluster/core';
 import { advertised, type SwimConfig } from './config.ts';
 import type { SwimEffect, SwimInput } from './core/effects.ts';
@@ -128,6 +129,7 @@ export class SwimEngine {
       onBug: (error) => this.#failOnBug(error),
       tracer: ports.tracer,
       view: (changed) => this.#core.view(changed),
+      saved: () => ({ settings: config, state: unpackPlain(this.#core.checkpoint()) }),
     });
     const { serf, metadata, messages } = makeLayers({
       config,

@@ -22,6 +22,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { buildPage } from '../src/index.ts';
 import { executablePath, launch } from './chromium.ts';
+import { recordCluster } from './live-cluster.ts';
 
 /** Equal for equal records; runs in both places, so it needs nothing from outside. */
 function traceOf(openRun: typeof lab.openRun, spec: lab.LabSpec, untilMs: number): string {
@@ -222,6 +223,21 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     await page.press('body', 'k');
     await expect.poll(details).toContain('crashes');
     expect(await page.innerText('.forks .current')).toContain('crashes');
+  });
+
+  test('from the traces of live nodes to what would have happened had the leader not died', async () => {
+    const { traces, leader } = await recordCluster();
+    for (const [name, records] of traces) writeFileSync(join(folder, name), encodeTrace(records));
+    await page.setInputFiles(
+      '#files',
+      [...traces.keys()].map((name) => join(folder, name)),
+    );
+    await page.getByRole('button', { name: `What if ${leader} had not died?` }).click();
+    await page.getByText('go on from their checkpoints').waitFor();
+    // Term and vote.
+    expect((await page.innerText('.nodes')).match(new RegExp(`^\\w\\t1\\t${leader}\\t`, 'gm'))).toHaveLength(
+      3,
+    );
   });
 
   test('every key that the help lists does something, and its opposite undoes it', async () => {

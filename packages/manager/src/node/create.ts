@@ -146,8 +146,16 @@ export class ClusterNetworkManager extends PortableManager {
       ...composeNode({ ...parts, logger, metrics, tracer }, ports),
       recorder,
       stepServer:
-        recorder !== null && config.inspect === true
-          ? new StepServer({ ring: recorder, nodeId, versions, clock: systemClock, logger })
+        recorder !== null && tracer !== undefined && config.inspect === true
+          ? new StepServer({
+              ring: recorder,
+              tracer,
+              wallMs: sharedMs,
+              nodeId,
+              versions,
+              clock: systemClock,
+              logger,
+            })
           : undefined,
       admin,
       versions,

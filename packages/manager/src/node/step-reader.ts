@@ -2,11 +2,18 @@
  * Reads the steps that a node remembers, as lines of a trace, while it runs. The memory of the node is the only buffer: a slow reader
  * misses steps, and learns how many.
  */
-import { encodeTraceRecord, type RingRecorder, type TraceStep, type TraceView } from '@cluster/core';
+import {
+  encodeTraceRecord,
+  type RingRecorder,
+  type Tracer,
+  type TraceStep,
+  type TraceView,
+} from '@cluster/core';
 import { shownStep } from './shown-step.ts';
 
 export interface StepReaderOptions {
   readonly ring: RingRecorder;
+  readonly tracer: Pick<Tracer, 'cores'>;
   readonly nowMs: () => number;
 }
 
@@ -14,8 +21,15 @@ export interface StepReaderOptions {
 const recordsBehindMax = 2048;
 const lettersAtOnceMax = 256 * 1024;
 
+interface CoreView {
+  readonly node: string;
+  readonly core: string;
+  readonly view?: TraceView;
+}
+
 export class StepReader {
   readonly #ring: RingRecorder;
+  readonly #tracer: StepReaderOptions['tracer'];
   readonly #nowMs: () => number;
   /** Number of the next record to read. */
   #number = 0;
@@ -23,9 +37,15 @@ export class StepReader {
   #missed = 0;
   /** Changes of the views by skipped steps, by core. The next step of the core includes them. */
   readonly #views = new Map<string, TraceView>();
+  /**
+   * The whole views before the record of this number. Steps only have what changes, and a busy node has long forgotten
+   * the one in which it became the leader.
+   */
+  #whole: { readonly number: number; readonly views: readonly CoreView[] } | null = null;
 
-  constructor({ ring, nowMs }: StepReaderOptions) {
+  constructor({ ring, tracer, nowMs }: StepReaderOptions) {
     this.#ring = ring;
+    this.#tracer = tracer;
     this.#nowMs = nowMs;
   }
 
@@ -39,11 +59,16 @@ export class StepReader {
     const endMs = this.#nowMs() + budgetMs;
     const records = this.#ring.from(this.#number);
     const fallen = this.#ring.count - records.length - this.#number;
-    if (fallen > 0) this.#skip(fallen);
+    if (fallen > 0) {
+      this.#skip(fallen);
+      const views = [...this.#tracer.cores.values()].map((core) => ({ ...core, view: core.view() }));
+      this.#whole = { number: this.#ring.count, views };
+    }
     let at = 0;
     if (records.length > recordsBehindMax) {
       for (; at < records.length - recordsBehindMax / 2; at++) {
         const record = records[at] as (typeof records)[number];
+        this.#keepWhole();
         this.#keepView(record);
         this.#skip(1);
       }
@@ -51,6 +76,7 @@ export class StepReader {
     let text = '';
     for (; at < records.length; at++) {
       const record = records[at] as (typeof records)[number];
+      this.#keepWhole();
       this.#number++;
       if (record.kind !== 'step') {
         this.#keepView(record);
@@ -68,7 +94,11 @@ export class StepReader {
     if (this.#hasBegun) this.#missed += records;
   }
 
-  #keepView({ node, core, view }: { readonly node: string; readonly core: string; view?: TraceView }): void {
+  #keepWhole(): void {
+    if (this.#whole?.number === this.#number) for (const view of this.#whole.views) this.#keepView(view);
+  }
+
+  #keepView({ node, core, view }: CoreView): void {
     if (view === undefined) return;
     const key = `${node}/${core}`;
     this.#views.set(key, { ...this.#views.get(key), ...view });

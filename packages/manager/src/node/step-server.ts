@@ -17,12 +17,16 @@ import {
   type RingRecorder,
   type TimerHandle,
   traceFormat,
+  type Tracer,
   traceVersion,
 } from '@cluster/core';
+import { shownState } from '../compose/shown-state.ts';
 import { StepReader } from './step-reader.ts';
 
 export interface StepServerOptions {
   readonly ring: RingRecorder;
+  readonly tracer: Tracer;
+  readonly wallMs: () => number;
   readonly nodeId: string;
   /** For the header of the trace. */
   readonly versions: Readonly<Record<string, string>>;
@@ -36,6 +40,8 @@ const everyMs = 100;
 /** Processor time per 100 ms for all readers together: watching a node takes little from its work, however busy it is. */
 const budgetMs = 4;
 const stalledMsMax = 10_000;
+/** Processor time per second for checkpoints. A node that needs more makes one every 2, 4, 8, … seconds. */
+const stateBudgetMs = 10;
 
 interface Reader {
   readonly steps: StepReader;
@@ -50,6 +56,7 @@ export class StepServer {
   readonly #readers = new Set<Reader>();
   #server: Server | null = null;
   #timer: TimerHandle | null = null;
+  #stateTimer: TimerHandle | null = null;
 
   constructor(options: StepServerOptions) {
     this.#options = options;
@@ -78,6 +85,7 @@ export class StepServer {
     if (server === null) return;
     this.#server = null;
     this.#timer?.cancel();
+    this.#stateTimer?.cancel();
     // The last steps of a node are the most interesting ones when it stops.
     for (const reader of this.#readers) {
       this.#serve(reader, budgetMs);
@@ -105,8 +113,8 @@ export class StepServer {
       response.end(`${why}\n`);
       return;
     }
-    const { ring, nodeId, versions, clock } = this.#options;
-    const steps = new StepReader({ ring, nowMs: () => clock.nowMs() });
+    const { ring, tracer, nodeId, versions, clock } = this.#options;
+    const steps = new StepReader({ ring, tracer, nowMs: () => clock.nowMs() });
     const reader: Reader = { steps, response, stalledSinceMs: null };
     this.#readers.add(reader);
     response.on('close', () => this.#readers.delete(reader));
@@ -122,7 +130,9 @@ export class StepServer {
         note: `live node ${nodeId}`,
       }),
     );
-    if (this.#readers.size === 1) this.#serveLater();
+    if (this.#readers.size > 1) return;
+    this.#serveLater();
+    this.#sendStateLater(1000);
   }
 
   #refusalOf({ method, url = '', headers }: IncomingMessage): readonly [number, string] | null {
@@ -151,6 +161,28 @@ export class StepServer {
     this.#timer = this.#options.clock.setTimer(everyMs, () => {
       for (const reader of this.#readers) this.#serve(reader, budgetMs / this.#readers.size);
       if (this.#readers.size > 0 && this.#server !== null) this.#serveLater();
+    });
+  }
+
+  /** All nodes do it at the same moment of their wall clocks, so that their checkpoints fit together. */
+  #sendStateLater(periodMs: number, tookBeforeMs = 0): void {
+    const { clock, logger, nodeId, tracer, wallMs } = this.#options;
+    this.#stateTimer?.cancel();
+    // The timer may fire just before that moment.
+    const dueMs = Math.ceil((wallMs() + everyMs) / periodMs) * periodMs;
+    this.#stateTimer = clock.setTimer(dueMs - wallMs(), () => {
+      if (this.#readers.size === 0) return;
+      const beganMs = clock.nowMs();
+      try {
+        const line = encodeTraceRecord(shownState(tracer, nodeId, wallMs()));
+        for (const { response } of this.#readers) response.write(line);
+      } catch (error) {
+        logger.log('error', `the state of the node cannot be shown: ${describeError(error)}`);
+      }
+      const tookMs = clock.nowMs() - beganMs;
+      // A single slow one may have met a pause of the process.
+      const doublings = Math.ceil(Math.log2(Math.min(tookMs, tookBeforeMs) / stateBudgetMs));
+      this.#sendStateLater(1000 * 2 ** Math.max(0, doublings), tookMs);
     });
   }
 

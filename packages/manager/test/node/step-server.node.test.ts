@@ -1,8 +1,16 @@
 // The server and its readers are real, on loopback. Time is not.
 import { type IncomingMessage, request, type RequestOptions } from 'node:http';
-import { decodeTrace, RingRecorder, silentLogger, type TraceStep, type TraceView } from '@cluster/core';
+import {
+  decodeTrace,
+  RingRecorder,
+  silentLogger,
+  Tracer,
+  type TraceStep,
+  type TraceView,
+} from '@cluster/core';
 import { ManualClock } from '@cluster/sim/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { StepReader } from '../../src/node/step-reader.ts';
 import { StepServer } from '../../src/node/step-server.ts';
 
 const secret = 'INSERT INTO accounts';
@@ -25,7 +33,17 @@ describe('the step server', () => {
     clock = new ManualClock();
     ring = new RingRecorder(4096);
     const logger = { ...silentLogger, log: (_: string, message: string) => void told.push(message) };
-    server = new StepServer({ ring, nodeId: 'n1', versions: {}, clock, logger });
+    const tracer = new Tracer({ sink: ring });
+    const wallMs = (): number => 1e12 + 300 + clock.nowMs();
+    server = new StepServer({
+      ring,
+      tracer,
+      wallMs,
+      nodeId: 'n1',
+      versions: {},
+      clock,
+      logger,
+    });
     await server.open();
   });
   afterEach(async () => {
@@ -69,6 +87,15 @@ describe('the step server', () => {
       { seq: 1, input: { type: 'PROPOSE' }, effects: [{ type: 'send', to: 'n2' }] },
       { seq: 2, view: { term: 3 } },
     ]);
+  });
+
+  it('sends a checkpoint at each full second of the wall clock', async () => {
+    const answer = await ask();
+    await clock.advance(2000);
+    const { records } = decodeTrace(await textOf(answer, '"t":1000000002000'));
+    expect(records).toMatchObject(
+      [1000, 2000].map((ms) => ({ kind: 'checkpoint', core: 'node', t: 1e12 + ms })),
+    );
   });
 
   it('leaves out what the application has written', async () => {
@@ -149,4 +176,16 @@ describe('the step server', () => {
     expect(gap).toMatchObject({ core: 'world', input: { type: 'MISSED', steps: 1977 } });
     expect(next).toMatchObject({ seq: 1979, view: { term: 7, role: 'leader' } });
   });
+});
+
+it('a reader gets the whole view of a core whose earlier steps are forgotten, where it is true', () => {
+  const ring = new RingRecorder(2);
+  const tracer = new Tracer({ sink: ring });
+  const state = { core: 'raft', nowMs: 0, timers: [], settings: {}, state: {} };
+  tracer.cores.set({}, { node: 'n1', core: 'raft', view: () => ({ role: 'leader' }), state: () => state });
+  for (const seq of [1, 2, 3]) ring.record(stepOf(seq));
+  const reader = new StepReader({ ring, tracer, nowMs: () => 0 });
+  expect(reader.read(1)).not.toContain('leader');
+  ring.record(stepOf(4, { last: 7 }));
+  expect(reader.read(1)).toContain('"view":{"role":"leader","last":7}');
 });

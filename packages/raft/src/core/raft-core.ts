@@ -28,7 +28,8 @@ import type { Entry, FailureCause, Role, SnapshotId } from './types.ts';
 type Out = Sink<RaftEffect>;
 type Input<T extends RaftInput['type']> = Extract<RaftInput, { type: T }>;
 
-interface CoreCheckpoint {
+/** The whole state of a core. */
+export interface CoreCheckpoint {
   readonly role: InstanceCheckpoint | null;
   readonly parts: PartsCheckpoint;
 }
@@ -480,12 +481,13 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     return this.log.bytes;
   }
 
+  /** The checkpoint before it is packed, which takes long for a large log. */
+  saved(): CoreCheckpoint {
+    return { role: this.#started ? this.#role.checkpoint() : null, parts: this.#parts.checkpoint() };
+  }
+
   checkpoint(): Uint8Array {
-    const checkpoint: CoreCheckpoint = {
-      role: this.#started ? this.#role.checkpoint() : null,
-      parts: this.#parts.checkpoint(),
-    };
-    return packPlain(checkpoint);
+    return packPlain(this.saved());
   }
 
   restore(bytes: Uint8Array): void {

@@ -48,6 +48,7 @@ export const specOfForm = (): LabSpec => ({
 
 /** Shows the settings of an open run in the toolbar. */
 export function fillForm(spec: LabSpec): void {
+  if (spec.from !== undefined) return;
   world.value = spec.world;
   seed.value = spec.seed;
   nodes.value = spec.nodes ?? nodes.value;

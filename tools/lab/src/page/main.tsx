@@ -10,6 +10,7 @@ import { Banner } from './views/banner.tsx';
 import { Beside } from './views/beside.tsx';
 import { Controls } from './views/controls.tsx';
 import { HandEvents, isByHand } from './views/hand-events.tsx';
+import { LiveActions } from './views/live-actions.tsx';
 import { MachinePanel } from './views/machine-panel.tsx';
 import { NodeActions } from './views/node-actions.tsx';
 import { KnownOthers, NodeTable } from './views/node-table.tsx';
@@ -44,6 +45,7 @@ function Workbench(): JSX.Element {
           </div>
           <Legend />
           {isByHand() ? <HandEvents /> : <NodeActions />}
+          <LiveActions />
           <NodeTable />
           <KnownOthers />
         </section>

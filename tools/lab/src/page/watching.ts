@@ -102,6 +102,7 @@ function follow(nodes: readonly Watched[], stop: AbortController): void {
         seek(Infinity);
       } else grow(shown.run, () => shown?.joined.append(steps));
     }
+    shown?.joined.log.append(nodes.flatMap((node) => node.steps.states.splice(0)));
     const isClosed = stop.signal.aborted || (shown !== null && !runs.peek().includes(shown.run));
     const isFull = shown !== null && shown.joined.log.length > stepsMax;
     if (!isOver && !isClosed && !isFull) return;

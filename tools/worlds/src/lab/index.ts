@@ -1,4 +1,5 @@
 /** @packageDocumentation Simulated runs that a page can show: event by event, with choices as data. Runs in a browser. */
+export type { LiveStart } from '../live/live-world.ts';
 export { mutants, watchedWorlds } from './kinds.ts';
 export { LabRun, openRun, openWatched } from './run.ts';
 export {

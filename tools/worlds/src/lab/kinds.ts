@@ -1,4 +1,5 @@
 /** The worlds that a person can watch. */
+import { liveScenario } from '../live/live-world.ts';
 import { managerWorldWith } from '../manager/manager-world.ts';
 import { leases } from '../manager/leases-part.ts';
 import { claims } from '../manager/claims-part.ts';
@@ -36,7 +37,14 @@ export const mutants: Readonly<Record<string, readonly string[]>> = Object.fromE
 );
 
 /** @throws ClusterError `LAB_SPEC_INVALID` */
-export function labKind({ world, mutant, faults = false }: LabSpec): Required<Pick<WorldKind, 'begin'>> {
+export function labKind({
+  world,
+  mutant,
+  from,
+  faults = false,
+}: LabSpec): Required<Pick<WorldKind, 'begin'>> {
+  if (world === 'live' && from !== undefined)
+    return { begin: (seed, options) => liveScenario(from, seed, options) };
   const kind = Object.hasOwn(kinds, world) ? kinds[world] : undefined;
   if (kind === undefined)
     throw specInvalid(`there is no world ${world}; there are ${Object.keys(kinds).join(', ')}`);

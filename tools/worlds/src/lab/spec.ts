@@ -18,6 +18,8 @@ export interface LabSpec {
   readonly faults?: boolean | readonly number[] | undefined;
   /** A planted bug by name. */
   readonly mutant?: string | undefined;
+  /** For the world `live`: the checkpoints of live nodes, a `LiveStart` as `stringifyPlain` writes it. */
+  readonly from?: string | undefined;
   /** In the order in which they happen. */
   readonly script?: readonly Choice[] | undefined;
 }
@@ -75,6 +77,7 @@ const schema = z.strictObject({
   nodes: z.int().min(2).max(nodesMax).optional(),
   faults: z.union([z.boolean(), z.array(z.int().nonnegative())]).optional(),
   mutant: z.string().optional(),
+  from: z.string().optional(),
   script: z.array(choice).max(scriptMax).optional(),
 });
 

@@ -24,7 +24,7 @@ export function joinLogs(logs: readonly RunLog[]): RunLog | null {
       return { ...checkpoint, seq };
     }),
   );
-  joined.log.append(checkpoints);
+  joined.log.append([...checkpoints, ...logs.flatMap(({ states }) => states)]);
   return joined.log;
 }
 

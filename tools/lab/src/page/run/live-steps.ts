@@ -3,6 +3,7 @@ import {
   ClusterError,
   decodeTraceHeader,
   decodeTraceRecord,
+  type TraceCheckpoint,
   type TraceHeader,
   type TraceStep,
 } from '@cluster/core';
@@ -31,6 +32,8 @@ export function nodeAddress(text: string): URL {
 }
 
 export class LiveSteps {
+  /** Checkpoints that have arrived, until somebody takes them. */
+  readonly states: TraceCheckpoint[] = [];
   readonly #where: string;
   #header: TraceHeader | null = null;
   /** The beginning of a line whose end has not arrived yet. */
@@ -81,6 +84,7 @@ export class LiveSteps {
       return;
     }
     const record = decodeTraceRecord(line, this.#lines);
+    if (record.kind === 'checkpoint') this.states.push(record);
     if (record.kind !== 'step') return;
     this.#steps.push(record);
     this.#node = record.node;

@@ -1,5 +1,5 @@
 /** Reads trace files piece by piece, and explains what is wrong with a file that cannot be opened. */
-import { ClusterError, decodeTraceHeader, decodeTraceRecord, type TraceEvent } from '@cluster/core';
+import { ClusterError, decodeTraceHeader, decodeTraceRecord, nodeCore, type TraceEvent } from '@cluster/core';
 import { OpenRun } from './open-run.ts';
 import { RunLog } from './run-log.ts';
 
@@ -160,9 +160,11 @@ class TraceReader {
   }
 }
 
-/** The page needs only the checkpoints with which cores begin. The others are the longest lines of a trace. */
+/** The page needs only the checkpoints with which cores begin, and those of live nodes. The others are the longest lines of a trace. */
 const isLaterCheckpoint = (line: string): boolean =>
-  line.startsWith('{"kind":"checkpoint"') && !line.includes('"begins":true');
+  line.startsWith('{"kind":"checkpoint"') &&
+  !line.includes('"begins":true') &&
+  !line.includes(`"core":"${nodeCore}"`);
 
 const whyOf = ({ message }: ClusterError): string =>
   message.replace(/^The trace cannot be read at /, 'at ').replace(/\.$/, '');

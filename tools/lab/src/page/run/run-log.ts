@@ -1,14 +1,15 @@
 /**
  * The records of a run: its steps and messages in order, and which step has caused which. Records are only added, never removed.
  */
-import type {
-  TraceBreak,
-  TraceCheckpoint,
-  TraceEvent,
-  TraceFate,
-  TraceHeader,
-  TraceMessage,
-  TraceStep,
+import {
+  nodeCore,
+  type TraceBreak,
+  type TraceCheckpoint,
+  type TraceEvent,
+  type TraceFate,
+  type TraceHeader,
+  type TraceMessage,
+  type TraceStep,
 } from '@cluster/core';
 import { type Status, statusAfter } from './status.ts';
 
@@ -48,7 +49,7 @@ export class RunLog {
   readonly steps: TraceStep[] = [];
   readonly #times: number[] = [];
   /** The wall-clock time at which the trace begins. Times are shown relative to it. */
-  #originMs = 0;
+  originMs = 0;
   readonly messages: Sent[] = [];
   /** The steps in which the world did something to a node or to the network. */
   readonly happenings: number[] = [];
@@ -56,6 +57,10 @@ export class RunLog {
   nodes: readonly string[] = [];
   /** By step: the checkpoints directly after it, of cores that start there. */
   readonly begins = new Map<number, TraceCheckpoint[]>();
+  /** The checkpoints of live nodes, from which the simulator can go on. */
+  readonly states: TraceCheckpoint[] = [];
+  /** By node: the last step of its cores. */
+  readonly lastOf = new Map<string, number>();
   readonly #bySeq = new Map<number, number>();
   readonly #byId = new Map<number, Sent>();
   readonly #ledTo = new Map<number, number[]>();
@@ -117,6 +122,7 @@ export class RunLog {
     for (const record of records) {
       if (record.kind === 'fate') this.#settle(record);
       if (record.kind === 'checkpoint' && record.begins) this.#begin(record);
+      if (record.kind === 'checkpoint' && record.core === nodeCore) this.states.push(record);
     }
   }
 
@@ -188,12 +194,13 @@ export class RunLog {
   #addStep(step: TraceStep): void {
     const index = this.steps.push(step) - 1;
     const ms = step.at ?? step.t;
-    if (index === 0 && ms > wallClockMsMin) this.#originMs = ms;
-    this.#times.push(Math.max(this.endMs, ms - this.#originMs));
+    if (index === 0 && ms > wallClockMsMin) this.originMs = ms;
+    this.#times.push(Math.max(this.endMs, ms - this.originMs));
     this.#bySeq.set(step.seq, index);
     if (step.node !== '') this.#addNode(step.node, step.core !== 'world');
     this.#noteStatus(step, index);
     if (step.core === 'world') this.happenings.push(index);
+    else this.lastOf.set(step.node, index);
     if (step.message !== undefined) put(this.#causedBy, step.message, index);
     if (step.cause === null) return;
     put(this.#ledTo, step.cause, index);
