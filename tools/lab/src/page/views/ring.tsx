@@ -104,7 +104,7 @@ function cross(pen: CanvasRenderingContext2D, { x, y }: Point, size: number): vo
   line(pen, { x: x - size, y: y + size }, { x: x + size, y: y - size });
 }
 
-function drawNode({ pen }: Surface, ring: Ring, name: string, log: RunLog, now: Moment): void {
+function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog, now: Moment): void {
   const { x, y } = ring.places.get(name) as Point;
   const { nodeRadius } = ring;
   const node = now.nodes.get(name);
@@ -141,14 +141,15 @@ function drawNode({ pen }: Surface, ring: Ring, name: string, log: RunLog, now: 
   if (nodeRadius <= 12 || status === 'up') return;
   // The status is written outside of the ring, where there is room.
   const across = (x - ring.centre.x) / Math.max(1, Math.hypot(x - ring.centre.x, y - ring.centre.y));
-  const isBeside = Math.abs(across) > 0.2;
   const above = y < ring.centre.y - 1 ? -1 : 1;
   pen.font = font(11, 600);
   pen.fillStyle = paint;
-  pen.textAlign = isBeside ? (across > 0 ? 'left' : 'right') : 'center';
   const word = isSilent ? 'no data' : status.startsWith('frozen') ? 'frozen' : spaced(status);
-  if (isBeside) pen.fillText(word, x + Math.sign(across) * (nodeRadius + 10), y + above * 6);
-  else pen.fillText(word, x, y + above * (nodeRadius + 14));
+  const half = pen.measureText(word).width / 2;
+  const isInside = (at: number): boolean => at > half + 2 && at < width - half - 2;
+  const beside = x + Math.sign(across) * (nodeRadius + 10 + half);
+  if (Math.abs(across) > 0.2 && isInside(beside)) pen.fillText(word, beside, y + above * 6);
+  else pen.fillText(word, Math.max(half, Math.min(width - half, x)), y + above * (nodeRadius + 14));
 }
 
 /** Draws an arc around a node, for the time until the next timer of its role. */

@@ -137,6 +137,7 @@ function Row({ log, at, top, isCurrent }: RowProps): JSX.Element {
   const step = log.steps[at] as RunLog['steps'][number];
   const { past, future } = relatedToListed.value;
   const relation = past.has(at) ? ' past' : future.has(at) ? ' future' : '';
+  const changes = changesOf(step).join(', ');
   const isBreak = log.broke !== undefined && log.indexOf(log.broke.seq) === at;
   return (
     <div
@@ -144,13 +145,14 @@ function Row({ log, at, top, isCurrent }: RowProps): JSX.Element {
       aria-selected={isCurrent}
       class={`row${isCurrent ? ' current' : ''}${relation}${isBreak ? ' broke' : ''}${step.core === 'world' ? ' world' : ''}`}
       style={{ top: `${top}px` }}
+      title={changes}
       onClick={() => seek(at)}
     >
       <span class="time">{log.timeAt(at).toFixed(1)}</span>
       <b>{step.node === '' ? '·' : step.node}</b>
       <span class="what">
         {titleOf(log, at)}
-        <em>{changesOf(step).join(', ')}</em>
+        <em>{changes}</em>
       </span>
     </div>
   );
