@@ -1,12 +1,13 @@
 /**
  * Measures how much processor time the page needs for a frame while it plays 100 nodes with 2,000 messages a second, and
- * to open a trace of 400,000 steps. Run it by hand, on a quiet machine:
+ * how long it takes to open and to use a long trace. Run it by hand, on a quiet machine:
  *
- *     pnpm exec tsx --conditions=@cluster/source tools/lab/test/frames.ts
+ *     pnpm exec tsx --conditions=@cluster/source tools/lab/test/frames.ts play
+ *     pnpm exec tsx --conditions=@cluster/source tools/lab/test/frames.ts 400000
  *
  * The frames follow a clock of their own, so that a busy machine does not skip any.
  */
-import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -17,7 +18,8 @@ import type { CDPSession, Page } from 'playwright-core';
 import { buildPage } from '../src/index.ts';
 import { launch } from './chromium.ts';
 
-const frames = Number(process.argv[2] ?? 300);
+const [what = 'play'] = process.argv.slice(2);
+const frames = 200;
 const budgetMs = 16;
 
 /** Runs in the page: gives it a clock that only `drive` moves, once `drive` was called. */
@@ -62,15 +64,16 @@ async function usedMs(session: CDPSession): Promise<number> {
   return 1000 * (metrics.find(({ name }) => name === 'TaskDuration')?.value ?? 0);
 }
 
-/** A run of 20,000 steps, twenty times in a row. @returns how many steps there are. */
-function writeLongTrace(path: string): number {
+/** A run of 20,000 steps, again and again. @returns how many steps there are. */
+function writeLongTrace(path: string, stepsMin: number): number {
   const run = openRun({ world: 'raft', seed: 1, nodes: 5 });
   const steps = (): number => run.records.filter(({ kind }) => kind === 'step').length;
   while (steps() < 20_000) run.advance({ steps: 2000 });
   const [count, lastsMs] = [steps(), run.nowMs + 1];
   const messages = run.records.filter(({ kind }) => kind === 'message').length;
   writeFileSync(path, encodeTrace([run.header]));
-  for (let round = 0; round < 20; round++) {
+  const rounds = Math.ceil(stepsMin / count);
+  for (let round = 0; round < rounds; round++) {
     const later = (record: TraceEvent): TraceEvent => {
       const { seq, t } = record;
       const moved = { ...record, seq: seq + round * count, t: t + round * lastsMs } as Record<
@@ -90,37 +93,49 @@ function writeLongTrace(path: string): number {
     };
     appendFileSync(path, encodeTrace(run.records.map(later)));
   }
-  return 20 * count;
+  return rounds * count;
 }
 
 const drive = (page: Page, count: number): Promise<unknown> => page.evaluate(`drive(${count})`);
 
-const folder = mkdtempSync(join(tmpdir(), 'cluster-frames-'));
-const browser = await launch();
-try {
-  const file = join(folder, 'lab.html');
-  writeFileSync(file, await buildPage({ charts: await machineCharts(workspaceRoot()) }));
-  const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
-  await page.addInitScript({ content: replaceClock });
-  await page.goto(pathToFileURL(file).href);
-  await page.waitForFunction(() => globalThis.clusterLabSimulator !== undefined);
+async function measureTrace(page: Page, stepsMin: number): Promise<void> {
+  const trace = join(folder, 'steps.cltrace');
+  const steps = writeLongTrace(trace, stepsMin);
+  const shows = (text: string): Promise<unknown> =>
+    page.waitForFunction((part) => document.querySelector('output')?.textContent.includes(part), text, {
+      polling: 50,
+    });
+  const timed = async (name: string, act: () => Promise<unknown>): Promise<void> => {
+    const beganMs = performance.now();
+    await act();
+    await page.evaluate('new Promise((done) => requestAnimationFrame(() => setTimeout(done)))');
+    console.log(`${name}: ${Math.round(performance.now() - beganMs)} ms`);
+  };
+  await timed(`all ${steps} steps, ${Math.round(statSync(trace).size / 1e6)} MB, are read`, async () => {
+    await timed('its beginning is shown', async () => {
+      await page.setInputFiles('#files', trace);
+      await shows(' of ');
+    });
+    await shows(` of ${steps}`);
+  });
+  for (const key of ['End', 'ArrowLeft', 'c', 'h', 'h', 'Home'])
+    await timed(key, () => page.press('body', key));
+  await timed('to the middle', () => page.getByLabel('The whole run').click());
+  for (const words of ['vote', 'vote request'])
+    await timed(`search "${words}"`, () => page.fill('#search', words));
+}
+
+async function measurePlay(page: Page): Promise<void> {
   const session = await page.context().newCDPSession(page);
   await session.send('Performance.enable', { timeDomain: 'threadTicks' });
-
-  const trace = join(folder, 'steps.cltrace');
-  const steps = writeLongTrace(trace);
-  const before = await usedMs(session);
-  await page.setInputFiles('#files', trace);
-  await page.locator('output', { hasText: ` of ${steps}` }).waitFor({ timeout: 300_000 });
-  console.log(`${steps} steps: open after ${Math.round((await usedMs(session)) - before)} ms`);
-
   // Each node sends about 60 messages in a simulated second, of which a third passes in a real one.
   await page.selectOption('[aria-label=World]', 'balancer');
   await page.fill('input[max="100"]', '100');
   await page.getByRole('button', { name: 'Run', exact: true }).click();
   await page.selectOption('[aria-label=Speed]', '0.3');
-  // The simulator runs ahead before the run is played.
+  // From the end of what is simulated, so that the simulator has to run ahead while it plays.
   await page.waitForTimeout(8000);
+  await page.press('body', 'End');
   await page.getByRole('button', { name: 'Play', exact: true }).click();
   const perSecond = await page.evaluate(countFrames);
   console.log(`100 nodes, 2,000 messages a second: ${String(perSecond)} frames a second`);
@@ -137,6 +152,18 @@ try {
   console.log(
     `100 nodes, 2,000 messages a second: median ${at(0.5)} ms, 95 % ${at(0.95)} ms, longest ${at(1)} ms; ${late} of ${frames} frames above ${budgetMs} ms`,
   );
+}
+
+const folder = mkdtempSync(join(tmpdir(), 'cluster-frames-'));
+const browser = await launch();
+try {
+  const file = join(folder, 'lab.html');
+  writeFileSync(file, await buildPage({ charts: await machineCharts(workspaceRoot()) }));
+  const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
+  await page.addInitScript({ content: replaceClock });
+  await page.goto(pathToFileURL(file).href);
+  await page.waitForFunction(() => globalThis.clusterLabSimulator !== undefined);
+  await (what === 'play' ? measurePlay(page) : measureTrace(page, Number(what)));
 } finally {
   await browser.close();
   rmSync(folder, { recursive: true });

@@ -217,6 +217,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
   test('a world of a user can be repeated otherwise, like ours', async () => {
     await page.selectOption('[aria-label=World]', 'locks');
     await page.fill('.seed', '2');
+    await page.getByLabel('faults').check();
     await page.getByRole('button', { name: 'Run', exact: true }).click();
     await page.getByRole('button', { name: 'Find the turning point' }).click();
     await page.getByText('Without this message, grant from server to').waitFor();

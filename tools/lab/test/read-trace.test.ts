@@ -51,6 +51,27 @@ test('a trace of the first format opens, with the states of its machines and wha
   expect(log.messageOf(vote)).toMatchObject({ from: 'n2', to: 'n3', about: 'voteResponse' });
 });
 
+test('bytes are read as their number, and what only looks like them stays', () => {
+  const input = {
+    type: 'IN',
+    bytes: [0, 1, 2, 3].map((n) => new Uint8Array(n)),
+    text: '{"$bytes":"AA=="}',
+    big: 1n,
+  };
+  const step = {
+    kind: 'step',
+    seq: 1,
+    t: 0,
+    node: 'a',
+    core: 'c',
+    cause: null,
+    machines: [],
+    effects: [],
+  } as const;
+  const { log } = readTrace('a', `${text.split('\n')[0]}\n${encodeTrace([{ ...step, input }])}`);
+  expect(log.steps[0]?.input).toEqual({ ...input, bytes: [0, 1, 2, 3].map((n) => `${n} bytes`) });
+});
+
 const lines = text.split('\n');
 const damaged = [...lines.slice(0, 5), '{"kind":"step"}', ...lines.slice(6)].join('\n');
 

@@ -5,6 +5,8 @@ import { readTraceFile } from './run/read-trace.ts';
 import {
   begin,
   beside,
+  growth,
+  index,
   isPlaying,
   notice,
   open,
@@ -22,6 +24,12 @@ import { isByStep } from './views/space-time.tsx';
 import { joinLogs } from './run/join-logs.ts';
 import { OpenRun } from './run/open-run.ts';
 
+function cutOffNotice(traces: readonly OpenRun[]): typeof notice.value {
+  const cutOff = traces.filter(({ isCutOff }) => isCutOff).map(({ title }) => title);
+  const text = `${cutOff.join(', ')} ends in the middle of a step. What comes before it is shown.`;
+  return cutOff.length === 0 ? null : { text, isBad: false };
+}
+
 export function showTraces(given: readonly OpenRun[]): void {
   if (given.length === 0) return;
   const joined = joinLogs(given.map(({ log }) => log));
@@ -30,9 +38,7 @@ export function showTraces(given: readonly OpenRun[]): void {
   beside.value = null;
   timeMs.value = 0;
   isPlaying.value = false;
-  const cutOff = given.filter(({ isCutOff }) => isCutOff).map(({ title }) => title);
-  const text = `${cutOff.join(', ')} ends in the middle of a step. What comes before it is shown.`;
-  notice.value = cutOff.length === 0 ? null : { text, isBad: false };
+  notice.value = cutOffNotice(given);
   // What was sought in another trace would hide the steps of this one.
   search.value = '';
   for (const trace of traces) open(trace);
@@ -48,13 +54,24 @@ export function showTraces(given: readonly OpenRun[]): void {
 export async function openFiles(files: readonly File[]): Promise<void> {
   try {
     const traces: OpenRun[] = [];
+    let isShown = false;
     for (const file of files) {
-      const onProgress = (share: number): void => {
+      const onProgress = (share: number, begun: OpenRun | null): void => {
+        // The beginning of a long trace can be read while the rest comes. Several traces are joined first.
+        if (begun !== null && files.length === 1 && !isShown) {
+          isShown = true;
+          showTraces([begun]);
+          seek(0);
+        }
+        growth.value++;
         notice.value = { text: `Opening ${file.name}: ${Math.round(100 * share)} %`, isBad: false };
       };
       traces.push(await readTraceFile(file, onProgress));
     }
-    showTraces(traces);
+    if (!isShown) return showTraces(traces);
+    growth.value++;
+    notice.value = cutOffNotice(traces);
+    if (index.value === 0) seekBreak();
   } catch (error) {
     refuse(error);
   }

@@ -8,7 +8,9 @@ export const bytesMax = 2 * 2 ** 30;
 const stepsMax = 1_500_000;
 /** No record of a trace is nearly as long. */
 const lineLettersMax = 64 * 2 ** 20;
-const recordsAtOnce = 20_000;
+/** The most records that wait for the end of their event. */
+const waitingMax = 80_000;
+const progressEveryMs = 500;
 
 const refused = (name: string, why: string): ClusterError =>
   new ClusterError({
@@ -22,25 +24,37 @@ const tooLarge = (name: string, has: string): ClusterError =>
   refused(name, `it has ${has}, which is more than this page takes; \`pnpm step\` opens traces of any size`);
 
 /**
- * @param onProgress is called now and then with the read part of the file, from 0 to 1. The page can work in between.
+ * @param onProgress is called now and then with the read part of the file, from 0 to 1, and the run so far. The page can
+ * work in between.
  * @throws ClusterError that says what is wrong with it.
  */
-export async function readTraceFile(file: File, onProgress?: (share: number) => void): Promise<OpenRun> {
+export async function readTraceFile(
+  file: File,
+  onProgress?: (share: number, run: OpenRun | null) => void,
+): Promise<OpenRun> {
   if (file.size > bytesMax) throw tooLarge(file.name, `${Math.round(file.size / 2 ** 20)} MiB`);
   let bytes = 0;
-  const count = new TransformStream<Uint8Array<ArrayBuffer>, Uint8Array<ArrayBuffer>>({
-    transform: (chunk, controller) => {
-      bytes += chunk.length;
-      controller.enqueue(chunk);
+  const count = new TransformStream<Uint8Array<ArrayBuffer>, Uint8Array<ArrayBuffer>>(
+    {
+      transform: (chunk, controller) => {
+        bytes += chunk.length;
+        controller.enqueue(chunk);
+      },
     },
-  });
+    undefined,
+    { highWaterMark: 8 },
+  );
   const counted = file.stream().pipeThrough(count);
   const reader = new TraceReader(file.name);
+  let toldMs = performance.now();
   try {
     for await (const text of textOf((await isGzip(file)) ? unpack(counted) : counted)) {
-      if (!reader.add(text)) continue;
-      onProgress?.(bytes / file.size);
-      await new Promise((resolve) => setTimeout(resolve));
+      reader.add(text);
+      if (performance.now() - toldMs < progressEveryMs) continue;
+      onProgress?.(bytes / file.size, reader.run);
+      // Long enough for a frame.
+      await new Promise((resolve) => setTimeout(resolve, 17));
+      toldMs = performance.now();
     }
   } catch (error) {
     if (ClusterError.is(error)) throw error;
@@ -59,10 +73,11 @@ const unpack = (stream: ReadableStream<Uint8Array<ArrayBuffer>>): ReadableStream
   stream.pipeThrough(new DecompressionStream('gzip'));
 
 async function* textOf(stream: ReadableStream<Uint8Array<ArrayBuffer>>): AsyncGenerator<string> {
-  const reader = stream.pipeThrough(new TextDecoderStream()).getReader();
+  const reader = stream.getReader();
+  const decoder = new TextDecoder();
   try {
     for (let { done, value } = await reader.read(); !done; { done, value } = await reader.read())
-      yield value ?? '';
+      yield decoder.decode(value, { stream: true });
   } finally {
     void reader.cancel().catch(() => undefined);
   }
@@ -78,7 +93,7 @@ export function readTrace(name: string, text: string): OpenRun {
 /** Makes a run of the text of a trace, which comes in pieces of any size. */
 class TraceReader {
   readonly #name: string;
-  #log: RunLog | null = null;
+  #run: OpenRun | null = null;
   #lines = 0;
   /** The beginning of a line whose end has not come yet. */
   #rest = '';
@@ -92,17 +107,18 @@ class TraceReader {
     this.#name = name;
   }
 
-  /** @returns whether records have been added to the run since the last call. */
-  add(text: string): boolean {
+  /** Null until it has a step. */
+  get run(): OpenRun | null {
+    return this.#run?.log.length ? this.#run : null;
+  }
+
+  add(text: string): void {
     const lines = text.split('\n');
     lines[0] = this.#rest + (lines[0] ?? '');
     this.#rest = lines.pop() ?? '';
     if (this.#rest.length > lineLettersMax)
       throw refused(this.#name, 'it is no trace: it has a line without an end');
     for (const line of lines) this.#addLine(line);
-    if (this.#records.length < recordsAtOnce || !this.#isBetweenEvents) return false;
-    this.#flush();
-    return true;
   }
 
   /** @param isCutOff Whether the file has not come whole. What has come is shown. */
@@ -117,11 +133,10 @@ class TraceReader {
       }
     }
     this.#flush();
-    if (this.#log === null) throw this.#isNoTrace();
+    if (this.#run === null) throw this.#isNoTrace();
     if (this.#steps === 0) throw refused(this.#name, 'it holds no step');
-    const run = new OpenRun(this.#name, this.#log);
-    run.isCutOff = !isWhole;
-    return run;
+    this.#run.isCutOff = !isWhole;
+    return this.#run;
   }
 
   #isNoTrace(): ClusterError {
@@ -131,8 +146,9 @@ class TraceReader {
   #addLine(line: string): void {
     this.#lines++;
     try {
-      if (this.#log === null) this.#log = new RunLog(decodeTraceHeader(line));
-      else if (line !== '' && !isLaterCheckpoint(line)) this.#addRecord(decodeTraceRecord(line, this.#lines));
+      if (this.#run === null) this.#run = new OpenRun(this.#name, new RunLog(decodeTraceHeader(line)));
+      else if (line !== '' && !isLaterCheckpoint(line))
+        this.#addRecord(decodeTraceRecord(withoutBytes(line), this.#lines));
     } catch (error) {
       if (!ClusterError.is(error) || error.code !== 'TRACE_UNREADABLE') throw error;
       if (this.#lines === 1 && !line.startsWith('{"kind":"header"')) throw this.#isNoTrace();
@@ -141,6 +157,7 @@ class TraceReader {
   }
 
   #addRecord(record: TraceEvent): void {
+    if (this.#beginsEvent(record)) this.#flush();
     this.#records.push(record);
     if (record.kind !== 'step') return;
     if (++this.#steps > stepsMax) throw tooLarge(this.#name, `more than ${stepsMax / 1e6} million steps`);
@@ -148,14 +165,18 @@ class TraceReader {
     this.#last = Math.max(this.#last, record.seq);
   }
 
-  /** Whether every step so far is complete: a message, and a step within another, are written before the step that made them. */
-  get #isBetweenEvents(): boolean {
+  /**
+   * Whether the records so far may go to the log. Few should wait: those that the log does not keep cost nothing while they
+   * are young. But a message, and a step within another, are written before the step that made them.
+   */
+  #beginsEvent({ seq }: TraceEvent): boolean {
+    const { length } = this.#records;
     const isWhole = this.#steps === this.#last - this.#first + 1 && this.#records.at(-1)?.kind === 'step';
-    return isWhole || this.#records.length > 4 * recordsAtOnce;
+    return length > waitingMax || (length > 200 && isWhole && seq > this.#last);
   }
 
   #flush(): void {
-    this.#log?.append(this.#records);
+    this.#run?.log.append(this.#records);
     this.#records = [];
   }
 }
@@ -165,6 +186,26 @@ const isLaterCheckpoint = (line: string): boolean =>
   line.startsWith('{"kind":"checkpoint"') &&
   !line.includes('"begins":true') &&
   !line.includes(`"core":"${nodeCore}"`);
+
+const bytesBegin = '{"$bytes":"';
+
+/**
+ * Puts their number in place of the bytes of a step, which is all that the page shows of them. They are most of a trace, and
+ * reading them took longer than all the rest.
+ */
+function withoutBytes(line: string): string {
+  if (!line.startsWith('{"kind":"step"')) return line;
+  let [text, from] = ['', 0];
+  for (let at = line.indexOf('$'); at !== -1; at = line.indexOf('$', Math.max(from, at + 1))) {
+    const first = at - 2 + bytesBegin.length;
+    const end = line.indexOf('"', first);
+    if (!line.startsWith(bytesBegin, at - 2) || line[end + 1] !== '}') continue;
+    const padding = line[end - 1] !== '=' ? 0 : line[end - 2] === '=' ? 2 : 1;
+    text += `${line.slice(from, at - 2)}"${((end - first) / 4) * 3 - padding} bytes"`;
+    from = end + 2;
+  }
+  return text + line.slice(from);
+}
 
 const whyOf = ({ message }: ClusterError): string =>
   message.replace(/^The trace cannot be read at /, 'at ').replace(/\.$/, '');

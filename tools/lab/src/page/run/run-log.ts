@@ -61,14 +61,15 @@ export class RunLog {
   readonly states: TraceCheckpoint[] = [];
   /** By node: the last step of its cores. */
   readonly lastOf = new Map<string, number>();
-  readonly #bySeq = new Map<number, number>();
-  readonly #byId = new Map<number, Sent>();
-  readonly #ledTo = new Map<number, number[]>();
+  readonly #bySeq = new ByNumber<number>();
+  readonly #byId = new ByNumber<Sent>();
+  readonly #ledTo = new ByNumber<number[]>();
   /** By message: the steps that it caused. */
-  readonly #causedBy = new Map<number, number[]>();
+  readonly #causedBy = new ByNumber<number[]>();
   /** By step: the step that sent its message, if the trace names no cause. */
-  readonly #senders = new Map<number, number>();
+  readonly #senders = new ByNumber<number>();
   readonly #inferred = new Map<number, Sent>();
+  readonly #inferredById = new Map<number, Sent>();
   /** By node: whether it has a core. */
   readonly #known = new Map<string, boolean>();
   readonly #statuses = new Map<string, Status[]>();
@@ -154,7 +155,7 @@ export class RunLog {
   }
 
   message(id: number): Sent | undefined {
-    return this.#byId.get(id);
+    return this.#byId.get(id) ?? this.#inferredById.get(id);
   }
 
   /**
@@ -274,7 +275,7 @@ export class RunLog {
     };
     // Messages are found in the order of their arrival, but stored in the order of their departure.
     this.messages.splice(lastNotAfter(this.messages, sent.sentAt, (one) => one.sentAt) + 1, 0, sent);
-    this.#byId.set(sent.id, sent);
+    this.#inferredById.set(sent.id, sent);
     this.#inferred.set(index, sent);
     this.#flights.add(this.timeAt(index) - sent.sentAt);
     this.#longestFlightMs = Math.max(this.#longestFlightMs, this.timeAt(index) - sent.sentAt);
@@ -287,7 +288,24 @@ function aboutOf({ input }: TraceStep): string {
   return typeof message?.type === 'string' ? message.type : input.type.toLowerCase().replaceAll('_', ' ');
 }
 
-function put<K, T>(lists: Map<K, T[]>, key: K, item: T): void {
+/** A map for the numbers of steps and of messages. They follow one another, so a list takes a fraction of the time. */
+class ByNumber<T> {
+  readonly #items: T[] = [];
+
+  get(number: number): T | undefined {
+    return this.#items[number];
+  }
+
+  set(number: number, item: T): void {
+    this.#items[number] = item;
+  }
+}
+
+function put<K, T>(
+  lists: { get(key: K): T[] | undefined; set(key: K, list: T[]): unknown },
+  key: K,
+  item: T,
+): void {
   const list = lists.get(key);
   if (list === undefined) lists.set(key, [item]);
   else list.push(item);

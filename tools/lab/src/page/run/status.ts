@@ -10,7 +10,7 @@ export interface Status {
 /** The status of a node after a step. @param last the status until this step. */
 export function statusAfter({ core, input, view, machines }: TraceStep, last: string): string {
   // A node of which there is news is not silent any more.
-  const before = last.replace(/^silent /, '');
+  const before = last.startsWith('silent ') ? last.slice('silent '.length) : last;
   if (core === 'world') {
     if (input.type === 'CRASHED' || input.type === 'STOPPED') return 'down';
     if (input.type === 'STARTED') return 'up';
@@ -20,6 +20,7 @@ export function statusAfter({ core, input, view, machines }: TraceStep, last: st
     return before;
   }
   if (typeof view?.['role'] === 'string') return view['role'];
+  if (machines.length === 0) return before;
   const election = machines.findLast(({ machine }) => machine === 'office');
   // The steward confirms the lives of the other nodes, and cleans up after them.
   if (election !== undefined) return election.to === 'serving' ? 'steward' : 'up';
