@@ -109,9 +109,14 @@ async function show(broken: OpenRun, { spec, untilMs, without }: Other, before: 
     runs.value = [...runs.value, passing];
     beside.value = { broken, passing };
     const later = before === 0 ? '' : ` The ${before} messages after it made no difference.`;
+    const { broke } = passing.log;
+    const result =
+      broke === undefined
+        ? 'it would not have broken'
+        : `it would not have broken here, but at ${milliseconds(broke.t)}`;
     const text = isMessage
-      ? `Without this message, ${name} at ${milliseconds(arrive(broken.log, without))}, it would not have broken.${later}`
-      : 'No single message is the cause. With one fault less, it would not have broken.';
+      ? `Without this message, ${name} at ${milliseconds(arrive(broken.log, without))}, ${result}.${later}`
+      : `No single message is the cause. With one fault less, ${result}.`;
     notice.value = { text, isBad: false };
   });
 }

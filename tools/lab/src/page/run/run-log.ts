@@ -53,7 +53,7 @@ export class RunLog {
   readonly messages: Sent[] = [];
   /** The steps in which the world did something to a node or to the network. */
   readonly happenings: number[] = [];
-  /** The nodes in the order of their first steps, without clients, which have no core. */
+  /** The nodes in the order of their first steps, without clients, which have no core. A single server keeps its clients. */
   nodes: readonly string[] = [];
   /** By step: the checkpoints directly after it, of cores that start there. */
   readonly begins = new Map<number, TraceCheckpoint[]>();
@@ -212,7 +212,7 @@ export class RunLog {
     if (this.#known.get(node) === true || this.#known.get(node) === hasCore) return;
     this.#known.set(node, hasCore);
     const withCores = [...this.#known].filter(([, has]) => has);
-    this.nodes = (withCores.length === 0 ? [...this.#known] : withCores).map(([name]) => name);
+    this.nodes = (withCores.length < 2 ? [...this.#known] : withCores).map(([name]) => name);
   }
 
   #noteStatus(step: TraceStep, index: number): void {

@@ -128,9 +128,16 @@ function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog
   pen.stroke();
   pen.setLineDash([]);
   if (!isDown && nodeRadius > 12) drawTimer(pen, { x, y }, nodeRadius + 4, node, paint);
-  if (nodeRadius < 9) return;
   pen.textAlign = 'center';
   pen.textBaseline = 'middle';
+  if (nodeRadius < 9) {
+    if (ring.places.size > 12) return;
+    // The name has no room inside.
+    pen.font = font(10, 600);
+    pen.fillStyle = colour('--text');
+    const half = pen.measureText(name).width / 2;
+    return pen.fillText(name, x + (x < ring.centre.x - 1 ? -1 : 1) * (nodeRadius + 4 + half), y);
+  }
   pen.fillStyle = isFirst ? colour('--panel') : colour(isDown ? '--faint' : '--text');
   const label = name.length > 8 ? `${name.slice(0, 7)}…` : name;
   const subtitle = nodeRadius > 18 ? subtitleOf(node) : '';

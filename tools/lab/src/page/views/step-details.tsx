@@ -110,7 +110,7 @@ function Changes({ values }: { values: Readonly<Record<string, unknown>> }): JSX
       {entries.map(([key, value]) => (
         <div key={key} class="changed">
           <dt>{spaced(key)}</dt>
-          <dd title={brief(value, 400)}>{brief(value, 48)}</dd>
+          <dd>{brief(value, 400)}</dd>
         </div>
       ))}
     </dl>
