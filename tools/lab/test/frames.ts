@@ -101,10 +101,11 @@ const drive = (page: Page, count: number): Promise<unknown> => page.evaluate(`dr
 async function measureTrace(page: Page, stepsMin: number): Promise<void> {
   const trace = join(folder, 'steps.cltrace');
   const steps = writeLongTrace(trace, stepsMin);
-  const shows = (text: string): Promise<unknown> =>
-    page.waitForFunction((part) => document.querySelector('output')?.textContent.includes(part), text, {
-      polling: 50,
-    });
+  // A locator would look less and less often.
+  const shows = async (text: string): Promise<void> => {
+    while (!(await page.locator('output').allTextContents()).join().includes(text))
+      await page.waitForTimeout(50);
+  };
   const timed = async (name: string, act: () => Promise<unknown>): Promise<void> => {
     const beganMs = performance.now();
     await act();

@@ -2,8 +2,8 @@ import { SimulationFailure, World } from '@cluster/sim';
 import type { Member, MemberState } from '@cluster/swim';
 import { describe, expect, test } from 'vitest';
 import { SwimChecker } from '../src/swim/checker.ts';
-import * as mutants from '../src/swim/mutants.ts';
-import { swimWorldWith } from '../src/swim/swim-world.ts';
+import { plantedBugs } from '../src/planted-bugs.ts';
+import { swimWorld } from '../src/swim/swim-world.ts';
 
 const quietly = { trace: false, started: () => undefined };
 
@@ -129,9 +129,9 @@ test.each([
   ['deadNeverSought', 1, 'a living, connected member does not stay dead'],
   ['suspicionsProlonged', 1, 'a suspicion ends in time'],
 ] as const)('the bug %s is found by seed %i: %s', (bug, seed, invariant) => {
-  expect(() => swimWorldWith(mutants[bug]).run(seed, quietly)).toThrow(invariant);
+  expect(() => plantedBugs['swim']?.[bug]?.run(seed, quietly)).toThrow(invariant);
 });
 
 test('a member that has missed a refutation gets it with the next ping', () => {
-  expect(() => swimWorldWith(null).run(71, quietly)).not.toThrow();
+  expect(() => swimWorld.run(71, quietly)).not.toThrow();
 });

@@ -64,6 +64,7 @@ export const withStart = (record: StorageRecord, start: number): StorageRecord =
   starts: [...record.starts, start].slice(-startsMax),
 });
 
+/** The latest start of a storage; 0 before the first. */
 export const lastStart = ({ starts }: Pick<StorageRecord, 'starts'>): number => starts.at(-1) ?? 0;
 
 /**

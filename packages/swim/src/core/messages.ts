@@ -68,6 +68,7 @@ export interface User {
   readonly payload: Uint8Array;
 }
 
+/** One message of a packet. */
 export type Message = Ping | IndirectPing | Ack | Nack | Suspect | Alive | Dead | User;
 
 /** A message about a member, which spreads by gossip. */

@@ -119,31 +119,24 @@ export class LiveLog {
 
   /** What the disk and the state machine answer. */
   #answersTo(effect: RaftEffect, core: RaftCore): readonly RaftInput[] {
-    switch (effect.type) {
-      case 'persist':
-        return [{ type: 'PERSISTED', sequence: effect.sequence }];
-      case 'apply':
-        return [{ type: 'APPLIED', results: [] }];
-      case 'takeSnapshot': {
-        const { index, term } = effect.meta;
-        return [{ type: 'IMAGE_TAKEN' }, { type: 'SNAPSHOT_SAVED', id: { index, term, bytes: 1, crc: 0 } }];
-      }
-      case 'readSnapshot': {
-        const { to, id, offset, length } = effect;
-        if (!this.#snapshots.has(id.index)) this.#snapshots.set(id.index, metaOf(core.saved(), id));
-        return [{ type: 'SNAPSHOT_READ', to, id, offset, bytes: new Uint8Array(length) }];
-      }
-      case 'writePiece':
-        return [{ type: 'PIECE_WRITTEN', id: effect.id, end: effect.offset + effect.bytes.length }];
-      case 'checkSnapshot':
-        return [
-          { type: 'SNAPSHOT_CHECKED', id: effect.id, meta: this.#snapshots.get(effect.id.index) ?? null },
-        ];
-      case 'installSnapshot':
-        return [{ type: 'SNAPSHOT_INSTALLED' }];
-      default:
-        return [];
+    if (effect.type === 'persist') return [{ type: 'PERSISTED', sequence: effect.sequence }];
+    if (effect.type === 'apply') return [{ type: 'APPLIED', results: [] }];
+    if (effect.type === 'takeSnapshot') {
+      const { index, term } = effect.meta;
+      return [{ type: 'IMAGE_TAKEN' }, { type: 'SNAPSHOT_SAVED', id: { index, term, bytes: 1, crc: 0 } }];
     }
+    if (effect.type === 'readSnapshot') {
+      const { to, id, offset, length } = effect;
+      if (!this.#snapshots.has(id.index)) this.#snapshots.set(id.index, metaOf(core.saved(), id));
+      return [{ type: 'SNAPSHOT_READ', to, id, offset, bytes: new Uint8Array(length) }];
+    }
+    if (effect.type === 'writePiece')
+      return [{ type: 'PIECE_WRITTEN', id: effect.id, end: effect.offset + effect.bytes.length }];
+    if (effect.type === 'checkSnapshot')
+      return [
+        { type: 'SNAPSHOT_CHECKED', id: effect.id, meta: this.#snapshots.get(effect.id.index) ?? null },
+      ];
+    return effect.type === 'installSnapshot' ? [{ type: 'SNAPSHOT_INSTALLED' }] : [];
   }
 }
 

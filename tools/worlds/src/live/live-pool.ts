@@ -77,6 +77,7 @@ export class LivePool {
     this.#running.get(node)?.process.later(afterMs, { type: 'DOUBTED', name: peer });
   }
 
+  /** Carries out the effects that go to other members. */
   #execute(
     effect: SwimEffect,
     core: SwimCore,
@@ -85,27 +86,17 @@ export class LivePool {
     const { name: node, address: from } = core.self(0);
     const at = (address: Address): string | undefined => this.#names.get(formatAddress(address));
     const open = (exchange: number): number => this.#streams.push({ node, exchange }) - 1;
-    switch (effect.type) {
-      case 'send':
-        return send(at(effect.to), { type: 'PACKET', from, messages: effect.messages, rejected: [] });
-      case 'startExchange': {
-        const content = { join: effect.join, members: effect.members, userState: noBytes };
-        return send(at(effect.to), { type: 'EXCHANGE_ASKED', stream: open(effect.exchange), from, content });
-      }
-      case 'answerExchange': {
-        const { node: asker, exchange = 0 } = this.#streams[effect.stream] ?? {};
-        const content = { join: effect.join, members: effect.members, userState: noBytes };
-        return send(asker, { type: 'EXCHANGE_ANSWERED', exchange, content });
-      }
-      case 'streamPing':
-        return send(at(effect.to), { type: 'STREAM_PING', stream: open(0), ping: effect.ping });
-      case 'answerStreamPing':
-        return send(this.#streams[effect.stream]?.node, {
-          type: 'STREAM_PING_ANSWERED',
-          seqNo: effect.seqNo,
-        });
-      default:
-      // The others tell the application and the metrics.
-    }
+    if (effect.type === 'send')
+      send(at(effect.to), { type: 'PACKET', from, messages: effect.messages, rejected: [] });
+    if (effect.type === 'streamPing')
+      send(at(effect.to), { type: 'STREAM_PING', stream: open(0), ping: effect.ping });
+    if (effect.type === 'answerStreamPing')
+      send(this.#streams[effect.stream]?.node, { type: 'STREAM_PING_ANSWERED', seqNo: effect.seqNo });
+    if (effect.type !== 'startExchange' && effect.type !== 'answerExchange') return;
+    const content = { join: effect.join, members: effect.members, userState: noBytes };
+    if (effect.type === 'startExchange')
+      return send(at(effect.to), { type: 'EXCHANGE_ASKED', stream: open(effect.exchange), from, content });
+    const { node: asker, exchange = 0 } = this.#streams[effect.stream] ?? {};
+    send(asker, { type: 'EXCHANGE_ANSWERED', exchange, content });
   }
 }
