@@ -114,7 +114,12 @@ test.each(watchedWorlds)('%s can be watched, and what is done to it is in its sp
 });
 
 test('a planted bug breaks an invariant, and the run names the nodes and the step', () => {
-  expect(mutants['swim']).toEqual(['refutationsIgnored']);
+  expect(mutants['swim']).toEqual([
+    'refutationsIgnored',
+    'deathsUntold',
+    'deadNeverSought',
+    'suspicionsProlonged',
+  ]);
   const run = openRun({ world: 'swim', seed: 3, faults: true, mutant: 'refutationsIgnored' });
   while (run.advance({ steps: 1000 }));
   const nodeName: unknown = expect.stringMatching(/^n\d$/);

@@ -10,7 +10,9 @@ const stepsMax = 1_500_000;
 const lineLettersMax = 64 * 2 ** 20;
 /** The most records that wait for the end of their event. */
 const waitingMax = 80_000;
-const progressEveryMs = 500;
+/** The page answers keys in the pauses. It draws the run anew only in some of them, because that takes long. */
+const pauseEveryMs = 80;
+const pausesPerProgress = 15;
 
 const refused = (name: string, why: string): ClusterError =>
   new ClusterError({
@@ -46,15 +48,14 @@ export async function readTraceFile(
   );
   const counted = file.stream().pipeThrough(count);
   const reader = new TraceReader(file.name);
-  let toldMs = performance.now();
+  let [dueMs, pauses] = [performance.now() + pauseEveryMs, 0];
   try {
     for await (const text of textOf((await isGzip(file)) ? unpack(counted) : counted)) {
       reader.add(text);
-      if (performance.now() - toldMs < progressEveryMs) continue;
-      onProgress?.(bytes / file.size, reader.run);
-      // Long enough for a frame.
-      await new Promise((resolve) => setTimeout(resolve, 17));
-      toldMs = performance.now();
+      if (performance.now() < dueMs) continue;
+      if (pauses++ % pausesPerProgress === 2) onProgress?.(bytes / file.size, reader.run);
+      await new Promise((resolve) => setTimeout(resolve));
+      dueMs = performance.now() + pauseEveryMs;
     }
   } catch (error) {
     if (ClusterError.is(error)) throw error;
@@ -77,7 +78,8 @@ async function* textOf(stream: ReadableStream<Uint8Array<ArrayBuffer>>): AsyncGe
   const decoder = new TextDecoder();
   try {
     for (let { done, value } = await reader.read(); !done; { done, value } = await reader.read())
-      yield decoder.decode(value, { stream: true });
+      // Decoding as a stream is slower, and only needed where a piece may end within a letter.
+      yield decoder.decode(value, { stream: (value?.at(-1) ?? 0) > 127 });
   } finally {
     void reader.cancel().catch(() => undefined);
   }
