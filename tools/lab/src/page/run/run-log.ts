@@ -1,14 +1,15 @@
 /**
  * The records of a run: its steps and messages in order, and which step has caused which. Records are only added, never removed.
  */
-import type {
-  TraceBreak,
-  TraceCheckpoint,
-  TraceEvent,
-  TraceFate,
-  TraceHeader,
-  TraceMessage,
-  TraceStep,
+import {
+  nodeCore,
+  type TraceBreak,
+  type TraceCheckpoint,
+  type TraceEvent,
+  type TraceFate,
+  type TraceHeader,
+  type TraceMessage,
+  type TraceStep,
 } from '@cluster/core';
 import { type Status, statusAfter } from './status.ts';
 
@@ -48,22 +49,27 @@ export class RunLog {
   readonly steps: TraceStep[] = [];
   readonly #times: number[] = [];
   /** The wall-clock time at which the trace begins. Times are shown relative to it. */
-  #originMs = 0;
+  originMs = 0;
   readonly messages: Sent[] = [];
   /** The steps in which the world did something to a node or to the network. */
   readonly happenings: number[] = [];
-  /** The nodes in the order of their first steps, without clients, which have no core. */
+  /** The nodes in the order of their first steps, without clients, which have no core. A single server keeps its clients. */
   nodes: readonly string[] = [];
   /** By step: the checkpoints directly after it, of cores that start there. */
   readonly begins = new Map<number, TraceCheckpoint[]>();
-  readonly #bySeq = new Map<number, number>();
-  readonly #byId = new Map<number, Sent>();
-  readonly #ledTo = new Map<number, number[]>();
+  /** The checkpoints of live nodes, from which the simulator can go on. */
+  readonly states: TraceCheckpoint[] = [];
+  /** By node: the last step of its cores. */
+  readonly lastOf = new Map<string, number>();
+  readonly #bySeq = new ByNumber<number>();
+  readonly #byId = new ByNumber<Sent>();
+  readonly #ledTo = new ByNumber<number[]>();
   /** By message: the steps that it caused. */
-  readonly #causedBy = new Map<number, number[]>();
+  readonly #causedBy = new ByNumber<number[]>();
   /** By step: the step that sent its message, if the trace names no cause. */
-  readonly #senders = new Map<number, number>();
+  readonly #senders = new ByNumber<number>();
   readonly #inferred = new Map<number, Sent>();
+  readonly #inferredById = new Map<number, Sent>();
   /** By node: whether it has a core. */
   readonly #known = new Map<string, boolean>();
   readonly #statuses = new Map<string, Status[]>();
@@ -117,6 +123,7 @@ export class RunLog {
     for (const record of records) {
       if (record.kind === 'fate') this.#settle(record);
       if (record.kind === 'checkpoint' && record.begins) this.#begin(record);
+      if (record.kind === 'checkpoint' && record.core === nodeCore) this.states.push(record);
     }
   }
 
@@ -148,7 +155,7 @@ export class RunLog {
   }
 
   message(id: number): Sent | undefined {
-    return this.#byId.get(id);
+    return this.#byId.get(id) ?? this.#inferredById.get(id);
   }
 
   /**
@@ -188,12 +195,13 @@ export class RunLog {
   #addStep(step: TraceStep): void {
     const index = this.steps.push(step) - 1;
     const ms = step.at ?? step.t;
-    if (index === 0 && ms > wallClockMsMin) this.#originMs = ms;
-    this.#times.push(Math.max(this.endMs, ms - this.#originMs));
+    if (index === 0 && ms > wallClockMsMin) this.originMs = ms;
+    this.#times.push(Math.max(this.endMs, ms - this.originMs));
     this.#bySeq.set(step.seq, index);
     if (step.node !== '') this.#addNode(step.node, step.core !== 'world');
     this.#noteStatus(step, index);
     if (step.core === 'world') this.happenings.push(index);
+    else this.lastOf.set(step.node, index);
     if (step.message !== undefined) put(this.#causedBy, step.message, index);
     if (step.cause === null) return;
     put(this.#ledTo, step.cause, index);
@@ -204,7 +212,7 @@ export class RunLog {
     if (this.#known.get(node) === true || this.#known.get(node) === hasCore) return;
     this.#known.set(node, hasCore);
     const withCores = [...this.#known].filter(([, has]) => has);
-    this.nodes = (withCores.length === 0 ? [...this.#known] : withCores).map(([name]) => name);
+    this.nodes = (withCores.length < 2 ? [...this.#known] : withCores).map(([name]) => name);
   }
 
   #noteStatus(step: TraceStep, index: number): void {
@@ -267,7 +275,7 @@ export class RunLog {
     };
     // Messages are found in the order of their arrival, but stored in the order of their departure.
     this.messages.splice(lastNotAfter(this.messages, sent.sentAt, (one) => one.sentAt) + 1, 0, sent);
-    this.#byId.set(sent.id, sent);
+    this.#inferredById.set(sent.id, sent);
     this.#inferred.set(index, sent);
     this.#flights.add(this.timeAt(index) - sent.sentAt);
     this.#longestFlightMs = Math.max(this.#longestFlightMs, this.timeAt(index) - sent.sentAt);
@@ -280,7 +288,24 @@ function aboutOf({ input }: TraceStep): string {
   return typeof message?.type === 'string' ? message.type : input.type.toLowerCase().replaceAll('_', ' ');
 }
 
-function put<K, T>(lists: Map<K, T[]>, key: K, item: T): void {
+/** A map for the numbers of steps and of messages. They follow one another, so a list takes a fraction of the time. */
+class ByNumber<T> {
+  readonly #items: T[] = [];
+
+  get(number: number): T | undefined {
+    return this.#items[number];
+  }
+
+  set(number: number, item: T): void {
+    this.#items[number] = item;
+  }
+}
+
+function put<K, T>(
+  lists: { get(key: K): T[] | undefined; set(key: K, list: T[]): unknown },
+  key: K,
+  item: T,
+): void {
   const list = lists.get(key);
   if (list === undefined) lists.set(key, [item]);
   else list.push(item);
