@@ -29,7 +29,7 @@ const answer = await (await prisma.connected).queryRaw({ sql: 'SELECT 6 * 7', ar
 console.log(answer.rows); // → [ [ 42 ] ]
 await manager.stop();
 `;
-const [, prisma = ''] = /```ts ignore\n(class ClusterAdapter.*?)```/s.exec(text) ?? [];
+const [, prisma = ''] = /```ts part\n(class ClusterAdapter.*?)```/s.exec(text) ?? [];
 examples.push(withPrisma(prisma));
 
 it.each(examples.map((code, at) => [at + 1, code] as const))('example %i runs', async (at, code) => {
