@@ -85,16 +85,20 @@ export async function tryRelease({ root, release, print = () => {} }: TryOptions
   }
 }
 
-/** What an example takes from its reader, by its page and its place there. */
-const given: Readonly<Record<string, string>> = {
-  'balancer-1': `
+/** A balancer with two servers, for the examples that go on from the first. */
+const givenBalancer = `
     import { Balancer } from '@cluster/balancer';
     import { systemClock } from '@cluster/core/node';
     const balancer = new Balancer({}, { clock: systemClock, seed: 1 });
     balancer.setEndpoints([{ nodeId: 'a' }, { nodeId: 'b' }]);
     const route = balancer.pick();
     const another = balancer.pick({ exclude: [route.nodeId] });
-    Object.assign(globalThis, { balancer, route, another, ask: async (nodeId) => nodeId });`,
+    Object.assign(globalThis, { balancer, route, another, ask: async (nodeId) => nodeId });`;
+
+/** What an example takes from its reader, by its page and its place there. */
+const given: Readonly<Record<string, string>> = {
+  'balancer-1': givenBalancer,
+  'balancer-2': givenBalancer,
   'transport-0': `
     import { createAuthority, issueNodeCertificate } from '@cluster/manager/certificates';
     const authority = await createAuthority();
