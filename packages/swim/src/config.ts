@@ -153,8 +153,10 @@ const shape = z.strictObject({
     .number()
     .min(1)
     .max(20)
-    .default(3)
-    .describe('Between datacenters, probePeriodMs, pingTimeoutMs and suspicions are so many times as long.')
+    .optional()
+    .describe(
+      'Between datacenters, probePeriodMs, pingTimeoutMs and suspicions are so many times as long. Default: 3.',
+    )
     .meta({ advice: '1 where datacenters are as well connected as the machines in one.' }),
 
   buddySystem: z

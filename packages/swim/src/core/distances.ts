@@ -11,13 +11,15 @@ import type { SuspicionSettings } from './suspicion.ts';
 type Placed = { readonly meta: Uint8Array } | undefined;
 
 export class Distances {
+  readonly wanTimes: number;
   /** The settings for a suspicion that only members of other datacenters have raised. */
   readonly wan: SuspicionSettings;
   readonly #tag: string | undefined;
   readonly #names = new WeakMap<Uint8Array, string>();
 
   constructor(config: SwimConfig) {
-    const { datacenterTag, wanTimes, probePeriodMs, suspectTimeoutMs } = config;
+    const { datacenterTag, wanTimes = 3, probePeriodMs, suspectTimeoutMs } = config;
+    this.wanTimes = wanTimes;
     this.#tag = wanTimes === 1 ? undefined : datacenterTag;
     this.wan = {
       ...config,

@@ -341,7 +341,7 @@ export class Prober {
   }
 
   #chooseFarTarget({ machine }: Rounds, nowMs: number, out: Out): void {
-    const { options, prng } = this.#context;
+    const { distances, prng } = this.#context;
     const passes = (name: string): boolean =>
       this.#members.isIn(name, 'alive', 'suspect') && this.#isFar(name);
     let target = this.#farOrder.pop();
@@ -352,15 +352,15 @@ export class Prober {
       this.#far = null;
       return machine.send({ type: 'STOP' }, nowMs, out);
     }
-    const periodMs = options.config.wanTimes * this.#periodMs;
+    const periodMs = distances.wanTimes * this.#periodMs;
     const pingTimeoutMs = this.#pingTimeoutMs(true);
     const round = { target, seqNo: this.takeSeqNo(), periodMs, pingTimeoutMs, startedAtMs: nowMs };
     machine.send({ type: 'TARGET_CHOSEN', round }, nowMs, out);
   }
 
   #pingTimeoutMs(isFar: boolean): number {
-    const { pingTimeoutMs, wanTimes } = this.#context.options.config;
-    return isFar ? wanTimes * pingTimeoutMs : pingTimeoutMs;
+    const { options, distances } = this.#context;
+    return (isFar ? distances.wanTimes : 1) * options.config.pingTimeoutMs;
   }
 
   #sendPing(rounds: Rounds, target: string, seqNo: number, out: Out): void {

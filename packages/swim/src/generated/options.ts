@@ -100,7 +100,7 @@ export type SwimConfigInput = {
   healthScoreMax?: SwimConfigInputValues['healthScoreMax'];
   /** The tag that names the datacenter of a member. Default: none, all members are near. */
   datacenterTag?: SwimConfigInputValues['datacenterTag'];
-  /** Between datacenters, probePeriodMs, pingTimeoutMs and suspicions are so many times as long. 1 where datacenters are as well connected as the machines in one. Default `3`, 1 to 20. */
+  /** Between datacenters, probePeriodMs, pingTimeoutMs and suspicions are so many times as long. Default: 3. 1 where datacenters are as well connected as the machines in one. 1 to 20. */
   wanTimes?: SwimConfigInputValues['wanTimes'];
   /** Tells a suspected member of the suspicion when pinging it, so that it can refute at once (Lifeguard). Turn it off only to compare. Default `true`. */
   buddySystem?: SwimConfigInputValues['buddySystem'];
