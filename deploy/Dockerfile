@@ -4,6 +4,8 @@ FROM node:24-slim
 WORKDIR /app
 COPY cluster-manager-*.tgz ./
 RUN npm install --omit=dev --ignore-scripts ./cluster-manager-*.tgz && rm *.tgz
+# A new volume gets the owner that its folder has in the image.
+RUN install --directory --owner node --group node /data
 USER node
 # For `docker exec` and `kubectl exec`: `cluster status`.
 ENV CLUSTER_DATA_DIR=/data PATH=/app/node_modules/.bin:$PATH

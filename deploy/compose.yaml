@@ -1,5 +1,7 @@
 # Three database nodes on one machine, to try things out:
-#   cluster certs certs --cluster shop --nodes db-0,db-1,db-2 --clients web && docker compose up
+#   cluster certs certs --cluster shop --nodes db-0,db-1,db-2 --clients web
+#   sudo chown -R 1000 certs   # only their owner can read the keys, and the nodes run as user 1000
+#   docker compose up
 x-node: &node
   image: db:1 # built from deploy/Dockerfile
   stop_grace_period: 30s
