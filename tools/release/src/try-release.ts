@@ -27,6 +27,9 @@ export interface TryOptions {
 
 const nodeVersions = ['20', '22', '24'];
 
+/** What the examples of the SQL manual import beside our packages. */
+const sqlClients = 'drizzle-orm @libsql/client';
+
 /** @throws Error with all that the first failing program said. */
 export async function tryRelease({ root, release, print = () => {} }: TryOptions): Promise<void> {
   const work = mkdtempSync(join(tmpdir(), 'cluster-try-'));
@@ -40,6 +43,8 @@ export async function tryRelease({ root, release, print = () => {} }: TryOptions
     await run('bash', ['-c', command], folder, env);
     return folder;
   };
+  /** Each has its data to itself. */
+  const runExample = (node: string, file: string) => run(node, [file], mkdtempSync(join(work, 'run-')), env);
   try {
     mkdirSync(home);
     mkdirSync(join(work, 'cluster'));
@@ -47,7 +52,7 @@ export async function tryRelease({ root, release, print = () => {} }: TryOptions
     const withPnpm = pnpmCommand(root);
     const whole = await install('whole', 'npm install ../cluster/release/*.tgz');
     await install('whole-pnpm', `${withPnpm} ../cluster/release/*.tgz`);
-    const single = await install('single', 'npm install ../cluster/release/single/*.tgz');
+    const single = await install('single', `npm install ../cluster/release/single/*.tgz ${sqlClients}`);
     const examples = await writeExamples(root, single, [['root', 'README.md'], ...pagesOf(root)]);
     for (const page of pagesOf(root)) {
       const [name, path] = page;
@@ -57,9 +62,9 @@ export async function tryRelease({ root, release, print = () => {} }: TryOptions
         ['npm', command],
         ['pnpm', command.replace('npm install', withPnpm)],
       ] as const) {
-        const folder = await install(`${name}-${manager}`, typed);
+        const folder = await install(`${name}-${manager}`, name === 'sql' ? `${typed} ${sqlClients}` : typed);
         for (const example of await writeExamples(root, folder, [page], single))
-          await run(process.execPath, [example], folder, env);
+          await runExample(process.execPath, example);
       }
       print(`${name}: installed by npm and pnpm, and its examples run`);
     }
@@ -77,7 +82,7 @@ export async function tryRelease({ root, release, print = () => {} }: TryOptions
         const world = join(root, 'tools/worlds/examples/locks.ts');
         print((await run(node, [join(root, 'tools/release/try/sim.mjs'), world], project, env)).trim());
       }
-      for (const example of examples) await run(node, [example], single, env);
+      for (const example of examples) await runExample(node, example);
       print(`node ${version}: ${examples.length} examples of the READMEs run`);
     }
   } finally {
