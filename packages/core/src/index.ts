@@ -26,6 +26,7 @@ export {
   rightErrors,
   usualDatabase,
 } from './client-rights.ts';
+export type { CheckpointOf } from './checkpoint.ts';
 export { ClockWatch } from './clock-watch.ts';
 export { type ConfigEntry, type ConfigMeta, describeConfig, parseConfig } from './config.ts';
 export type { ProtocolCore, Sink, TimerEffect, TimerInput, Typed } from './core.ts';

@@ -261,11 +261,11 @@ describe('our own incarnation', () => {
     const own = new OwnIncarnation();
     own.start(1, 10);
     expect(own.raise(40)).toBe(false);
-    expect([own.current, own.wanted]).toEqual([1, 41]);
+    expect([own.current, own.checkpoint().wanted]).toEqual([1, 41]);
     expect(own.raise(20)).toBe(false);
-    expect(own.wanted).toBe(41);
+    expect(own.checkpoint().wanted).toBe(41);
     expect(own.reserve(30)).toBe(false);
     expect(own.reserve(50)).toBe(true);
-    expect([own.current, own.wanted]).toEqual([41, null]);
+    expect([own.current, own.checkpoint().wanted]).toEqual([41, null]);
   });
 });

@@ -15,6 +15,7 @@
  * Rejected: the work that this router itself has sent to a node. It is a tenth of what ten routers send, and made no difference. `bench balancer`
  * has the scenarios.
  */
+import type { CheckpointOf } from '@cluster/core';
 import type { EndpointTable } from './endpoint-table.ts';
 import type { CostTerms } from './explanation.ts';
 import { faded } from './observations.ts';
@@ -218,21 +219,15 @@ export class StatementCosts {
     }
   }
 
-  checkpoint(): StatementCostsCheckpoint {
+  checkpoint() {
     return { statements: this.#statements, hand: this.#hand, all: this.#all };
   }
 
-  restore({ statements, hand, all }: StatementCostsCheckpoint): void {
+  restore({ statements, hand, all }: CheckpointOf<StatementCosts>): void {
     this.#statements = statements;
     this.#hand = hand;
     this.#all = all;
     this.#numbers.clear();
     this.#statements.forEach(({ text }, at) => this.#numbers.set(text, at + 1));
   }
-}
-
-export interface StatementCostsCheckpoint {
-  readonly statements: Statement[];
-  readonly hand: number;
-  readonly all: { answers: number; meanMs: number; squareMs: number };
 }

@@ -23,10 +23,10 @@ import type { HealthConfig } from '../config.ts';
 import type { HealthEffect, HealthEvent, HealthInput, LossCause } from './messages.ts';
 import { pathMachine } from './path.machine.ts';
 import type { PathState, ReportedLink } from './link.ts';
-import { Path, type PathCheckpoint, type PathQuality, type WorkState } from './path.ts';
+import { Path, type PathQuality, type WorkState } from './path.ts';
 import { judgeRoute } from './route-judge.ts';
 import { routeMachine } from './route.machine.ts';
-import { nearestOther, PeerReports, type ReportsCheckpoint } from './routes.ts';
+import { nearestOther, PeerReports } from './routes.ts';
 import { workMachine } from './work.machine.ts';
 
 type Out = Sink<HealthEffect>;
@@ -318,8 +318,8 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     return path.link(this.#machines.state(path.peer) as PathState);
   }
 
-  checkpoint(): Uint8Array {
-    const state: CoreState = {
+  private saved() {
+    return {
       probes: this.#probes,
       prng: this.#prng.state,
       machines: this.#machines.checkpoint(),
@@ -328,11 +328,14 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
       paths: Array.from(this.#paths.values(), (path) => path.checkpoint()),
       reported: this.#reports.checkpoint(),
     };
-    return packPlain(state);
+  }
+
+  checkpoint(): Uint8Array {
+    return packPlain(this.saved());
   }
 
   restore(bytes: Uint8Array): void {
-    const state = unpackPlain(bytes) as CoreState;
+    const state = unpackPlain(bytes) as ReturnType<HealthCore['saved']>;
     this.#probes = state.probes;
     this.#prng.restore(state.prng);
     this.#machines.restore(state.machines);
@@ -346,14 +349,4 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
       this.#paths.set(saved.peer, path);
     }
   }
-}
-
-interface CoreState {
-  readonly probes: number;
-  readonly prng: Prng['state'];
-  readonly machines: ReturnType<Table<typeof pathMachine>['checkpoint']>;
-  readonly work: ReturnType<Table<typeof workMachine>['checkpoint']>;
-  readonly routes: ReturnType<Table<typeof routeMachine>['checkpoint']>;
-  readonly paths: readonly PathCheckpoint[];
-  readonly reported: ReportsCheckpoint;
 }

@@ -5,6 +5,7 @@
  * datagrams is too small: at 10 % loss even a hundred leave an error of 3 points. So rounds are summed up while the path stays the same.
  * When the last minute differs from the rounds before by more than chance explains, the path has changed, and the older rounds are dropped.
  */
+import type { CheckpointOf } from '@cluster/core';
 
 /** Datagrams of one round. */
 export interface LossRound {
@@ -70,7 +71,7 @@ export class PacketLoss {
     this.restore({ rounds: [], sent: 0, answered: 0, beganMs: null, ratio: null });
   }
 
-  checkpoint(): LossCheckpoint {
+  checkpoint() {
     return {
       rounds: this.#rounds,
       sent: this.#sent,
@@ -80,17 +81,11 @@ export class PacketLoss {
     };
   }
 
-  restore({ rounds, sent, answered, beganMs, ratio }: LossCheckpoint): void {
+  restore({ rounds, sent, answered, beganMs, ratio }: CheckpointOf<PacketLoss>): void {
     this.#rounds = [...rounds];
     this.#sent = sent;
     this.#answered = answered;
     this.#beganMs = beganMs;
     this.#ratio = ratio;
   }
-}
-
-export interface LossCheckpoint extends LossRound {
-  readonly rounds: readonly LossRound[];
-  readonly beganMs: number | null;
-  readonly ratio: number | null;
 }

@@ -1,7 +1,8 @@
 /** The state of one path: the window of its last probes, figures smoothed over them, its loss and its bandwidth. */
+import type { CheckpointOf } from '@cluster/core';
 import type { HealthConfig } from '../config.ts';
-import { acknowledge, type BandwidthFigures, noBandwidth } from './bandwidth.ts';
-import { type LossCheckpoint, type LossRound, PacketLoss } from './packet-loss.ts';
+import { acknowledge, noBandwidth } from './bandwidth.ts';
+import { type LossRound, PacketLoss } from './packet-loss.ts';
 import type { PathFigures } from './path.machine.ts';
 import type { PathState, ReportedLink } from './link.ts';
 import { newRoute, type RouteFigures } from './routes.ts';
@@ -69,18 +70,6 @@ export interface PathStates {
   readonly path: PathState;
   readonly work: WorkState;
   readonly route: string;
-}
-
-export interface PathCheckpoint {
-  readonly peer: string;
-  readonly nextProbeMs: number;
-  readonly failureRatio: number;
-  readonly loss: LossCheckpoint;
-  readonly bandwidth: BandwidthFigures;
-  readonly route: RouteFigures;
-  readonly figures: Smoothed;
-  readonly probe: number;
-  readonly outcomes: readonly (number | null)[];
 }
 
 export class Path {
@@ -206,7 +195,7 @@ export class Path {
     };
   }
 
-  checkpoint(): PathCheckpoint {
+  checkpoint() {
     return {
       peer: this.peer,
       probe: this.probe,
@@ -229,7 +218,7 @@ export class Path {
     bandwidth,
     route,
     figures,
-  }: PathCheckpoint): void {
+  }: CheckpointOf<Path>): void {
     this.probe = probe;
     this.nextProbeMs = nextProbeMs;
     this.failureRatio = failureRatio;

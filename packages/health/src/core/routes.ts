@@ -5,6 +5,7 @@
  * The cost of a path is its round trip plus the expected delay by loss, which is a retransmission. A relay is worth it where it saves a
  * share of that and some milliseconds, several times in a row; and always where the direct path is down.
  */
+import type { CheckpointOf } from '@cluster/core';
 import type { HealthConfig } from '../config.ts';
 import type { ReportedLink } from './link.ts';
 
@@ -107,7 +108,7 @@ export class PeerReports {
     return best;
   }
 
-  checkpoint(): ReportsCheckpoint {
+  checkpoint() {
     return Array.from(this.#reports, ([from, { atMs, links }]) => ({
       from,
       atMs,
@@ -115,14 +116,8 @@ export class PeerReports {
     }));
   }
 
-  restore(saved: ReportsCheckpoint): void {
+  restore(saved: CheckpointOf<PeerReports>): void {
     this.#reports.clear();
     for (const { from, atMs, links } of saved) this.set(from, links, atMs);
   }
 }
-
-export type ReportsCheckpoint = readonly {
-  readonly from: string;
-  readonly atMs: number;
-  readonly links: readonly ReportedLink[];
-}[];

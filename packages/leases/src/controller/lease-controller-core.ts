@@ -89,7 +89,7 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
     () => undefined,
   );
   /** When the last heartbeat of each lease arrived, in ms. */
-  readonly #lastHeartbeats = new Map<string, number>();
+  #lastHeartbeats = new Map<string, number>();
   /** The leases that were silent for too long at the last search. */
   #silent: ReadonlySet<string> = new Set();
   /** When the next search for silent leases is due. Null: none is planned. */
@@ -155,19 +155,13 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
   }
 
   restore(bytes: Uint8Array): void {
-    const {
-      office: election,
-      suspicions,
-      failovers,
-      lastBeats: lastHeartbeats,
-      silent,
-      dueMs,
-    } = unpackPlain(bytes) as LeaseControllerCheckpoint;
-    if (election !== null) this.#election.restore(election);
+    const { office, suspicions, failovers, lastBeats, silent, dueMs } = unpackPlain(
+      bytes,
+    ) as LeaseControllerCheckpoint;
+    if (office !== null) this.#election.restore(office);
     this.#suspicions.restore(suspicions);
     this.#failovers.restore(failovers);
-    this.#lastHeartbeats.clear();
-    for (const [lease, atMs] of lastHeartbeats) this.#lastHeartbeats.set(lease, atMs);
+    this.#lastHeartbeats = new Map(lastBeats);
     this.#silent = new Set(silent);
     this.#dueMs = dueMs;
   }

@@ -2,7 +2,7 @@
 import {
   type ActionOf,
   type Address,
-  type InstanceCheckpoint,
+  type CheckpointOf,
   MachineInstance,
   type Sink,
   Stepper,
@@ -12,13 +12,7 @@ import type { Checks } from './checks.ts';
 import type { MemberRecord, SeedFailure, SwimEffect, SwimInput } from './effects.ts';
 import type { Exchanges } from './exchanges.ts';
 import type { Gossip } from './gossip.ts';
-import {
-  blockEnd,
-  incarnationBlock,
-  type IncarnationCheckpoint,
-  incarnationMax,
-  OwnIncarnation,
-} from './incarnation.ts';
+import { blockEnd, incarnationBlock, incarnationMax, OwnIncarnation } from './incarnation.ts';
 import type { Membership } from './membership.ts';
 import {
   type Alive,
@@ -28,7 +22,7 @@ import {
   type RejectReason,
   sameAddress,
 } from './messages.ts';
-import type { CoreContext, Self } from './core-context.ts';
+import type { CoreContext } from './core-context.ts';
 import type { Prober } from './prober.ts';
 import type { Schedule } from './schedule.ts';
 
@@ -55,17 +49,6 @@ export interface AgentParts {
   readonly prober: Prober;
   readonly exchanges: Exchanges;
   readonly schedule: Schedule;
-}
-
-export interface AgentCheckpoint {
-  readonly agent: InstanceCheckpoint;
-  readonly self: Self;
-  readonly incarnation: IncarnationCheckpoint;
-  readonly attempt: JoinAttempt | null;
-  readonly rival: Rival | null;
-  readonly isReserving: boolean;
-  readonly stateChangedMs: number;
-  readonly caughtUpMs: number;
 }
 
 const stepper = new Stepper(agentMachine);
@@ -220,7 +203,7 @@ export class Agent {
     };
   }
 
-  checkpoint(): AgentCheckpoint {
+  checkpoint() {
     return {
       agent: this.#machine.checkpoint(),
       self: { ...this.#context.self },
@@ -233,7 +216,7 @@ export class Agent {
     };
   }
 
-  restore(checkpoint: AgentCheckpoint): void {
+  restore(checkpoint: CheckpointOf<Agent>): void {
     this.#machine.restore(checkpoint.agent);
     const { address, meta, vsn } = checkpoint.self;
     Object.assign(this.#context.self, { address, meta, vsn });

@@ -3,6 +3,8 @@
  * packets are filled. A claim about a member replaces the older claim about it. When the queue is full, it drops the message that was
  * sent most often.
  */
+import type { CheckpointOf } from '@cluster/core';
+
 export interface Broadcast<M> {
   /** Usually the member that the message is about. A newer broadcast of the same name replaces this one. */
   readonly name: string;
@@ -11,11 +13,6 @@ export interface Broadcast<M> {
   /** Grows with each broadcast: the higher, the newer. */
   readonly id: number;
   transmits: number;
-}
-
-export interface BroadcastsCheckpoint<M> {
-  readonly items: readonly Broadcast<M>[];
-  readonly nextId: number;
 }
 
 export class Broadcasts<M> {
@@ -88,11 +85,11 @@ export class Broadcasts<M> {
     }
   }
 
-  checkpoint(): BroadcastsCheckpoint<M> {
+  checkpoint() {
     return { items: this.#tiers.flatMap((tier) => tier.map((item) => ({ ...item }))), nextId: this.#nextId };
   }
 
-  restore({ items, nextId }: BroadcastsCheckpoint<M>): void {
+  restore({ items, nextId }: CheckpointOf<Broadcasts<M>>): void {
     this.#tiers.length = 0;
     this.#byName.clear();
     for (const item of items) this.#insert({ ...item });

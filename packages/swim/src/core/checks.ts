@@ -2,10 +2,10 @@
 import {
   type ActionOf,
   type Address,
+  type CheckpointOf,
   MachineTable,
   type Sink,
   Stepper,
-  type TableCheckpoint,
 } from '@cluster/core';
 import { checkMachine } from './check.machine.ts';
 import type { SwimEffect } from './effects.ts';
@@ -28,11 +28,6 @@ export interface Check {
   readonly seqNo: number;
   reason: CheckReason;
   attemptsLeft: number;
-}
-
-export interface ChecksCheckpoint {
-  readonly rows: readonly Check[];
-  readonly states: TableCheckpoint;
 }
 
 const attemptsMax = 3;
@@ -111,14 +106,14 @@ export class Checks {
     return true;
   }
 
-  checkpoint(): ChecksCheckpoint {
+  checkpoint() {
     return {
       rows: Array.from(this.#rows.values(), (row) => ({ ...row })),
       states: this.#states.checkpoint(),
     };
   }
 
-  restore({ rows, states }: ChecksCheckpoint): void {
+  restore({ rows, states }: CheckpointOf<Checks>): void {
     this.#rows.clear();
     for (const row of rows) this.#rows.set(String(row.seqNo), { ...row });
     this.#states.restore(states);

@@ -7,7 +7,7 @@
  * Deviation: memberlist does not do this. When a partition heals, there are hundreds of refutations, and a member that misses one of them
  * holds a living member dead until the next push/pull. In a pool of a hundred that takes a minute and a half.
  */
-import type { Sink } from '@cluster/core';
+import type { CheckpointOf, Sink } from '@cluster/core';
 import type { SwimEffect } from './effects.ts';
 import type { Gossip } from './gossip.ts';
 import type { Membership } from './membership.ts';
@@ -17,10 +17,6 @@ import { protocolMax } from './versions.ts';
 
 /** Probe periods for which this goes on after a dead member came back. */
 const periods = 30;
-
-export interface DeathNotifierCheckpoint {
-  readonly dueMs: number;
-}
 
 export class DeathNotifier {
   readonly #context: CoreContext;
@@ -53,11 +49,11 @@ export class DeathNotifier {
     }
   }
 
-  checkpoint(): DeathNotifierCheckpoint {
+  checkpoint() {
     return { dueMs: this.#dueMs };
   }
 
-  restore({ dueMs }: DeathNotifierCheckpoint): void {
+  restore({ dueMs }: CheckpointOf<DeathNotifier>): void {
     this.#dueMs = dueMs;
   }
 }

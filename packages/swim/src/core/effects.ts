@@ -1,8 +1,10 @@
 /** Inputs and effects of the membership core. */
 import type { Address } from '@cluster/core';
 import type { MemberEventType, SavedPeer } from '../member.ts';
-import type { UserRank } from './user-broadcasts.ts';
 import type { Message, PeerRecord, PeerState, Ping, PushPull, RejectReason } from './messages.ts';
+
+/** The kind of a broadcast of the layer above. Intents are sent before queries, and queries before events. */
+export type UserRank = 'intent' | 'query' | 'event';
 
 /** An input of the core, as data. */
 export type SwimInput =

@@ -1,5 +1,5 @@
 /** The push/pull exchanges that this member has begun, with the purpose of each. */
-import type { Address, Sink } from '@cluster/core';
+import type { Address, CheckpointOf, Sink } from '@cluster/core';
 import type { SwimEffect } from './effects.ts';
 import { type PeerRecord, sameAddress } from './messages.ts';
 import type { Self } from './core-context.ts';
@@ -23,15 +23,10 @@ export interface Exchange {
   readonly wasAlone: boolean;
 }
 
-export interface ExchangesCheckpoint {
-  readonly open: readonly (readonly [number, Exchange])[];
-  readonly next: number;
-}
-
 export class Exchanges {
   readonly #self: Pick<Self, 'name' | 'vsn'>;
   readonly #records: () => readonly PeerRecord[];
-  readonly #open = new Map<number, Exchange>();
+  #open = new Map<number, Exchange>();
   #next = 1;
 
   constructor(self: Pick<Self, 'name' | 'vsn'>, records: () => readonly PeerRecord[]) {
@@ -68,13 +63,12 @@ export class Exchanges {
     }
   }
 
-  checkpoint(): ExchangesCheckpoint {
+  checkpoint() {
     return { open: [...this.#open], next: this.#next };
   }
 
-  restore({ open, next }: ExchangesCheckpoint): void {
-    this.#open.clear();
-    for (const [id, exchange] of open) this.#open.set(id, exchange);
+  restore({ open, next }: CheckpointOf<Exchanges>): void {
+    this.#open = new Map(open);
     this.#next = next;
   }
 }

@@ -3,16 +3,11 @@
  * restart that were not found since. After a partition longer than `reapAfterMs`, or one in which both sides restarted, neither side has
  * the other in its table. Only these addresses can bring the two together again. Beyond the bound, the oldest address is dropped.
  */
-import type { Address, Prng } from '@cluster/core';
+import type { Address, CheckpointOf, Prng } from '@cluster/core';
 import type { SavedPeer } from '../member.ts';
 
-export interface ForgottenMembersCheckpoint {
-  readonly places: readonly (readonly [name: string, address: Address])[];
-  readonly sought: readonly SavedPeer[];
-}
-
 export class ForgottenMembers {
-  readonly #addresses = new Map<string, Address>();
+  #addresses = new Map<string, Address>();
   /** Members known before a restart, while `Rejoin` searches for them. */
   readonly #searchedPeers = new Map<string, SavedPeer>();
 
@@ -53,13 +48,12 @@ export class ForgottenMembers {
     return prng.pick([...this.#addresses.values()]);
   }
 
-  checkpoint(): ForgottenMembersCheckpoint {
+  checkpoint() {
     return { places: [...this.#addresses], sought: [...this.#searchedPeers.values()] };
   }
 
-  restore({ places, sought }: ForgottenMembersCheckpoint): void {
-    this.#addresses.clear();
-    for (const [name, address] of places) this.#addresses.set(name, address);
+  restore({ places, sought }: CheckpointOf<ForgottenMembers>): void {
+    this.#addresses = new Map(places);
     this.#searchedPeers.clear();
     this.startSearch(sought);
   }

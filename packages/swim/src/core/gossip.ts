@@ -1,31 +1,31 @@
 /** Dissemination: queued claims are added to every packet that has room (SWIM 4.1), and are sent in gossip rounds of their own. */
-import type { Address, Sink } from '@cluster/core';
-import { type Broadcast, Broadcasts, type BroadcastsCheckpoint } from './broadcasts.ts';
-import type { SwimEffect } from './effects.ts';
-import type { Claim, Message } from './messages.ts';
+import type { Address, CheckpointOf, Sink } from '@cluster/core';
+import { type Broadcast, Broadcasts } from './broadcasts.ts';
+import type { SwimEffect, UserRank } from './effects.ts';
+import type { Claim, Message, User } from './messages.ts';
 import type { CoreContext } from './core-context.ts';
 import { retransmitLimit } from './scaling.ts';
-import { UserBroadcasts, type UserBroadcastsCheckpoint, type UserRank } from './user-broadcasts.ts';
 
 // A compound message has a type and a count, then the length of each part.
 const compoundBytes = 2;
 const partBytes = 2;
 const partsMax = 255;
 
+/** In the order in which their broadcasts are sent. */
+const ranks: readonly UserRank[] = ['intent', 'query', 'event'];
+
 /** The queue of membership claims, and the queues of the layer above, by rank. */
 export type QueueName = 'claim' | UserRank;
-
-export interface GossipCheckpoint {
-  readonly claims: BroadcastsCheckpoint<Claim>;
-  readonly users: UserBroadcastsCheckpoint;
-  readonly usersFirst: boolean;
-}
 
 export class Gossip {
   readonly #context: CoreContext;
   readonly #membersAlive: () => number;
   readonly #queue = new Broadcasts<Claim>();
-  readonly #users = new UserBroadcasts();
+  readonly #users = {
+    intent: new Broadcasts<User>(),
+    query: new Broadcasts<User>(),
+    event: new Broadcasts<User>(),
+  };
   // When claims and user messages wait, they alternate in filling a packet first, so that neither starves the other.
   #usersFirst = false;
 
@@ -35,13 +35,14 @@ export class Gossip {
   }
 
   get queued(): number {
-    return this.#queue.size + this.#users.size;
+    const { intent, query, event } = this.#users;
+    return this.#queue.size + intent.size + query.size + event.size;
   }
 
   /** Number of waiting broadcasts, by queue. */
   get depths(): Readonly<Record<QueueName, number>> {
-    const { intent, query, event } = this.#users.sizes;
-    return { claim: this.#queue.size, intent, query, event };
+    const { intent, query, event } = this.#users;
+    return { claim: this.#queue.size, intent: intent.size, query: query.size, event: event.size };
   }
 
   /** Whether a claim about this member still waits to be sent. */
@@ -59,7 +60,7 @@ export class Gossip {
   spreadUser(rank: UserRank, name: string, payload: Uint8Array, out: Sink<SwimEffect>): void {
     const { config, bytesOf } = this.#context.options;
     const message = { type: 'user', payload } as const;
-    if (this.#users.add(rank, name, message, bytesOf(message), config.serf.broadcastsMax))
+    if (this.#users[rank].add(name, message, bytesOf(message), config.serf.broadcastsMax))
       out.emit({ type: 'countDroppedBroadcast' });
   }
 
@@ -74,19 +75,20 @@ export class Gossip {
   #fill(head: readonly Message[]): readonly Message[] {
     const { config, bytesOf, envelopeBytes } = this.#context.options;
     const headBytes = head.reduce((sum, message) => sum + bytesOf(message) + partBytes, compoundBytes);
-    const roomBytes = config.packetBytesMax - envelopeBytes - headBytes;
+    let roomBytes = config.packetBytesMax - envelopeBytes - headBytes;
     const limit = retransmitLimit(config.retransmitMult, this.#membersAlive());
-    const countMax = partsMax - head.length;
-    const claims = (room: number, count: number): readonly Message[] =>
-      this.#queue.take(room, partBytes, limit, count);
-    if (this.#users.size === 0) return claims(roomBytes, countMax);
-    const users = (room: number, count: number): readonly Message[] =>
-      this.#users.take(room, partBytes, limit, count, bytesOf);
-    const [first, second] = this.#usersFirst ? [users, claims] : [claims, users];
-    this.#usersFirst = !this.#usersFirst;
-    const chosen = first(roomBytes, countMax);
-    const taken = chosen.reduce((sum, message) => sum + bytesOf(message) + partBytes, 0);
-    return [...chosen, ...second(roomBytes - taken, countMax - chosen.length)];
+    const users = ranks.map((rank) => this.#users[rank]);
+    const queues = this.#usersFirst ? [...users, this.#queue] : [this.#queue, ...users];
+    if (this.queued > this.#queue.size) this.#usersFirst = !this.#usersFirst;
+    const taken: Message[] = [];
+    for (const queue of queues) {
+      if (queue.size === 0) continue;
+      const messages = queue.take(roomBytes, partBytes, limit, partsMax - head.length - taken.length);
+      taken.push(...messages);
+      // Usually only claims wait, and nothing follows them.
+      if (this.queued > queue.size) for (const message of messages) roomBytes -= bytesOf(message) + partBytes;
+    }
+    return taken;
   }
 
   /** The queued claims, fewest transmissions first. For tests and tools. */
@@ -94,17 +96,17 @@ export class Gossip {
     return this.#queue.checkpoint().items;
   }
 
-  checkpoint(): GossipCheckpoint {
+  checkpoint() {
     return {
       claims: this.#queue.checkpoint(),
-      users: this.#users.checkpoint(),
+      users: ranks.map((rank) => this.#users[rank].checkpoint()),
       usersFirst: this.#usersFirst,
     };
   }
 
-  restore({ claims, users, usersFirst }: GossipCheckpoint): void {
+  restore({ claims, users, usersFirst }: CheckpointOf<Gossip>): void {
     this.#queue.restore(claims);
-    this.#users.restore(users);
+    for (const [at, queue] of users.entries()) this.#users[ranks[at] as UserRank].restore(queue);
     this.#usersFirst = usersFirst;
   }
 }

@@ -1,15 +1,4 @@
-/**
- * This member's own incarnation, and the highest one that it may use before it has to write to disk.
- *
- * A restarted node must start above every incarnation that it ever used. If each one were written before it is announced, every
- * refutation would wait for the disk. So a block of incarnations is reserved at a time, and a refutation waits only when an accusation
- * lies far above the block.
- */
-export interface IncarnationCheckpoint {
-  readonly current: number;
-  readonly reserved: number;
-  readonly wanted: number | null;
-}
+import type { CheckpointOf } from '@cluster/core';
 
 export const incarnationMax = 0xffff_ffff;
 // A node refutes only a few times in its life, and rarely several times in a minute.
@@ -21,15 +10,11 @@ export const blockEnd = (next: number): number => Math.min(incarnationMax, next 
 export class OwnIncarnation {
   #current = 0;
   #reserved = 0;
+  /** The incarnation that waits until it is reserved; null when none waits. */
   #wanted: number | null = null;
 
   get current(): number {
     return this.#current;
-  }
-
-  /** The incarnation that waits until it is reserved; null when none waits. */
-  get wanted(): number | null {
-    return this.#wanted;
   }
 
   start(current: number, reserved: number): void {
@@ -58,11 +43,11 @@ export class OwnIncarnation {
     return true;
   }
 
-  checkpoint(): IncarnationCheckpoint {
+  checkpoint() {
     return { current: this.#current, reserved: this.#reserved, wanted: this.#wanted };
   }
 
-  restore({ current, reserved, wanted }: IncarnationCheckpoint): void {
+  restore({ current, reserved, wanted }: CheckpointOf<OwnIncarnation>): void {
     this.#current = current;
     this.#reserved = reserved;
     this.#wanted = wanted;

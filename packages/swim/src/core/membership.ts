@@ -2,10 +2,10 @@
 import {
   type ActionOf,
   type Address,
+  type CheckpointOf,
   MachineTable,
   type Sink,
   Stepper,
-  type TableCheckpoint,
 } from '@cluster/core';
 import type { MemberEventType } from '../member.ts';
 import type { MemberRecord, SwimEffect } from './effects.ts';
@@ -23,19 +23,11 @@ import {
 } from './messages.ts';
 import { incarnationMax } from './incarnation.ts';
 import { type MemberData, type MemberRow, MemberTable } from './member-table.ts';
-import { ForgottenMembers, type ForgottenMembersCheckpoint } from './forgotten-members.ts';
+import { ForgottenMembers } from './forgotten-members.ts';
 import type { CoreContext } from './core-context.ts';
-import { RoundRobin, type RoundRobinCheckpoint } from './round-robin.ts';
+import { RoundRobin } from './round-robin.ts';
 import { versionsAgree } from './versions.ts';
 import { confirm, remainingMs, type Suspicion, suspicionBounds } from './suspicion.ts';
-
-export interface MembershipCheckpoint {
-  readonly rows: readonly MemberData[];
-  readonly states: TableCheckpoint;
-  readonly order: RoundRobinCheckpoint;
-  readonly forgotten: ForgottenMembersCheckpoint;
-  readonly lastReturnMs: number;
-}
 
 type Out = Sink<SwimEffect>;
 
@@ -198,7 +190,7 @@ export class Membership {
     }));
   }
 
-  checkpoint(): MembershipCheckpoint {
+  checkpoint() {
     return {
       rows: Array.from(this.#rows.rows(), (row) => row.data()),
       states: this.#states.checkpoint(),
@@ -208,7 +200,7 @@ export class Membership {
     };
   }
 
-  restore({ rows, states, order, forgotten, lastReturnMs }: MembershipCheckpoint): void {
+  restore({ rows, states, order, forgotten, lastReturnMs }: CheckpointOf<Membership>): void {
     this.#rows.clear();
     Object.assign(this.#counts, { alive: 0, suspect: 0, dead: 0, left: 0 });
     for (const row of rows) {

@@ -6,7 +6,7 @@
 import {
   type ActionOf,
   type Address,
-  type InstanceCheckpoint,
+  type CheckpointOf,
   MachineInstance,
   type Sink,
   Stepper,
@@ -46,22 +46,6 @@ interface Rounds {
   expectedNacks: number;
   /** Incarnation of the target when the ping was sent. */
   incarnation: number;
-}
-
-export interface ProberCheckpoint {
-  readonly probe: InstanceCheckpoint;
-  readonly nextSeqNo: number;
-  readonly expectedNacks: number;
-  readonly incarnation: number;
-  readonly health: number;
-  readonly ackPayload: Uint8Array;
-  readonly relays: readonly (readonly [number, Relay])[];
-  /** Absent while no member of another datacenter is probed. */
-  readonly far?: {
-    readonly probe: InstanceCheckpoint;
-    readonly incarnation: number;
-    readonly order: readonly string[];
-  };
 }
 
 const relayTimer = 'relay/';
@@ -234,7 +218,7 @@ export class Prober {
     this.#tell({ type: 'STREAM_ANSWERED', seqNo }, nowMs, out);
   }
 
-  checkpoint(): ProberCheckpoint {
+  checkpoint() {
     const far = this.#far;
     return {
       probe: this.#near.machine.checkpoint(),
@@ -244,13 +228,14 @@ export class Prober {
       health: this.#health,
       ackPayload: this.ackPayload,
       relays: Array.from(this.#relays, ([seqNo, relay]) => [seqNo, { ...relay }] as const),
+      // Absent while no member of another datacenter is probed.
       ...(far && {
         far: { probe: far.machine.checkpoint(), incarnation: far.incarnation, order: [...this.#farOrder] },
       }),
     };
   }
 
-  restore(checkpoint: ProberCheckpoint): void {
+  restore(checkpoint: CheckpointOf<Prober>): void {
     const { probe, nextSeqNo, expectedNacks, incarnation, health, ackPayload, relays, far } = checkpoint;
     this.#near.machine.restore(probe);
     this.#nextSeqNo = nextSeqNo;

@@ -2,7 +2,7 @@
 import {
   type ActionOf,
   type Address,
-  type InstanceCheckpoint,
+  type CheckpointOf,
   MachineInstance,
   type Sink,
   Stepper,
@@ -16,12 +16,6 @@ import type { CoreContext } from './core-context.ts';
 import { rejoinMachine } from './rejoin.machine.ts';
 
 type Out = Sink<SwimEffect>;
-
-export interface RejoinCheckpoint {
-  readonly machine: InstanceCheckpoint;
-  readonly addresses: readonly Address[];
-  readonly next: number;
-}
 
 // Enough to find a member that is up, and few enough to cause no storm of connections when a whole pool restarts.
 const attemptsPerPeriod = 4;
@@ -100,11 +94,11 @@ export class Rejoin {
     return this.#machine.fire(timer, nowMs, out);
   }
 
-  checkpoint(): RejoinCheckpoint {
+  checkpoint() {
     return { machine: this.#machine.checkpoint(), addresses: this.#addresses, next: this.#next };
   }
 
-  restore({ machine, addresses, next }: RejoinCheckpoint): void {
+  restore({ machine, addresses, next }: CheckpointOf<Rejoin>): void {
     this.#machine.restore(machine);
     this.#addresses = addresses;
     this.#next = next;

@@ -2,12 +2,7 @@
  * The order of probing. Each round takes every member once in random order, then the order is shuffled (SWIM 4.3). This bounds the time
  * until a given member is probed. A new member enters at a random position, so that the pool does not probe it all at once.
  */
-import type { Prng } from '@cluster/core';
-
-export interface RoundRobinCheckpoint {
-  readonly names: readonly string[];
-  readonly next: number;
-}
+import type { CheckpointOf, Prng } from '@cluster/core';
 
 export class RoundRobin {
   #names: string[] = [];
@@ -78,11 +73,11 @@ export class RoundRobin {
     return picked;
   }
 
-  checkpoint(): RoundRobinCheckpoint {
+  checkpoint() {
     return { names: [...this.#names], next: this.#next };
   }
 
-  restore({ names, next }: RoundRobinCheckpoint): void {
+  restore({ names, next }: CheckpointOf<RoundRobin>): void {
     this.#names = [...names];
     this.#next = next;
   }

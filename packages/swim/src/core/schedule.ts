@@ -1,5 +1,5 @@
 /** Periodic work besides probing: gossip rounds, push/pull, and attempts to reach dead members again. */
-import type { Sink } from '@cluster/core';
+import type { CheckpointOf, Sink } from '@cluster/core';
 import type { SwimEffect } from './effects.ts';
 import type { Exchanges } from './exchanges.ts';
 import type { Gossip } from './gossip.ts';
@@ -15,10 +15,6 @@ type TimerName = 'gossip' | 'pushPull' | 'reconnect';
 
 const smallPool = 32;
 const firstPushPullMs = 1000;
-
-export interface ScheduleCheckpoint {
-  readonly restsSinceMs: number | null;
-}
 
 export class Schedule {
   readonly #context: CoreContext;
@@ -89,11 +85,11 @@ export class Schedule {
     this.#arm('gossip', nextMs - nowMs, out);
   }
 
-  checkpoint(): ScheduleCheckpoint {
+  checkpoint() {
     return { restsSinceMs: this.#pausedSinceMs };
   }
 
-  restore({ restsSinceMs }: ScheduleCheckpoint): void {
+  restore({ restsSinceMs }: CheckpointOf<Schedule>): void {
     this.#pausedSinceMs = restsSinceMs;
   }
 

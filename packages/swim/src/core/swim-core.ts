@@ -11,22 +11,21 @@ import {
   OwnValues,
   packPlain,
   Prng,
-  type PrngState,
   type ProtocolCore,
   type Sink,
   type TimerInput,
   type TraceView,
   unpackPlain,
 } from '@cluster/core';
-import { Agent, type AgentCheckpoint } from './agent.ts';
-import { type Check, Checks, type ChecksCheckpoint } from './checks.ts';
+import { Agent } from './agent.ts';
+import { type Check, Checks } from './checks.ts';
 import { claimOf } from './claims.ts';
 import { Distances } from './distances.ts';
 import type { MemberRecord, SwimEffect, SwimInput } from './effects.ts';
-import { type Exchange, Exchanges, type ExchangesCheckpoint } from './exchanges.ts';
-import { Gossip, type GossipCheckpoint, type QueueName } from './gossip.ts';
+import { type Exchange, Exchanges } from './exchanges.ts';
+import { Gossip, type QueueName } from './gossip.ts';
 import { memberMachine } from './member.machine.ts';
-import { Membership, type MembershipCheckpoint, recordOf } from './membership.ts';
+import { Membership, recordOf } from './membership.ts';
 import {
   bytesEqual,
   type Claim,
@@ -40,27 +39,13 @@ import {
 } from './messages.ts';
 import type { SavedPeer } from '../member.ts';
 import type { CoreOptions, CoreContext } from './core-context.ts';
-import { Prober, type ProberCheckpoint } from './prober.ts';
-import { DeathNotifier, type DeathNotifierCheckpoint } from './death-notifier.ts';
-import { Rejoin, type RejoinCheckpoint } from './rejoin.ts';
-import { Schedule, type ScheduleCheckpoint } from './schedule.ts';
+import { Prober } from './prober.ts';
+import { DeathNotifier } from './death-notifier.ts';
+import { Rejoin } from './rejoin.ts';
+import { Schedule } from './schedule.ts';
 import { versionMismatch, versionsAgree } from './versions.ts';
 
 type Out = Sink<SwimEffect>;
-
-interface Checkpoint {
-  readonly started: boolean;
-  readonly prng: PrngState;
-  readonly agent: AgentCheckpoint;
-  readonly members: MembershipCheckpoint;
-  readonly prober: ProberCheckpoint;
-  readonly gossip: GossipCheckpoint;
-  readonly exchanges: ExchangesCheckpoint;
-  readonly checks: ChecksCheckpoint;
-  readonly rejoin: RejoinCheckpoint;
-  readonly recall: DeathNotifierCheckpoint;
-  readonly schedule: ScheduleCheckpoint;
-}
 
 /** What a member takes in a checkpoint, at least. */
 const memberBytes = 200;
@@ -82,7 +67,6 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
   readonly #deathNotifier: DeathNotifier;
   readonly #agent: Agent;
   readonly #shown = new OwnValues();
-  #started = false;
 
   constructor(options: CoreOptions) {
     const { name, bind } = options.config;
@@ -195,9 +179,8 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     return memberBytes * (alive + suspect + dead + left) + claimBytes * this.#gossip.depths.claim;
   }
 
-  checkpoint(): Uint8Array {
-    const checkpoint: Checkpoint = {
-      started: this.#started,
+  private saved() {
+    return {
       prng: this.#context.prng.state,
       agent: this.#agent.checkpoint(),
       members: this.#members.checkpoint(),
@@ -209,12 +192,14 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
       recall: this.#deathNotifier.checkpoint(),
       schedule: this.#schedule.checkpoint(),
     };
-    return packPlain(checkpoint);
+  }
+
+  checkpoint(): Uint8Array {
+    return packPlain(this.saved());
   }
 
   restore(bytes: Uint8Array): void {
-    const checkpoint = unpackPlain(bytes) as Checkpoint;
-    this.#started = checkpoint.started;
+    const checkpoint = unpackPlain(bytes) as ReturnType<SwimCore['saved']>;
     this.#context.prng.restore(checkpoint.prng);
     this.#agent.restore(checkpoint.agent);
     this.#members.restore(checkpoint.members);

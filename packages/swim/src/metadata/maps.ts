@@ -1,13 +1,7 @@
 /** The maps of all members, by owner, as this member holds them. */
+import type { CheckpointOf } from '@cluster/core';
 import type { OwnerVersion } from './messages.ts';
-import { emptyMap, type Entry, mapOf, type OwnerMap } from './owner-map.ts';
-
-export type MapsCheckpoint = readonly (readonly [
-  owner: string,
-  version: OwnerMap['version'],
-  collectedTo: number,
-  entries: readonly (readonly [key: string, entry: Entry])[],
-])[];
+import { emptyMap, mapOf, type OwnerMap } from './owner-map.ts';
 
 export class Maps {
   readonly #maps = new Map<string, OwnerMap>();
@@ -60,16 +54,14 @@ export class Maps {
     return (high >>> 11) * 2 ** 32 + (low >>> 0);
   }
 
-  checkpoint(): MapsCheckpoint {
-    return Array.from(this.#maps, ([owner, { version, collectedTo, entries }]) => [
-      owner,
-      version,
-      collectedTo,
-      [...entries],
-    ]);
+  checkpoint() {
+    return Array.from(
+      this.#maps,
+      ([owner, { version, collectedTo, entries }]) => [owner, version, collectedTo, [...entries]] as const,
+    );
   }
 
-  restore(maps: MapsCheckpoint): void {
+  restore(maps: CheckpointOf<Maps>): void {
     this.#maps.clear();
     this.#bytes = 0;
     for (const [owner, version, collectedTo, entries] of maps)

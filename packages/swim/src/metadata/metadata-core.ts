@@ -9,11 +9,9 @@
 import {
   type Address,
   type ActionOf,
-  type InstanceCheckpoint,
   MachineInstance,
   packPlain,
   Prng,
-  type PrngState,
   type ProtocolCore,
   type Sink,
   Stepper,
@@ -25,11 +23,11 @@ import type { SwimConfig } from '../config.ts';
 import { retransmitLimit } from '../core/scaling.ts';
 import type { MetadataEffect, MetadataInput } from './effects.ts';
 import { compareLives, compareVersions, epochMax, type Life, noVersion, type Version } from './life.ts';
-import { Maps, type MapsCheckpoint } from './maps.ts';
+import { Maps } from './maps.ts';
 import { metadataMachine } from './metadata.machine.ts';
 import type { Deltas, Digest, MapDelta, MetadataMessage, OwnerVersion } from './messages.ts';
 import { bytesWith, changes, collect, deltaSince, inLife, merge, type OwnerMap, write } from './owner-map.ts';
-import { Peers, type PeersCheckpoint } from './peers.ts';
+import { Peers } from './peers.ts';
 import { digests, pieces } from './pieces.ts';
 
 type Out = Sink<MetadataEffect>;
@@ -39,15 +37,6 @@ type Of<T extends MetadataInput['type']> = Extract<MetadataInput, { type: T }>;
 export interface MetadataOptions {
   readonly config: SwimConfig;
   readonly seed: number;
-}
-
-interface Checkpoint {
-  readonly prng: PrngState;
-  readonly machine: InstanceCheckpoint | null;
-  readonly peers: PeersCheckpoint;
-  readonly maps: MapsCheckpoint;
-  readonly news: readonly (readonly [owner: string, offersLeft: number])[];
-  readonly wanted: readonly (readonly [owner: string, atMs: number])[];
 }
 
 // Versions in one offer. So many fit into a packet, and the others go with the next round.
@@ -64,9 +53,9 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
   readonly #peers = new Peers();
   readonly #maps = new Maps();
   /** Owners whose maps have news, and how many times each still has to be offered. */
-  readonly #news = new Map<string, number>();
+  #news = new Map<string, number>();
   /** When an owner's news was last requested. When two peers offer the same news, only one of them is asked. */
-  readonly #requestedMs = new Map<string, number>();
+  #requestedMs = new Map<string, number>();
 
   constructor({ config, seed }: MetadataOptions) {
     this.#config = config;
@@ -129,8 +118,8 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
     return this.bytes;
   }
 
-  checkpoint(): Uint8Array {
-    const checkpoint: Checkpoint = {
+  private saved() {
+    return {
       prng: this.#prng.state,
       machine: this.#machine.started ? this.#machine.checkpoint() : null,
       peers: this.#peers.checkpoint(),
@@ -138,19 +127,22 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
       news: [...this.#news],
       wanted: [...this.#requestedMs],
     };
-    return packPlain(checkpoint);
+  }
+
+  checkpoint(): Uint8Array {
+    return packPlain(this.saved());
   }
 
   restore(bytes: Uint8Array): void {
-    const { prng, machine, peers, maps, news, wanted } = unpackPlain(bytes) as Checkpoint;
+    const { prng, machine, peers, maps, news, wanted } = unpackPlain(bytes) as ReturnType<
+      MetadataCore['saved']
+    >;
     this.#prng.restore(prng);
     if (machine !== null) this.#machine.restore(machine);
     this.#peers.restore(peers);
     this.#maps.restore(maps);
-    this.#news.clear();
-    for (const [owner, left] of news) this.#news.set(owner, left);
-    this.#requestedMs.clear();
-    for (const [owner, atMs] of wanted) this.#requestedMs.set(owner, atMs);
+    this.#news = new Map(news);
+    this.#requestedMs = new Map(wanted);
   }
 
   get #self(): string {

@@ -1,19 +1,12 @@
 /** The members that exchange metadata, with their addresses. */
-import type { Address, Prng } from '@cluster/core';
+import type { Address, CheckpointOf, Prng } from '@cluster/core';
 import type { MetadataInput } from './effects.ts';
-
-type Row = readonly [name: string, address: Address];
-
-export interface PeersCheckpoint {
-  readonly up: readonly Row[];
-  readonly down: readonly Row[];
-}
 
 export class Peers {
   /** Alive and suspect members. */
-  readonly #up = new Map<string, Address>();
+  #up = new Map<string, Address>();
   /** Members that are dead or have left, and are still on record. */
-  readonly #down = new Map<string, Address>();
+  #down = new Map<string, Address>();
 
   get size(): number {
     return this.#up.size + this.#down.size;
@@ -47,14 +40,12 @@ export class Peers {
     return prng.shuffle([...this.#up.values()]).slice(0, count);
   }
 
-  checkpoint(): PeersCheckpoint {
+  checkpoint() {
     return { up: [...this.#up], down: [...this.#down] };
   }
 
-  restore({ up, down }: PeersCheckpoint): void {
-    this.#up.clear();
-    this.#down.clear();
-    for (const [name, address] of up) this.#up.set(name, address);
-    for (const [name, address] of down) this.#down.set(name, address);
+  restore({ up, down }: CheckpointOf<Peers>): void {
+    this.#up = new Map(up);
+    this.#down = new Map(down);
   }
 }

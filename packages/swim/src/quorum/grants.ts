@@ -6,6 +6,7 @@
  * `fencing`. A side may take over once a quorum lists the life. A process that has just started grants nothing for the same time, because it
  * does not know what the process before it granted.
  */
+import type { CheckpointOf } from '@cluster/core';
 import { type QuorumConfig, outlastMs } from './config.ts';
 import { lifeOf } from './lease-ledger.ts';
 import type { Answer, Ask } from './messages.ts';
@@ -24,21 +25,12 @@ interface Peer {
   reachAtMs: number;
 }
 
-export interface GrantsCheckpoint {
-  readonly boot: string;
-  readonly silentUntilMs: number;
-  readonly seq: number;
-  readonly asked: readonly (readonly [seq: number, atMs: number])[];
-  readonly fences: readonly (readonly [life: string, sinceMs: number])[];
-  readonly peers: readonly (readonly [name: string, peer: unknown])[];
-}
-
 export class Grants {
   readonly #config: QuorumConfig;
   readonly #peers = new Map<string, Peer>();
-  readonly #asked = new Map<number, number>();
+  #asked = new Map<number, number>();
   /** Lives that get no grants from this member, and since when. */
-  readonly #fences = new Map<string, number>();
+  #fences = new Map<string, number>();
   #boot = '';
   #silentUntilMs = Infinity;
   #seq = 0;
@@ -169,31 +161,28 @@ export class Grants {
     for (const name of this.#peers.keys()) if (!roster.members.includes(name)) this.#peers.delete(name);
   }
 
-  checkpoint(): GrantsCheckpoint {
+  checkpoint() {
     return {
       boot: this.#boot,
       silentUntilMs: this.#silentUntilMs,
       seq: this.#seq,
       asked: [...this.#asked],
       fences: [...this.#fences],
-      peers: [...this.#peers].map(([name, peer]) => [
-        name,
-        { ...peer, fencing: [...peer.fencing], reach: [...peer.reach] },
-      ]),
+      peers: [...this.#peers].map(
+        ([name, peer]) => [name, { ...peer, fencing: [...peer.fencing], reach: [...peer.reach] }] as const,
+      ),
     };
   }
 
-  restore(checkpoint: GrantsCheckpoint): void {
+  restore(checkpoint: CheckpointOf<Grants>): void {
     this.#boot = checkpoint.boot;
     this.#silentUntilMs = checkpoint.silentUntilMs;
     this.#seq = checkpoint.seq;
-    refill(this.#asked, checkpoint.asked);
-    refill(this.#fences, checkpoint.fences);
+    this.#asked = new Map(checkpoint.asked);
+    this.#fences = new Map(checkpoint.fences);
     this.#peers.clear();
-    for (const [name, saved] of checkpoint.peers) {
-      const peer = saved as Peer & { readonly fencing: readonly string[]; readonly reach: readonly string[] };
+    for (const [name, peer] of checkpoint.peers)
       this.#peers.set(name, { ...peer, fencing: new Set(peer.fencing), reach: new Set(peer.reach) });
-    }
   }
 
   #peer(name: string, boot: string): Peer {
@@ -229,9 +218,4 @@ export class Grants {
   #isFresh(atMs: number, nowMs: number): boolean {
     return nowMs - atMs < this.#config.quorumTtlMs;
   }
-}
-
-function refill<K, V>(map: Map<K, V>, entries: readonly (readonly [K, V])[]): void {
-  map.clear();
-  for (const [key, value] of entries) map.set(key, value);
 }

@@ -57,8 +57,8 @@ export const lifeOf = (name: string, boot: string): string => `${name}/${boot}`;
 export class LeaseLedger {
   readonly #fencedMax: number;
   readonly #holdersMax: number;
-  readonly #holders = new Map<string, Holder>();
-  readonly #fenced = new Map<string, string>();
+  #holders = new Map<string, Holder>();
+  #fenced = new Map<string, string>();
   #claim: Claim | null = null;
   #epoch = 1;
 
@@ -123,10 +123,8 @@ export class LeaseLedger {
   restore({ epoch, claim, holders, fenced }: LeaseLedgerState): void {
     this.#epoch = epoch;
     this.#claim = claim;
-    this.#holders.clear();
-    for (const [name, holder] of holders) this.#holders.set(name, holder);
-    this.#fenced.clear();
-    for (const [life, name] of fenced) this.#fenced.set(life, name);
+    this.#holders = new Map(holders);
+    this.#fenced = new Map(fenced);
   }
 
   #fence(names: readonly string[]): void {

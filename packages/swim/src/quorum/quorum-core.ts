@@ -10,6 +10,7 @@
  */
 import {
   type ActionOf,
+  type CheckpointOf,
   type InstanceCheckpoint,
   MachineInstance,
   packPlain,
@@ -21,7 +22,7 @@ import {
   unpackPlain,
 } from '@cluster/core';
 import { type QuorumConfig, ruleOf, timingsFor } from './config.ts';
-import { Grants, type GrantsCheckpoint } from './grants.ts';
+import { Grants } from './grants.ts';
 import { partitionMachine } from './partition.machine.ts';
 import type { PartitionEventType, QuorumEffect, QuorumInput } from './quorum-effects.ts';
 import type { Roster } from './roster.ts';
@@ -41,7 +42,7 @@ type Of<T extends QuorumInput['type']> = Extract<QuorumInput, { type: T }>;
 
 interface Checkpoint {
   readonly machine: InstanceCheckpoint;
-  readonly grants: GrantsCheckpoint;
+  readonly grants: CheckpointOf<Grants>;
   readonly state: QuorumState;
 }
 

@@ -2,14 +2,9 @@
  * The network coordinates of members, which they send with their answers to pings. Each has eleven numbers, stored in columns: as objects,
  * the coordinates would take more memory than all other data of a member.
  */
-import type { Prng } from '@cluster/core';
+import type { CheckpointOf, Prng } from '@cluster/core';
 import { Rows } from '../core/rows.ts';
-import { type Coordinate, dimensions, Vivaldi, type VivaldiCheckpoint } from './vivaldi.ts';
-
-export interface CoordinatesCheckpoint {
-  readonly vivaldi: VivaldiCheckpoint;
-  readonly others: readonly (readonly [string, Coordinate])[];
-}
+import { type Coordinate, dimensions, Vivaldi } from './vivaldi.ts';
 
 export class Coordinates {
   readonly #vivaldi: Vivaldi;
@@ -43,12 +38,12 @@ export class Coordinates {
     this.#vivaldi.forget(member);
   }
 
-  checkpoint(): CoordinatesCheckpoint {
+  checkpoint() {
     const others = this.#rows.names.map((member, row) => [member, this.#at(row)] as const);
     return { vivaldi: this.#vivaldi.checkpoint(), others };
   }
 
-  restore({ vivaldi, others }: CoordinatesCheckpoint): void {
+  restore({ vivaldi, others }: CheckpointOf<Coordinates>): void {
     this.#vivaldi.restore(vivaldi);
     this.#rows.clear();
     for (const [member, coordinate] of others) this.#store(member, coordinate);

@@ -1,6 +1,6 @@
 /** Inputs and effects of the Serf core. */
 import type { Address } from '@cluster/core';
-import type { UserRank } from '../core/user-broadcasts.ts';
+import type { UserRank } from '../core/effects.ts';
 import type { MemberEventType } from '../member.ts';
 import type { RefusedFilter } from './filters.ts';
 import type { Coordinate } from './vivaldi.ts';

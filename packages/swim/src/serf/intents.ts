@@ -2,11 +2,11 @@
 import {
   type ActionOf,
   type Address,
+  type CheckpointOf,
   type MachineStep,
   MachineTable,
   type Sink,
   Stepper,
-  type TableCheckpoint,
 } from '@cluster/core';
 import { Rows } from '../core/rows.ts';
 import type { MemberEventType } from '../member.ts';
@@ -24,12 +24,6 @@ interface Row {
   readonly lTime: number;
 }
 
-export interface IntentsCheckpoint {
-  readonly rows: readonly Row[];
-  readonly states: TableCheckpoint;
-  readonly early: readonly (readonly [string, Intent])[];
-}
-
 const stepper = new Stepper(intentMachine);
 
 export class Intents {
@@ -39,7 +33,7 @@ export class Intents {
   readonly #rows: Rows;
   readonly #states: MachineTable<typeof intentMachine, SerfEffect>;
   /** Intents of members that membership has not reported yet, because gossip does not keep the order. */
-  readonly #early = new Map<string, Intent>();
+  #early = new Map<string, Intent>();
   #accepted = false;
 
   constructor(earlyMax: number, salt: number) {
@@ -119,7 +113,7 @@ export class Intents {
     return this.#rows.names.filter(hasAnnouncedLeave);
   }
 
-  checkpoint(): IntentsCheckpoint {
+  checkpoint() {
     return {
       rows: this.#list(),
       states: this.#states.checkpoint(),
@@ -127,12 +121,11 @@ export class Intents {
     };
   }
 
-  restore({ rows, states, early }: IntentsCheckpoint): void {
+  restore({ rows, states, early }: CheckpointOf<Intents>): void {
     this.#rows.clear();
     for (const { name, address, lTime } of rows) this.#addRow(name, address, lTime);
     this.#states.restore(states);
-    this.#early.clear();
-    for (const [name, intent] of early) this.#early.set(name, intent);
+    this.#early = new Map(early);
   }
 
   #list(): Row[] {

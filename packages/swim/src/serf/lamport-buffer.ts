@@ -1,10 +1,4 @@
-/**
- * Stores the messages of the latest Lamport times, so that each is handled once, however often gossip and push/pull bring it. A time has the
- * slot `time % length`. Messages older than all slots count as seen.
- */
-export interface LamportBufferCheckpoint<T> {
-  readonly slots: readonly { readonly lTime: number; readonly items: readonly T[] }[];
-}
+import type { CheckpointOf } from '@cluster/core';
 
 /** Serf's own hard limit for the name and payload of an event that others send. */
 export const eventBytesMax = 9 * 1024;
@@ -43,11 +37,11 @@ export class LamportBuffer<T> {
     return true;
   }
 
-  slots(): readonly { readonly lTime: number; readonly items: readonly T[] }[] {
-    return [...this.#slots.values()];
+  checkpoint() {
+    return { slots: [...this.#slots.values()] };
   }
 
-  restore({ slots }: LamportBufferCheckpoint<T>): void {
+  restore({ slots }: CheckpointOf<LamportBuffer<T>>): void {
     this.#slots.clear();
     for (const { lTime, items } of slots) this.#slots.set(lTime % this.#length, { lTime, items: [...items] });
   }

@@ -1,5 +1,5 @@
 /** This member's own queries to the pool, and their answers. */
-import { type ActionOf, MachineTable, type Sink, Stepper, type TableCheckpoint } from '@cluster/core';
+import { type ActionOf, type CheckpointOf, MachineTable, type Sink, Stepper } from '@cluster/core';
 import type { SerfEffect } from './effects.ts';
 import type { ResponseMessage } from './messages.ts';
 import { queryMachine } from './query.machine.ts';
@@ -12,17 +12,6 @@ interface Row {
   readonly id: number;
   readonly acked: Set<string>;
   readonly answered: Set<string>;
-}
-
-export interface QueriesCheckpoint {
-  readonly rows: readonly {
-    readonly query: string;
-    readonly lTime: number;
-    readonly id: number;
-    readonly acked: readonly string[];
-    readonly answered: readonly string[];
-  }[];
-  readonly states: TableCheckpoint;
 }
 
 const stepper = new Stepper(queryMachine);
@@ -74,7 +63,7 @@ export class Queries {
     return this.#states.fire(timer, nowMs, out);
   }
 
-  checkpoint(): QueriesCheckpoint {
+  checkpoint() {
     const rows = Array.from(this.#rows.values(), (row) => ({
       ...row,
       acked: [...row.acked],
@@ -83,7 +72,7 @@ export class Queries {
     return { rows, states: this.#states.checkpoint() };
   }
 
-  restore({ rows, states }: QueriesCheckpoint): void {
+  restore({ rows, states }: CheckpointOf<Queries>): void {
     this.#rows.clear();
     for (const row of rows)
       this.#rows.set(row.query, { ...row, acked: new Set(row.acked), answered: new Set(row.answered) });

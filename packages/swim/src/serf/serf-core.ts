@@ -5,13 +5,11 @@
 import {
   type Address,
   emptyView,
-  type InstanceCheckpoint,
   MachineInstance,
   type MachineStep,
   OwnValues,
   packPlain,
   Prng,
-  type PrngState,
   type ProtocolCore,
   type Sink,
   Stepper,
@@ -23,15 +21,15 @@ import type { SwimConfig } from '../config.ts';
 import { bytesEqual, noBytes } from '../core/messages.ts';
 import { retransmitLimit } from '../core/scaling.ts';
 import type { SerfEffect, SerfInput } from './effects.ts';
-import { Coordinates, type CoordinatesCheckpoint } from './coordinates.ts';
+import { Coordinates } from './coordinates.ts';
 import { conflictMachine } from './conflict.machine.ts';
 import { isForUs } from './filters.ts';
-import { type Intent, Intents, type IntentsCheckpoint } from './intents.ts';
+import { type Intent, Intents } from './intents.ts';
 import { LamportClock } from './lamport.ts';
 import type { EventMessage, QueryMessage, ResponseMessage, SerfMessage, SerfState } from './messages.ts';
-import { Queries, type QueriesCheckpoint } from './queries.ts';
+import { Queries } from './queries.ts';
 import type { Coordinate } from './vivaldi.ts';
-import { eventBytesMax, LamportBuffer, type LamportBufferCheckpoint } from './lamport-buffer.ts';
+import { eventBytesMax, LamportBuffer } from './lamport-buffer.ts';
 
 type Out = Sink<SerfEffect>;
 
@@ -45,22 +43,6 @@ export interface SerfOptions {
 interface EventContent {
   readonly name: string;
   readonly payload: Uint8Array;
-}
-
-interface Checkpoint {
-  readonly address: Address;
-  readonly tags: Readonly<Record<string, string>>;
-  readonly times: readonly [number, number, number];
-  readonly eventsFrom: number;
-  readonly broadcasts: number;
-  readonly isLeaving: boolean;
-  readonly prng: PrngState;
-  readonly intents: IntentsCheckpoint;
-  readonly conflict: InstanceCheckpoint;
-  readonly queries: QueriesCheckpoint;
-  readonly coordinates: CoordinatesCheckpoint;
-  readonly recentEvents: LamportBufferCheckpoint<EventContent>;
-  readonly recentQueries: LamportBufferCheckpoint<number>;
 }
 
 // Bound for messages with one Lamport time. Several members can send at the same time before they receive each other's messages.
@@ -156,7 +138,7 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
       statusLTimes: this.#intents.lTimes(),
       left: this.#intents.left(),
       eventLTime: this.#eventClock.time,
-      events: this.#recentEvents.slots().map(({ lTime, items }) => ({ lTime, events: items })),
+      events: this.#recentEvents.checkpoint().slots.map(({ lTime, items }) => ({ lTime, events: items })),
       queryLTime: this.#queryClock.time,
     };
   }
@@ -210,11 +192,11 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
     }
   }
 
-  checkpoint(): Uint8Array {
-    const checkpoint: Checkpoint = {
+  private saved() {
+    return {
       address: this.#address,
       tags: this.#tags,
-      times: [this.#clock.time, this.#eventClock.time, this.#queryClock.time],
+      times: [this.#clock.time, this.#eventClock.time, this.#queryClock.time] as const,
       eventsFrom: this.#eventsFrom,
       broadcasts: this.#broadcasts,
       isLeaving: this.#isLeaving,
@@ -223,14 +205,17 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
       conflict: this.#conflict.checkpoint(),
       queries: this.#queries.checkpoint(),
       coordinates: this.#coordinates.checkpoint(),
-      recentEvents: { slots: this.#recentEvents.slots() },
-      recentQueries: { slots: this.#recentQueries.slots() },
+      recentEvents: this.#recentEvents.checkpoint(),
+      recentQueries: this.#recentQueries.checkpoint(),
     };
-    return packPlain(checkpoint);
+  }
+
+  checkpoint(): Uint8Array {
+    return packPlain(this.saved());
   }
 
   restore(bytes: Uint8Array): void {
-    const checkpoint = unpackPlain(bytes) as Checkpoint;
+    const checkpoint = unpackPlain(bytes) as ReturnType<SerfCore['saved']>;
     const [time, eventTime, queryTime] = checkpoint.times;
     this.#clock.restore(time);
     this.#eventClock.restore(eventTime);

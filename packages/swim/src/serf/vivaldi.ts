@@ -6,7 +6,7 @@
  * models the access link, which a position in space cannot express. The adjustment corrects the average remaining error (Lee et al.). A
  * slight gravity keeps all points near the origin. The median of three measurements filters out single delays.
  */
-import type { Prng } from '@cluster/core';
+import type { CheckpointOf, Prng } from '@cluster/core';
 
 /** Seconds throughout, as the wire has it. */
 export interface Coordinate {
@@ -56,13 +56,6 @@ export function distance(a: Coordinate, b: Coordinate): number {
   return adjusted > 0 ? adjusted : raw;
 }
 
-export interface VivaldiCheckpoint {
-  readonly own: Coordinate;
-  readonly samples: readonly number[];
-  readonly next: number;
-  readonly recent: readonly (readonly [string, readonly number[]])[];
-}
-
 export class Vivaldi {
   readonly #prng: Prng;
   readonly #recent = new Map<string, number[]>();
@@ -94,11 +87,11 @@ export class Vivaldi {
     this.#recent.delete(name);
   }
 
-  checkpoint(): VivaldiCheckpoint {
+  checkpoint() {
     return { own: this.#own, samples: [...this.#samples], next: this.#next, recent: [...this.#recent] };
   }
 
-  restore({ own, samples, next, recent }: VivaldiCheckpoint): void {
+  restore({ own, samples, next, recent }: CheckpointOf<Vivaldi>): void {
     this.#own = own;
     this.#samples = [...samples];
     this.#next = next;
