@@ -24,17 +24,17 @@ import { GossipKeys } from './engine/gossip-keys.ts';
 import { guardedDelegate } from './engine/guarded-delegate.ts';
 import { Listeners } from './engine/listeners.ts';
 import { OpenCalls } from './engine/open-calls.ts';
-import { makeLayers } from './engine/layers.ts';
-import type { MetadataLayer } from './engine/metadata-layer.ts';
+import type { EngineContext } from './engine/engine-context.ts';
+import { MetadataLayer } from './engine/metadata-layer.ts';
 import { ownMeta } from './engine/own-meta.ts';
 import { Packets, wireOptions } from './engine/packets.ts';
 import { PathPings, type PingTrain } from './engine/path-pings.ts';
 import { SavedState } from './engine/saved-state.ts';
 import { resolveSeeds } from './engine/seeds.ts';
 import { Streams } from './engine/streams.ts';
-import type { QueryHandler, QueryRequest, QuerySink, SerfLayer } from './engine/serf-layer.ts';
-import type { UserMessages } from './engine/user-messages.ts';
-import { MemberViews } from './engine/views.ts';
+import { type QueryHandler, type QueryRequest, type QuerySink, SerfLayer } from './engine/serf-layer.ts';
+import { UserMessages } from './engine/user-messages.ts';
+import { memberOf } from './engine/views.ts';
 import {
   bugFound,
   joinAborted,
@@ -47,18 +47,16 @@ import {
   tooManySeeds,
 } from './errors.ts';
 import type { Member, MemberHappening, UserEvent } from './member.ts';
-import { SwimMetrics } from './metrics.ts';
+import { swimMetrics } from './metrics.ts';
 import type { SwimPorts } from './ports.ts';
 import type { Coordinate } from './serf/vivaldi.ts';
-import { envelopeBytes, isOurs, type StreamOptions, type Tags } from './wire.ts';
+import { encodeStreamUser, envelopeBytes, isOurs, type Tags } from './wire.ts';
 
 /** A member as an API of callbacks, with its core, sockets and files. */
 export class SwimEngine {
   readonly #config: SwimConfig;
   readonly #ports: SwimPorts;
   readonly #logger: Logger;
-  readonly #metrics: SwimMetrics;
-  readonly #wire: StreamOptions;
   readonly #core: SwimCore;
   readonly #driver: Driver<SwimInput, SwimEffect>;
   readonly #streams: Streams;
@@ -79,7 +77,6 @@ export class SwimEngine {
   readonly #calls = new OpenCalls();
   readonly #packets: Packets;
   readonly #pathPings: PathPings;
-  readonly #views = new MemberViews();
   readonly #admissionFilter: AdmissionFilter;
   readonly keys: GossipKeys;
   readonly #savedState: SavedState;
@@ -89,7 +86,7 @@ export class SwimEngine {
 
   /** @throws ClusterError `SWIM_CIPHER_MISSING` when there are gossip keys but no cipher. */
   constructor(config: SwimConfig, ports: SwimPorts) {
-    this.#wire = wireOptions(config, ports.cipher);
+    const wire = wireOptions(config, ports.cipher);
     this.#config = config;
     this.#ports = ports;
     this.#self = advertised(config, config.bind);
@@ -97,10 +94,23 @@ export class SwimEngine {
     this.#listeners = new Listeners(this.#logger);
     this.#userListeners = new Listeners(this.#logger);
     this.#elsewhereListeners = new Listeners(this.#logger);
-    this.#metrics = new SwimMetrics(ports.metrics);
     this.#admissionFilter = new AdmissionFilter(config, ports.admission, this.#logger);
     this.keys = new GossipKeys(config.gossipKeys, ports.cipher?.keys, ports.keys);
-    this.#packets = new Packets(this.#wire, this.#metrics, this.#admissionFilter);
+    const context: EngineContext = {
+      config,
+      ports,
+      wire,
+      logger: this.#logger,
+      metrics: swimMetrics(ports.metrics),
+      keys: this.keys,
+      admissionFilter: this.#admissionFilter,
+      members: () => this.members(),
+      isRunning: () => this.#phase === 'running',
+      dispatch: (input) => this.#dispatch(input),
+      sendOverStream: (to, payload) => this.#streams.send(to, encodeStreamUser(payload)),
+      onBug: (error) => this.#failOnBug(error),
+    };
+    this.#packets = new Packets(context);
     this.#pathPings = new PathPings({
       clock: ports.clock,
       // Unlikely to meet the sequence numbers of the failure detector, which also begin at a random one.
@@ -111,13 +121,16 @@ export class SwimEngine {
         if (socket !== null) this.#packets.send(socket, to, [message], false, false);
       },
     });
+    // A delegate of the application takes the place of both layers above membership.
+    const hasSerf = config.serf.enabled && ports.delegate === undefined;
+    const hasMetadata = config.metadata.enabled && ports.delegate === undefined;
     this.#core = new SwimCore({
       config,
       seed: ports.seed,
       meta: ownMeta(config, config.tags),
-      hasSerf: config.serf.enabled && ports.delegate === undefined,
+      hasSerf,
       bytesOf: (message) => this.#packets.bytesOf(message),
-      envelopeBytes: envelopeBytes(this.#wire),
+      envelopeBytes: envelopeBytes(wire),
       checksums: !ports.cipher,
     });
     this.#driver = new Driver({
@@ -131,59 +144,31 @@ export class SwimEngine {
       view: (changed) => this.#core.view(changed),
       saved: () => ({ settings: config, state: unpackPlain(this.#core.checkpoint()) }),
     });
-    const { serf, metadata, messages } = makeLayers({
-      config,
-      ports,
-      wire: this.#wire,
-      logger: this.#logger,
-      metrics: this.#metrics,
-      keys: this.keys,
-      admissionFilter: this.#admissionFilter,
-      members: () => this.members(),
-      isRunning: () => this.#phase === 'running',
-      dispatch: (input) => this.#dispatch(input),
-      sendOverStream: (to, body) => this.#streams.send(to, body),
-      onUserEvent: (event) => this.#userListeners.notify(event),
-      onNameLost: () => this.#loseName(),
-      onBug: (error) => this.#failOnBug(error),
-    });
+    const serf = hasSerf
+      ? new SerfLayer(context, {
+          onUserEvent: (event) => this.#userListeners.notify(event),
+          onNameLost: () => this.#loseName(),
+        })
+      : null;
     this.#serf = serf;
-    this.metadata = metadata;
-    this.messages = messages;
+    this.metadata = hasMetadata ? new MetadataLayer(context) : null;
+    this.messages = new UserMessages(context);
     const delegate = guardedDelegate(ports.delegate, this.#logger);
     this.#streams = new Streams({
-      config,
-      wire: this.#wire,
-      clock: ports.clock,
-      port: ports.streams,
+      ...context,
       delegate: serf === null ? delegate : { localState: () => serf.localState() },
-      admissionFilter: this.#admissionFilter,
-      onHalf: (bytes) => this.#metrics.exchangeBytes.observe(bytes),
       isOurs: (name) => this.#core.records().some((record) => record.name === name && isOurs(record)),
-      logger: this.#logger,
-      dispatch: (input) => this.#dispatch(input),
     });
-    this.#savedState = new SavedState({
-      config,
-      ports,
-      logger: this.#logger,
-      keys: this.keys,
-      members: () => this.members(),
-      missing: () => this.#core.missing,
-    });
+    this.#savedState = new SavedState(context, () => this.#core.missing);
     this.#executor = new Executor({
+      ...context,
       core: this.#core,
-      clock: ports.clock,
       delegate,
-      logger: this.#logger,
-      metrics: this.#metrics,
       calls: this.#calls,
       packets: this.#packets,
       streams: this.#streams,
       serf,
-      metadata,
-      views: this.#views,
-      dispatch: (input) => this.#dispatch(input),
+      metadata: this.metadata,
       storeIncarnation: (incarnation, stored) => this.#savedState.storeIncarnation(incarnation, stored),
       onEvent: (event) => this.#emitEvent(event),
       onKnownElsewhere: (address) => {
@@ -274,7 +259,7 @@ export class SwimEngine {
 
   /** All members on record, this one first. */
   members(): readonly Member[] {
-    return this.#core.members(this.#ports.clock.nowMs()).map((record) => this.#views.of(record));
+    return this.#core.members(this.#ports.clock.nowMs()).map(memberOf);
   }
 
   /** All members on record as a push/pull carries them, this one first. {@link introduce} takes them. */
@@ -324,7 +309,7 @@ export class SwimEngine {
   }
 
   self(): Member {
-    return this.#views.of(this.#core.self(this.#ports.clock.nowMs()));
+    return memberOf(this.#core.self(this.#ports.clock.nowMs()));
   }
 
   /** `stopped`, `running.settled`, `running.joining`, `leaving` or `left`. */
@@ -408,14 +393,13 @@ export class SwimEngine {
   }
 
   *#start(): Task<Address> {
-    const { datagrams, streams } = this.#ports;
     try {
       const { incarnation, reserved, peers } = yield* this.#savedState.load();
       const handlers = {
         onMessage: (bytes: Uint8Array, from: Address) => this.#receive(bytes, from),
         onError: (error: ClusterError) => this.#logger.log('debug', error.message),
       };
-      const bound = yield* bindBoth(this.#config.bind, datagrams, streams, handlers, (stream) =>
+      const bound = yield* bindBoth(this.#config.bind, this.#ports, handlers, (stream) =>
         this.#streams.accept(stream),
       );
       this.#bound = bound;
@@ -478,8 +462,7 @@ export class SwimEngine {
   }
 
   #dispatch(input: SwimInput): void {
-    if (this.#phase !== 'running') return;
-    this.#driver.dispatch(input);
+    if (this.#phase === 'running') this.#driver.dispatch(input);
   }
 
   #failOnBug(error: unknown): void {
@@ -509,7 +492,8 @@ export class SwimEngine {
   }
 
   #unbind(): void {
-    this.#bound?.close();
+    this.#bound?.listener.close();
+    this.#bound?.socket.close();
     this.#bound = null;
     this.#executor.socket = null;
   }

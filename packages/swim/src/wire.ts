@@ -35,8 +35,6 @@ export {
 } from './wire/meta.ts';
 export { isWithin, type Network, parseNetwork } from './wire/networks.ts';
 export {
-  compoundBytes,
-  compoundPartsMax,
   type DecodedPacket,
   decodePacket,
   encodePacket,
@@ -46,7 +44,6 @@ export {
 export {
   encodePushPull,
   encodeStreamError,
-  encodeStreamMessage,
   encodeStreamUser,
   sealAnswer,
   sealStream,

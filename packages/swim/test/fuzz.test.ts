@@ -8,7 +8,6 @@ import {
   encodeMessage,
   encodePacket,
   encodePushPull,
-  encodeStreamMessage,
   sealStream,
   StreamDecoder,
   type StreamOptions,
@@ -118,7 +117,7 @@ describe('five thousand mutated streams', () => {
     const prng = Prng.fromSeed(2028);
     const bodies = [
       encodePushPull({ join: true, members: [peer('a'), peer('b', 'dead')], userState: Uint8Array.of(2, 1) }),
-      encodeStreamMessage(ping),
+      encodeMessage(ping),
     ];
     let [messages, forged] = [0, 0];
     for (let i = 0; i < 5000; i++) {

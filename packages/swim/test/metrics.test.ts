@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { MetricsRegistry } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import type { PeerState } from '../src/core/messages.ts';
-import { SwimMetrics } from '../src/metrics.ts';
-import { QuorumMetrics } from '../src/quorum/quorum-metrics.ts';
+import { swimMetrics } from '../src/metrics.ts';
+import { quorumMetrics } from '../src/quorum/quorum-metrics.ts';
 import { Pool } from './pool.ts';
 
 const readme = readFileSync(new URL('../README.md', import.meta.url), 'utf8');
@@ -13,11 +13,11 @@ const section = readme.slice(readme.indexOf('## Metrics'), readme.indexOf('## Po
 describe('the metrics', () => {
   it('stand in the README, each with its labels, and no others do', () => {
     const registry = new MetricsRegistry();
-    const metrics = new SwimMetrics(registry);
+    const metrics = swimMetrics(registry);
     metrics.rejected('packets', 'key');
     metrics.rejected('streams', 'key');
     metrics.countEvent('Joined');
-    new QuorumMetrics(registry).report('QuorumLost', 1);
+    quorumMetrics(registry).report('QuorumLost', 1);
     const told = new Set(
       [...registry.prometheus().matchAll(/^# TYPE cluster_(\w+?)(_total)? (\w+)$/gm)].map(
         (match) => match[1],

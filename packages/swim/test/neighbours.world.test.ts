@@ -7,10 +7,10 @@ import { keyring } from '@cluster/swim/node';
 import { describe, expect, it } from 'vitest';
 import type { PeerRecord } from '../src/core/messages.ts';
 import {
+  encodeMessage,
   encodePushPull,
   encodeSerf,
   encodeSerfState,
-  encodeStreamMessage,
   encodeStreamUser,
   encodeTags,
   hostBytes,
@@ -177,7 +177,7 @@ describe('in a pool with a label, over TCP', () => {
       const record = other.record(meta);
       other.ask(withLabel(half([record], noBytes)));
       const source = { address: record.address, node: 'other' };
-      const ping = encodeStreamMessage({ type: 'ping', seqNo: 7, node: 'ours', source });
+      const ping = encodeMessage({ type: 'ping', seqNo: 7, node: 'ours', source });
       expect(labelOf(other.ask(withLabel(ping)))).toBe(expected);
     }
   });

@@ -1,34 +1,29 @@
 /** Carries out the core's effects: each goes to the part of the engine that handles it. */
-import type { Address, DatagramSocket, Done, Logger } from '@cluster/core';
-import type { SwimEffect, SwimInput } from '../core/effects.ts';
+import type { Address, DatagramSocket, Done } from '@cluster/core';
+import type { SwimEffect } from '../core/effects.ts';
 import type { SwimCore } from '../core/swim-core.ts';
 import { describeFailures, hasLeft, isSuspicious, joinAborted, joinBusy, joinFailed } from '../errors.ts';
 import type { MemberHappening } from '../member.ts';
-import type { SwimMetrics } from '../metrics.ts';
-import type { SwimDelegate, SwimPorts } from '../ports.ts';
+import type { SwimDelegate } from '../ports.ts';
 import { isMetadata } from '../wire.ts';
+import type { EngineContext } from './engine-context.ts';
 import type { MetadataLayer } from './metadata-layer.ts';
 import type { OpenCalls } from './open-calls.ts';
 import type { Packets } from './packets.ts';
 import type { SerfLayer } from './serf-layer.ts';
 import type { Streams } from './streams.ts';
-import type { MemberViews } from './views.ts';
+import { memberOf, readMeta } from './views.ts';
 
 type Effect<T extends SwimEffect['type']> = Extract<SwimEffect, { type: T }>;
 
-export interface ExecutorParts {
+export interface ExecutorParts extends EngineContext {
   readonly core: SwimCore;
-  readonly clock: SwimPorts['clock'];
   readonly delegate: SwimDelegate | undefined;
-  readonly logger: Logger;
-  readonly metrics: SwimMetrics;
   readonly calls: OpenCalls;
   readonly packets: Packets;
   readonly streams: Streams;
   readonly serf: SerfLayer | null;
   readonly metadata: MetadataLayer | null;
-  readonly views: MemberViews;
-  readonly dispatch: (input: SwimInput) => void;
   readonly storeIncarnation: (incarnation: number, done: Done<void>) => void;
   readonly onEvent: (event: MemberHappening) => void;
   readonly onKnownElsewhere: (address: Address) => void;
@@ -130,7 +125,7 @@ export class Executor {
   }
 
   #notify({ notice, member: record }: Effect<'notify'>): void {
-    const { core, logger, metadata, metrics, onEvent, clock, serf, views } = this.#parts;
+    const { core, logger, metadata, metrics, onEvent, ports, serf } = this.#parts;
     const { name } = record;
     if (notice === 'Suspect') metrics.suspicions.add();
     metrics.countEvent(notice);
@@ -142,13 +137,9 @@ export class Executor {
         { member: name },
       );
     else logger.log('info', `${name}: ${notice}`, { member: name, incarnation: record.incarnation });
-    const event: MemberHappening = {
-      type: notice,
-      member: views.of(record),
-      atMs: clock.nowMs(),
-    };
+    const event: MemberHappening = { type: notice, member: memberOf(record), atMs: ports.clock.nowMs() };
     serf?.handleMemberEvent(event);
-    metadata?.handleMemberEvent(event, views.exchangesMetadata(record));
+    metadata?.handleMemberEvent(event, readMeta(record.meta).exchangesMetadata);
     onEvent(event);
   }
 

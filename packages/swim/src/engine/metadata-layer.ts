@@ -1,15 +1,13 @@
 /** Runs the metadata core, and connects it to membership and to the API. */
-import { type Address, type Clock, Driver, type Tracer } from '@cluster/core';
-import type { SwimConfig } from '../config.ts';
-import type { SwimInput } from '../core/effects.ts';
-import type { RejectReason } from '../core/messages.ts';
+import { Driver } from '@cluster/core';
 import { metadataTooLarge } from '../errors.ts';
 import type { MemberHappening } from '../member.ts';
 import type { MetadataEffect, MetadataInput } from '../metadata/effects.ts';
 import { MetadataCore } from '../metadata/metadata-core.ts';
 import type { OwnerMap } from '../metadata/owner-map.ts';
 import { textBytes } from '../metadata/owner-map.ts';
-import { decodeMetadata, encodeMetadata } from '../wire.ts';
+import { decodeMetadata, encodeMetadata, envelopeBytes } from '../wire.ts';
+import type { EngineContext } from './engine-context.ts';
 
 /** A change of one key in a member's map. */
 export interface MetadataChange {
@@ -19,31 +17,19 @@ export interface MetadataChange {
   readonly value: Uint8Array | undefined;
 }
 
-export interface MetadataLayerOptions {
-  readonly config: SwimConfig;
-  readonly seed: number;
-  readonly clock: Clock;
-  readonly tracer: Tracer | undefined;
-  /** Bytes that label, encryption and checksum add to a packet. */
-  readonly envelopeBytes: number;
-  readonly dispatchSwim: (input: SwimInput) => void;
-  readonly sendOverStream: (to: Address, payload: Uint8Array) => void;
-  readonly countRejected: (reason: RejectReason) => void;
-  readonly onBug: (error: unknown) => void;
-}
-
 // Bytes of a compound packet and of the user message in it, besides the payload.
 const framingBytes = 8;
 
 export class MetadataLayer {
-  readonly #options: MetadataLayerOptions;
+  readonly #context: EngineContext;
   readonly #core: MetadataCore;
   readonly #driver: Driver<MetadataInput, MetadataEffect>;
   readonly #listeners = new Set<(change: MetadataChange) => void>();
 
-  constructor(options: MetadataLayerOptions) {
-    const { config, seed, clock, tracer, onBug } = options;
-    this.#options = options;
+  constructor(context: EngineContext) {
+    const { config, ports, onBug } = context;
+    const { seed, clock, tracer } = ports;
+    this.#context = context;
     this.#core = new MetadataCore({ config, seed });
     this.#driver = new Driver({
       node: config.name,
@@ -77,13 +63,13 @@ export class MetadataLayer {
 
   receive(bytes: Uint8Array): void {
     const message = decodeMetadata(bytes);
-    if (typeof message === 'string') return this.#options.countRejected(message);
+    if (typeof message === 'string') return this.#context.metrics.rejected('packets', message);
     this.#driver.dispatch({ type: 'HEARD', message });
   }
 
   /** @throws ClusterError `SWIM_METADATA_TOO_LARGE`, with nothing changed. */
   set(key: string, value: Uint8Array): void {
-    const { keyBytesMax, valueBytesMax, ownerBytesMax } = this.#options.config.metadata;
+    const { keyBytesMax, valueBytesMax, ownerBytesMax } = this.#context.config.metadata;
     const check = (what: string, bytes: number, max: number): void => {
       if (bytes > max) throw metadataTooLarge(what, bytes, max);
     };
@@ -96,7 +82,7 @@ export class MetadataLayer {
 
   /** @returns whether the key was there. */
   delete(key: string): boolean {
-    const entry = this.map(this.#options.config.name).entries.get(key);
+    const entry = this.map(this.#context.config.name).entries.get(key);
     if (entry === undefined || entry.value === null) return false;
     this.#driver.dispatch({ type: 'WRITE', key, value: null });
     return true;
@@ -116,13 +102,13 @@ export class MetadataLayer {
   }
 
   #execute(effect: MetadataEffect): void {
-    const { config, envelopeBytes, dispatchSwim, sendOverStream, countRejected } = this.#options;
+    const { config, wire, dispatch, sendOverStream, metrics } = this.#context;
     switch (effect.type) {
       case 'send': {
         const { to, message } = effect;
         const payload = encodeMetadata(message);
-        const fits = payload.length + framingBytes + envelopeBytes <= config.packetBytesMax;
-        return fits ? dispatchSwim({ type: 'USER_SEND', to, payload }) : sendOverStream(to, payload);
+        const fits = payload.length + framingBytes + envelopeBytes(wire) <= config.packetBytesMax;
+        return fits ? dispatch({ type: 'USER_SEND', to, payload }) : sendOverStream(to, payload);
       }
       case 'changed':
         for (const { key, value } of effect.changes)
@@ -130,7 +116,7 @@ export class MetadataLayer {
             listener({ member: effect.owner, key, value: value ?? undefined });
         return;
       case 'countRefused':
-        return countRejected(effect.reason);
+        return metrics.rejected('packets', effect.reason);
     }
   }
 }

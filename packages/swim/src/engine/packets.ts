@@ -4,9 +4,7 @@ import type { SwimConfig } from '../config.ts';
 import type { SwimInput } from '../core/effects.ts';
 import type { Claim, Message, User } from '../core/messages.ts';
 import { cipherMissing } from '../errors.ts';
-import type { SwimMetrics } from '../metrics.ts';
 import type { PacketCipher } from '../ports.ts';
-import type { AdmissionFilter } from './admission-filter.ts';
 import {
   decodePacket,
   dialable,
@@ -14,8 +12,8 @@ import {
   encodePacket,
   userBytes,
   type StreamOptions,
-  type WireOptions,
 } from '../wire.ts';
+import type { EngineContext } from './engine-context.ts';
 
 /**
  * The options for encoding and decoding all messages of this member, over UDP and TCP.
@@ -37,16 +35,12 @@ export function wireOptions(config: SwimConfig, cipher: PacketCipher | undefined
 const encoded = new WeakMap<Claim, Uint8Array>();
 
 export class Packets {
-  readonly #wire: WireOptions;
-  readonly #metrics: SwimMetrics;
-  readonly #admissionFilter: AdmissionFilter;
+  readonly #context: EngineContext;
   /** The message that was measured last is usually sent next, so its encoding is stored. */
   #last: { readonly message: Message; readonly bytes: Uint8Array } | null = null;
 
-  constructor(wire: WireOptions, metrics: SwimMetrics, admissionFilter: AdmissionFilter) {
-    this.#wire = wire;
-    this.#metrics = metrics;
-    this.#admissionFilter = admissionFilter;
+  constructor(context: EngineContext) {
+    this.#context = context;
   }
 
   bytesOf(message: Message): number {
@@ -61,21 +55,22 @@ export class Packets {
     checksum: boolean,
     detects = true,
   ): void {
+    const { wire, metrics } = this.#context;
     const parts = messages.map((message) => (message.type === 'user' ? message : this.#encode(message)));
-    const packet = encodePacket(parts, checksum, this.#wire);
+    const packet = encodePacket(parts, checksum, wire);
     socket.send(packet, dialable(to));
-    if (detects && messages[0]?.type === 'ping') this.#metrics.pings.add();
-    this.#metrics.packetsSent.add();
-    this.#metrics.bytesSent.add(packet.length);
-    this.#metrics.packetBytes.observe(packet.length);
+    if (detects && messages[0]?.type === 'ping') metrics.pings.add();
+    metrics.packetsSent.add();
+    metrics.bytesSent.add(packet.length);
+    metrics.packetBytes.observe(packet.length);
   }
 
   receive(bytes: Uint8Array, from: Address): Extract<SwimInput, { type: 'PACKET' }> {
-    this.#metrics.packetsReceived.add();
-    this.#metrics.bytesReceived.add(bytes.length);
-    if (!this.#admissionFilter.allows(from))
-      return { type: 'PACKET', from, messages: [], rejected: ['network'] };
-    const { messages, rejected } = this.#admissionFilter.filterPacket(decodePacket(bytes, this.#wire));
+    const { wire, metrics, admissionFilter } = this.#context;
+    metrics.packetsReceived.add();
+    metrics.bytesReceived.add(bytes.length);
+    if (!admissionFilter.allows(from)) return { type: 'PACKET', from, messages: [], rejected: ['network'] };
+    const { messages, rejected } = admissionFilter.filterPacket(decodePacket(bytes, wire));
     return { type: 'PACKET', from, messages, rejected };
   }
 

@@ -1,10 +1,8 @@
 /** The state that survives a restart, where stores are given: the incarnation, the known members, and the gossip keys. */
-import { describeError, type Done, type Logger, type Task, wait } from '@cluster/core';
-import type { SwimConfig } from '../config.ts';
+import { describeError, type Done, type Task, wait } from '@cluster/core';
 import { blockEnd, incarnationMax } from '../core/incarnation.ts';
-import type { Member, MemberHappening, SavedPeer } from '../member.ts';
-import type { SwimPorts } from '../ports.ts';
-import type { GossipKeys } from './gossip-keys.ts';
+import type { MemberHappening, SavedPeer } from '../member.ts';
+import type { EngineContext } from './engine-context.ts';
 import { LatestWriter } from './latest-writer.ts';
 import { PeerSaver } from './peer-saver.ts';
 
@@ -16,34 +14,26 @@ export interface RestoredState {
   readonly peers: readonly SavedPeer[];
 }
 
-export interface SavedStateOptions {
-  readonly config: SwimConfig;
-  readonly ports: SwimPorts;
-  readonly logger: Logger;
-  readonly keys: GossipKeys;
-  readonly members: () => readonly Member[];
-  /** Members known earlier that are not in the member table now. */
-  readonly missing: () => readonly SavedPeer[];
-}
-
 export class SavedState {
-  readonly #options: SavedStateOptions;
+  readonly #context: EngineContext;
+  readonly #missing: () => readonly SavedPeer[];
   readonly #peerSaver: PeerSaver | null;
   readonly #incarnations: LatestWriter<number> | null;
 
-  constructor(options: SavedStateOptions) {
-    const { ports, logger } = options;
-    const { peers: store, incarnations, clock } = ports;
-    this.#options = options;
+  /** @param missing members known earlier that are not in the member table now. */
+  constructor(context: EngineContext, missing: () => readonly SavedPeer[]) {
+    const { peers: store, incarnations } = context.ports;
+    this.#context = context;
+    this.#missing = missing;
     this.#incarnations = incarnations
       ? new LatestWriter((incarnation, done) => incarnations.store(incarnation, done))
       : null;
-    this.#peerSaver = store ? new PeerSaver({ store, clock, logger, peers: () => this.#peers() }) : null;
+    this.#peerSaver = store ? new PeerSaver(context, store, () => this.#peers()) : null;
   }
 
   /** Restores the gossip keys, and returns the other state. */
   *load(): Task<RestoredState> {
-    const { ports, keys } = this.#options;
+    const { ports, keys } = this.#context;
     const { incarnations } = ports;
     keys.restore(yield* this.#read('The gossip keys', ports.keys, null));
     const peers = yield* this.#read('The members known', ports.peers, []);
@@ -56,7 +46,7 @@ export class SavedState {
   }
 
   handleEvent({ type, member }: MemberHappening): void {
-    const { name, rejoinAfterLeave } = this.#options.config;
+    const { name, rejoinAfterLeave } = this.#context.config;
     if (type === 'Left' && member.name === name && !rejoinAfterLeave) this.#peerSaver?.clear();
     else this.#peerSaver?.handleEvent(type);
   }
@@ -69,8 +59,8 @@ export class SavedState {
   /** @param done called when nothing is being written any more: the next start may read the same files. */
   close(done: () => void): void {
     const closeIncarnations = (): void => {
-      if (this.#incarnations === null) this.#options.keys.idle(done);
-      else this.#incarnations.idle(() => this.#options.keys.idle(done));
+      if (this.#incarnations === null) this.#context.keys.idle(done);
+      else this.#incarnations.idle(() => this.#context.keys.idle(done));
     };
     if (this.#peerSaver === null) closeIncarnations();
     else this.#peerSaver.close(closeIncarnations);
@@ -82,18 +72,18 @@ export class SavedState {
     try {
       return yield* wait<T>((done) => store.load(done));
     } catch (error) {
-      this.#options.logger.log('warn', `${what} were not read: ${describeError(error)}`);
+      this.#context.logger.log('warn', `${what} were not read: ${describeError(error)}`);
       return none;
     }
   }
 
   /** Also saves failed members, which may be up again by the next start (Serf #333), and members that were not found, which may be cut off. */
   #peers(): readonly SavedPeer[] {
-    const { name: own } = this.#options.config;
-    const others = this.#options.members().filter(({ name, state }) => name !== own && state !== 'Left');
+    const { name: own } = this.#context.config;
+    const others = this.#context.members().filter(({ name, state }) => name !== own && state !== 'Left');
     return [
       ...others.map(({ name, address, state }) => ({ name, address, alive: state !== 'Dead' })),
-      ...this.#options.missing(),
+      ...this.#missing(),
     ];
   }
 }

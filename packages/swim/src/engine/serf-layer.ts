@@ -1,7 +1,5 @@
 /** Runs the Serf core, and connects it to membership and to the API for events and queries. */
-import { type Address, type Clock, Driver, type Logger, type Tracer } from '@cluster/core';
-import type { SwimConfig } from '../config.ts';
-import type { SwimInput } from '../core/effects.ts';
+import { type Address, Driver } from '@cluster/core';
 import { type RejectReason, sameAddress } from '../core/messages.ts';
 import { filterInvalid, queriesBusy, tooLargeToSpread } from '../errors.ts';
 import type { MemberHappening, UserEvent } from '../member.ts';
@@ -21,7 +19,8 @@ import {
   encodeSerfState,
   type Tags,
 } from '../wire.ts';
-import type { InternalQueries } from './internal-queries.ts';
+import type { EngineContext } from './engine-context.ts';
+import { InternalQueries } from './internal-queries.ts';
 import { LogOnce } from './log-once.ts';
 
 /** A query of another member, or of this one. */
@@ -60,25 +59,16 @@ export interface QuerySink {
 /** @param respond at most once; late or repeated answers are dropped. */
 export type QueryHandler = (query: Query, respond: (payload: Uint8Array) => void) => void;
 
-export interface SerfLayerOptions {
-  readonly config: SwimConfig;
-  readonly seed: number;
-  readonly clock: Clock;
-  readonly tracer: Tracer | undefined;
-  readonly logger: Logger;
-  readonly internal: InternalQueries;
-  /** Whether this member may send to the address. */
-  readonly allows: (address: Address) => boolean;
-  readonly dispatchSwim: (input: SwimInput) => void;
-  readonly onUserEvent: (event: UserEvent) => void;
-  readonly onLeaveAnnounced: () => void;
-  readonly onNameLost: () => void;
-  readonly countRejected: (reason: RejectReason) => void;
-  readonly onBug: (error: unknown) => void;
+/** What the engine is told. */
+export interface SerfListener {
+  onUserEvent(event: UserEvent): void;
+  onNameLost(): void;
 }
 
 export class SerfLayer {
-  readonly #options: SerfLayerOptions;
+  readonly #context: EngineContext;
+  readonly #listener: SerfListener;
+  readonly #internal: InternalQueries;
   readonly #core: SerfCore;
   readonly #driver: Driver<SerfInput, SerfEffect>;
   readonly #handlers = new Map<string, QueryHandler>();
@@ -87,10 +77,18 @@ export class SerfLayer {
   #nextQuery = 1;
   #address: Address | null = null;
 
-  constructor(options: SerfLayerOptions) {
-    const { config, seed, clock, tracer, onBug } = options;
-    this.#options = options;
-    this.#log = new LogOnce(options.logger);
+  constructor(context: EngineContext, listener: SerfListener) {
+    const { config, ports, logger, keys, members, onBug } = context;
+    const { seed, clock, tracer } = ports;
+    this.#context = context;
+    this.#listener = listener;
+    this.#internal = new InternalQueries({
+      keys,
+      named: (name) => members().find((member) => member.name === name && name !== config.name),
+      acceptRemoteKeys: config.keyring.acceptRemote,
+      onKeysChanged: () => logger.log('info', 'The gossip keys were changed by the pool.'),
+    });
+    this.#log = new LogOnce(logger);
     this.#core = new SerfCore({ config, seed, encode: encodeSerf });
     this.#driver = new Driver({
       node: config.name,
@@ -151,25 +149,26 @@ export class SerfLayer {
 
   mergeState(bytes: Uint8Array, isJoin: boolean): void {
     const state = decodeSerfState(bytes);
-    if (typeof state === 'string') return this.#options.countRejected(state);
+    if (typeof state === 'string') return this.#countRejected(state);
     this.#driver.dispatch({ type: 'STATE_HEARD', state, isJoin });
   }
 
   receive(bytes: Uint8Array): void {
     const message = decodeSerf(bytes);
-    if (typeof message === 'string') return this.#options.countRejected(message);
+    if (typeof message === 'string') return this.#countRejected(message);
     // Every member repeats the same intents, so known ones skip the core.
     if (this.#core.isOldNews(message)) return;
     const answersTo =
       message.type === 'query' ? message.address : message.type === 'relay' ? message.to : null;
-    if (answersTo !== null && !this.#options.allows(answersTo)) return this.#options.countRejected('network');
+    if (answersTo !== null && !this.#context.admissionFilter.allows(answersTo))
+      return this.#countRejected('network');
     this.#driver.dispatch({ type: 'HEARD', message, bytes });
   }
 
   /** @throws ClusterError `SWIM_EVENT_TOO_LARGE` */
   sendEvent(name: string, payload: Uint8Array, coalesce: boolean): void {
     const bytes = new TextEncoder().encode(name).length + payload.length;
-    const { eventBytesMax } = this.#options.config.serf;
+    const { eventBytesMax } = this.#context.config.serf;
     if (bytes > eventBytesMax) throw tooLargeToSpread('SWIM_EVENT_TOO_LARGE', bytes, eventBytesMax);
     // Copied, because the event is kept for push/pull and for slow readers: callers may reuse their buffer immediately.
     // Not by `slice`, because that of a Buffer shares its memory.
@@ -178,7 +177,7 @@ export class SerfLayer {
 
   /** @returns cancels the query. @throws ClusterError `SWIM_QUERY_FILTER_INVALID`, `SWIM_QUERY_TOO_LARGE` or `SWIM_QUERIES_BUSY` */
   ask(request: QueryRequest, sink: QuerySink): () => void {
-    const { queryBytesMax, queriesMax } = this.#options.config.serf;
+    const { queryBytesMax, queriesMax } = this.#context.config.serf;
     const refused = refusedFilter(request.filters);
     if (refused !== null) throw filterInvalid(refused.pattern, refused.reason);
     const bytes = queryBytes(request);
@@ -204,35 +203,30 @@ export class SerfLayer {
     this.#open.clear();
   }
 
+  #countRejected(reason: RejectReason): void {
+    this.#context.metrics.rejected('packets', reason);
+  }
+
   #execute(effect: SerfEffect): void {
-    const { dispatchSwim } = this.#options;
+    const { dispatch } = this.#context;
     switch (effect.type) {
       case 'broadcast':
-        return dispatchSwim({ ...effect, type: 'USER_BROADCAST' });
+        return dispatch({ ...effect, type: 'USER_BROADCAST' });
       case 'sendTo':
-        return dispatchSwim({ ...effect, type: 'USER_SEND' });
+        return dispatch({ ...effect, type: 'USER_SEND' });
       case 'coordinateMoved':
-        return dispatchSwim({ type: 'ACK_PAYLOAD_SET', payload: encodeCoordinate(effect.coordinate) });
+        return dispatch({ type: 'ACK_PAYLOAD_SET', payload: encodeCoordinate(effect.coordinate) });
       case 'declareLeft':
-        return dispatchSwim({ type: 'DECLARED_LEFT', name: effect.member });
+        return dispatch({ type: 'DECLARED_LEFT', name: effect.member });
       case 'askForVotes':
         return this.#askForVotes();
       case 'nameLost':
-        return this.#options.onNameLost();
+        return this.#listener.onNameLost();
       case 'leaveAnnounced':
-        return this.#options.onLeaveAnnounced();
+        return dispatch({ type: 'LEAVE' });
       case 'deliverEvent': {
-        const { name, payload, lTime, coalesce } = effect;
-        const atMs = this.#options.clock.nowMs();
-        return this.#options.onUserEvent({
-          type: 'UserEvent',
-          member: null,
-          name,
-          payload,
-          lTime,
-          coalesce,
-          atMs,
-        });
+        const atMs = this.#context.ports.clock.nowMs();
+        return this.#listener.onUserEvent({ ...effect, type: 'UserEvent', member: null, atMs });
       }
       case 'refuseFilter': {
         const { query, from, filter } = effect;
@@ -253,13 +247,13 @@ export class SerfLayer {
         return sink?.finished();
       }
       case 'countRefused':
-        return this.#options.countRejected(effect.reason);
+        return this.#countRejected(effect.reason);
     }
   }
 
   /** Asks the pool where our name belongs. Only members known to be alive have a vote; the rival, which has our name, has none. */
   #askForVotes(): void {
-    const { name } = this.#options.config;
+    const { name } = this.#context.config;
     const voters = new Set(this.#core.alive());
     let [votes, ours] = [0, 0];
     this.#open.set(conflictQuery, {
@@ -283,17 +277,17 @@ export class SerfLayer {
   }
 
   #deliver(message: QueryMessage, deadlineMs: number): void {
-    const { clock, config, internal, countRejected } = this.#options;
+    const { config, ports } = this.#context;
     let answered = false;
     const respond = (payload: Uint8Array): void => {
-      if (answered || clock.nowMs() > deadlineMs) return;
+      if (answered || ports.clock.nowMs() > deadlineMs) return;
       answered = true;
       if (payload.length + responseOverheadBytes + config.name.length > config.serf.responseBytesMax)
-        return countRejected('too_large');
+        return this.#countRejected('too_large');
       this.#driver.dispatch({ type: 'ANSWER', to: message, payload: new Uint8Array(payload) });
     };
     if (message.name.startsWith(internalPrefix)) {
-      return internal.answer(message.name.slice(internalPrefix.length), message.payload, respond);
+      return this.#internal.answer(message.name.slice(internalPrefix.length), message.payload, respond);
     }
     const { name, payload, sourceNode: from } = message;
     this.#handlers.get(name)?.({ name, payload, from, deadlineMs }, respond);

@@ -2,49 +2,30 @@
  * TCP streams: push/pull exchanges and pings, in both directions. Each stream carries one request and one answer, with a limit for time
  * and size. Received messages are decoded here and passed to the core as inputs.
  */
-import {
-  type Address,
-  type Clock,
-  type ClusterError,
-  type Duplex,
-  type DuplexPort,
-  type Logger,
-  type TimerHandle,
-} from '@cluster/core';
-import type { SwimConfig } from '../config.ts';
-import type { SwimEffect, SwimInput } from '../core/effects.ts';
+import type { Address, ClusterError, Duplex, TimerHandle } from '@cluster/core';
+import type { SeedFailure, SwimEffect } from '../core/effects.ts';
 import { noBytes, type PeerRecord, type Ping, type PushPull, type RejectReason } from '../core/messages.ts';
 import { seedFailureCode } from '../errors.ts';
 import type { SwimDelegate } from '../ports.ts';
-import type { AdmissionFilter } from './admission-filter.ts';
+import type { EngineContext } from './engine-context.ts';
 import { LogOnce } from './log-once.ts';
-import { SkippedRecords } from './skipped-records.ts';
 import {
   dialable,
+  encodeMessage,
   encodePushPull,
   encodeStreamError,
-  encodeStreamMessage,
   expectsLabel,
+  nameBytesMax,
   sealAnswer,
   sealStream,
   StreamDecoder,
   type StreamMessage,
-  type StreamOptions,
 } from '../wire.ts';
 
-export interface StreamsOptions {
-  readonly config: SwimConfig;
-  readonly wire: StreamOptions;
-  readonly clock: Clock;
-  readonly port: DuplexPort;
+export interface StreamsOptions extends EngineContext {
   readonly delegate: SwimDelegate | undefined;
-  readonly admissionFilter: AdmissionFilter;
-  /** Called with the size of each push/pull half that this member sends. */
-  readonly onHalf: (bytes: number) => void;
   /** Whether the member of this name runs this software, not memberlist or Serf; false for an unknown name. */
   readonly isOurs: (name: string) => boolean;
-  readonly logger: Logger;
-  readonly dispatch: (input: SwimInput) => void;
 }
 
 /** An open stream, begun by this member or by a peer. */
@@ -67,15 +48,12 @@ export class Streams {
   #nextStream = 1;
   /** Number of the next stream that the core does not number: those for pings and messages. */
   #nextLocalId = -1;
-  readonly #skippedRecords: SkippedRecords;
+  readonly #log: LogOnce;
   #closed = false;
 
   constructor(options: StreamsOptions) {
     this.#options = options;
-    const { logger, dispatch } = options;
-    this.#skippedRecords = new SkippedRecords(new LogOnce(logger), (from, reason) =>
-      dispatch({ type: 'STREAM_REJECTED', from, reason }),
-    );
+    this.#log = new LogOnce(options.logger);
   }
 
   get inbound(): number {
@@ -84,7 +62,7 @@ export class Streams {
 
   /** A peer has connected. */
   accept(stream: Duplex): void {
-    const { config, wire, clock, dispatch, admissionFilter } = this.#options;
+    const { config, wire, ports, dispatch, admissionFilter } = this.#options;
     const from = stream.remote;
     const ignore = { onData: () => undefined, onEnd: () => undefined, onClose: () => undefined };
     const isAllowed = admissionFilter.allows(from);
@@ -110,7 +88,7 @@ export class Streams {
       if (!conversation.settled) reject('timeout');
       stream.destroy();
     };
-    const timer = clock.setTimer(config.streamTimeoutMs, expire);
+    const timer = ports.clock.setTimer(config.streamTimeoutMs, expire);
     const conversation: Conversation = { timer, stream, settled: false, wantsLabel: false };
     this.#inbound.set(id, conversation);
     stream.handlers = {
@@ -152,8 +130,7 @@ export class Streams {
       fail: (code, reason) => this.#options.dispatch({ type: 'EXCHANGE_FAILED', exchange, code, reason }),
       answer: (message) => {
         if (message.kind !== 'pushPull') return false;
-        this.#skippedRecords.report(message.skipped, to);
-        const content = this.#admitted(message.content, to);
+        const content = this.#admitted(message, to);
         if (content !== null) this.#options.dispatch({ type: 'EXCHANGE_ANSWERED', exchange, content });
         else {
           const reason = 'the application vetoed what it knows';
@@ -175,7 +152,7 @@ export class Streams {
 
   ping(to: Address, ping: Ping): void {
     // The core does not number pings: it never cancels them, and treats silence as no answer.
-    this.#request(this.#nextLocalId--, to, encodeStreamMessage(ping), {
+    this.#request(this.#nextLocalId--, to, encodeMessage(ping), {
       fail: () => undefined,
       answer: (message) => {
         if (message.kind !== 'ack' || message.content.seqNo !== ping.seqNo) return false;
@@ -191,7 +168,7 @@ export class Streams {
   }
 
   answerPing(stream: number, seqNo: number): void {
-    this.#reply(stream, encodeStreamMessage({ type: 'ack', seqNo, payload: noBytes }));
+    this.#reply(stream, encodeMessage({ type: 'ack', seqNo, payload: noBytes }));
   }
 
   refuse(stream: number, reason: RejectReason): void {
@@ -215,7 +192,7 @@ export class Streams {
   #encodeHalf(join: boolean, members: readonly PeerRecord[]): Uint8Array {
     const userState = this.#options.delegate?.localState?.(join) ?? noBytes;
     const half = encodePushPull({ join, members, userState });
-    this.#options.onHalf(half.length);
+    this.#options.metrics.exchangeBytes.observe(half.length);
     return half;
   }
 
@@ -231,8 +208,7 @@ export class Streams {
     switch (message.kind) {
       case 'pushPull': {
         conversation.wantsLabel = this.#options.wire.label.length > 0 && expectsLabel(message.content);
-        this.#skippedRecords.report(message.skipped, from);
-        const content = this.#admitted(message.content, from);
+        const content = this.#admitted(message, from);
         if (content !== null) return dispatch({ type: 'EXCHANGE_ASKED', stream: id, from, content });
         reject('vetoed');
         return this.refuse(id, 'vetoed');
@@ -255,9 +231,19 @@ export class Streams {
     }
   }
 
-  /** The part of a push/pull that the core may see; null when the application vetoed all of it. */
-  #admitted(content: PushPull, from: Address): PushPull | null {
+  /**
+   * The part of a push/pull that the core may see; null when the application vetoed all of it. Each record that was skipped is counted, and
+   * each such member is named in the log once.
+   */
+  #admitted(
+    { content, skipped }: Extract<StreamMessage, { kind: 'pushPull' }>,
+    from: Address,
+  ): PushPull | null {
     const { dispatch, admissionFilter } = this.#options;
+    for (const { name, reason } of skipped) {
+      dispatch({ type: 'STREAM_REJECTED', from, reason });
+      this.#log.warn(`The member ${JSON.stringify(name)} is passed over: ${skipTexts[reason] ?? reason}.`);
+    }
     const { passed, rejected } = admissionFilter.filterExchange(content, from);
     for (const reason of rejected) dispatch({ type: 'STREAM_REJECTED', from, reason });
     return passed;
@@ -285,7 +271,7 @@ export class Streams {
     body: Uint8Array,
     result: { fail(code: string, reason: string): void; answer(message: StreamMessage): boolean },
   ): void {
-    const { config, wire, clock, port } = this.#options;
+    const { config, wire, ports } = this.#options;
     if (this.#outbound.size >= config.outboundStreamsMax) {
       result.fail(seedFailureCode.busy, `${config.outboundStreamsMax} exchanges are under way already`);
       return;
@@ -298,7 +284,7 @@ export class Streams {
     };
     const expire = (): void => fail(seedFailureCode.timeout, `no answer within ${config.streamTimeoutMs} ms`);
     const conversation: Conversation = {
-      timer: clock.setTimer(config.streamTimeoutMs, expire),
+      timer: ports.clock.setTimer(config.streamTimeoutMs, expire),
       stream: null,
       settled: false,
       wantsLabel: false,
@@ -323,7 +309,7 @@ export class Streams {
       onClose: (error: ClusterError | null): void =>
         error === null ? failClosed() : fail(error.code, error.message),
     };
-    port.dial(dialable(to), handlers, config.streamTimeoutMs, (outcome) => {
+    ports.streams.dial(dialable(to), handlers, config.streamTimeoutMs, (outcome) => {
       if (!outcome.ok) return fail(outcome.error.code, outcome.error.message);
       if (conversation.settled) return outcome.value.destroy();
       conversation.stream = outcome.value;
@@ -338,6 +324,13 @@ export class Streams {
     conversation.stream?.destroy();
   }
 }
+
+const skipTexts: Partial<Record<RejectReason, string>> = {
+  too_large: `a field is too long (a name may have ${nameBytesMax} bytes)`,
+  field: 'a field does not hold what it should (a name has no control characters)',
+  address: 'it has no address',
+  versions: 'its protocol versions make no sense',
+};
 
 const refusedPrefix = 'refused: ';
 const refusalTexts: Partial<Record<RejectReason, string>> = {
@@ -360,10 +353,7 @@ const mismatches: Partial<Record<RejectReason, SeedProblem>> = {
   },
 };
 
-interface SeedProblem {
-  readonly code: string;
-  readonly reason: string;
-}
+type SeedProblem = Omit<SeedFailure, 'seed'>;
 
 /** The problem with a peer's answer; null when there is none. */
 function failureOf(message: StreamMessage): SeedProblem | null {

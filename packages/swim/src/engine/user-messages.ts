@@ -3,29 +3,18 @@
  * removed, and received messages are not forwarded.
  */
 import type { Address } from '@cluster/core';
-import type { SwimConfig } from '../config.ts';
-import type { SwimInput } from '../core/effects.ts';
 import { delegateMissing, notRunning, tooLargeToSpread } from '../errors.ts';
-import { encodeStreamUser, envelopeBytes, userBytes, type WireOptions } from '../wire.ts';
-
-export interface UserMessagesParts {
-  readonly config: SwimConfig;
-  readonly wire: WireOptions;
-  readonly hasDelegate: boolean;
-  readonly isRunning: () => boolean;
-  readonly dispatch: (input: SwimInput) => void;
-  /** Sends a message over a stream of its own. */
-  readonly sendOverStream: (to: Address, body: Uint8Array) => void;
-}
+import { envelopeBytes, userBytes } from '../wire.ts';
+import type { EngineContext } from './engine-context.ts';
 
 // A compound message has a type and a count, and the length of its only part.
 const compoundBytes = 4;
 
 export class UserMessages {
-  readonly #parts: UserMessagesParts;
+  readonly #context: EngineContext;
 
-  constructor(parts: UserMessagesParts) {
-    this.#parts = parts;
+  constructor(context: EngineContext) {
+    this.#context = context;
   }
 
   /**
@@ -35,13 +24,13 @@ export class UserMessages {
    * @throws ClusterError `SWIM_MESSAGE_TOO_LARGE` when no packet can hold it, `SWIM_DELEGATE_MISSING`, `SWIM_NOT_RUNNING`.
    */
   broadcast(name: string, payload: Uint8Array): void {
-    const { config, wire } = this.#parts;
+    const { config, wire } = this.#context;
     this.#demandUse();
     const bytesMax = config.packetBytesMax - envelopeBytes(wire) - compoundBytes;
     const bytes = userBytes({ type: 'user', payload });
     if (bytes > bytesMax) throw tooLargeToSpread('SWIM_MESSAGE_TOO_LARGE', bytes, bytesMax);
     // Copied, because it is sent again later: callers may reuse their buffer immediately.
-    this.#parts.dispatch({ type: 'USER_BROADCAST', rank: 'event', name, payload: new Uint8Array(payload) });
+    this.#context.dispatch({ type: 'USER_BROADCAST', rank: 'event', name, payload: new Uint8Array(payload) });
   }
 
   /**
@@ -49,7 +38,7 @@ export class UserMessages {
    * @throws ClusterError `SWIM_MESSAGE_TOO_LARGE` above `userMessageBytesMax`, `SWIM_DELEGATE_MISSING`, `SWIM_NOT_RUNNING`.
    */
   sendTo(to: Address, payload: Uint8Array): void {
-    const { config, wire, dispatch, sendOverStream } = this.#parts;
+    const { config, wire, dispatch, sendOverStream } = this.#context;
     this.#demandUse();
     const { userMessageBytesMax } = config;
     if (payload.length > userMessageBytesMax)
@@ -57,11 +46,11 @@ export class UserMessages {
     const bytes = userBytes({ type: 'user', payload }) + envelopeBytes(wire) + compoundBytes;
     // Copied, because a call from within a callback is carried out after it.
     if (bytes <= config.packetBytesMax) dispatch({ type: 'USER_SEND', to, payload: new Uint8Array(payload) });
-    else sendOverStream(to, encodeStreamUser(payload));
+    else sendOverStream(to, payload);
   }
 
   #demandUse(): void {
-    if (!this.#parts.isRunning()) throw notRunning();
-    if (!this.#parts.hasDelegate) throw delegateMissing();
+    if (!this.#context.isRunning()) throw notRunning();
+    if (this.#context.ports.delegate === undefined) throw delegateMissing();
   }
 }

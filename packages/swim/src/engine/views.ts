@@ -19,24 +19,18 @@ interface ReadMeta {
 // Members in one process share the bytes: see `DecodeCache`.
 const readMetas = new WeakMap<Uint8Array, ReadMeta>();
 
-export class MemberViews {
-  of(record: MemberRecord): Member {
-    const { name, address, incarnation, lastSeenMs, stateChangedMs, meta } = record;
-    const { tags } = this.#metaOf(meta);
-    return { name, address, state: states[record.state], incarnation, tags, lastSeenMs, stateChangedMs };
-  }
+export function memberOf(record: MemberRecord): Member {
+  const { name, address, incarnation, lastSeenMs, stateChangedMs, meta } = record;
+  const { tags } = readMeta(meta);
+  return { name, address, state: states[record.state], incarnation, tags, lastSeenMs, stateChangedMs };
+}
 
-  exchangesMetadata({ meta }: MemberRecord): boolean {
-    return this.#metaOf(meta).exchangesMetadata;
+export function readMeta(meta: Uint8Array): ReadMeta {
+  let read = readMetas.get(meta);
+  if (read === undefined) {
+    const { [metadataTag]: version, ...tags } = decodeTags(meta);
+    read = { tags: Object.freeze(tags), exchangesMetadata: version === metadataTagValue };
+    readMetas.set(meta, read);
   }
-
-  #metaOf(meta: Uint8Array): ReadMeta {
-    let read = readMetas.get(meta);
-    if (read === undefined) {
-      const { [metadataTag]: version, ...tags } = decodeTags(meta);
-      read = { tags: Object.freeze(tags), exchangesMetadata: version === metadataTagValue };
-      readMetas.set(meta, read);
-    }
-    return read;
-  }
+  return read;
 }

@@ -4,7 +4,7 @@ import { type QuorumConfig, ruleOf } from './config.ts';
 import { decodeQuorumMessage, encodeQuorumMessage, type QuorumMessage } from './messages.ts';
 import { type PartitionMode, type Permission, permits } from './modes.ts';
 import { QuorumCore } from './quorum-core.ts';
-import { QuorumMetrics } from './quorum-metrics.ts';
+import { quorumMetrics } from './quorum-metrics.ts';
 import type { QuorumEffect, QuorumInput } from './quorum-effects.ts';
 import type { PartitionHappening, QuorumPorts } from './quorum-ports.ts';
 import { changeInvalid, type Roster, type RosterChange } from './roster.ts';
@@ -19,7 +19,7 @@ export class QuorumEngine {
   readonly #driver: Driver<QuorumInput, QuorumEffect>;
   readonly #listeners = new Set<(event: PartitionHappening) => void>();
   readonly #subscriptions: (() => void)[] = [];
-  readonly #metrics: QuorumMetrics;
+  readonly #metrics: ReturnType<typeof quorumMetrics>;
   #encoded: { readonly message: QuorumMessage; readonly bytes: Uint8Array } | null = null;
   #phase: 'new' | 'running' | 'stopped' = 'new';
 
@@ -36,7 +36,7 @@ export class QuorumEngine {
     this.#config = config;
     this.#ports = ports;
     this.#logger = ports.logger ?? silentLogger;
-    this.#metrics = new QuorumMetrics(ports.metrics);
+    this.#metrics = quorumMetrics(ports.metrics);
     this.#core = new QuorumCore(config);
     this.#driver = new Driver({
       node: config.name,
@@ -175,7 +175,7 @@ export class QuorumEngine {
 
   #receive(from: string, bytes: Uint8Array): void {
     const message = decodeQuorumMessage(bytes);
-    if (message === null) this.#metrics.rejected();
+    if (message === null) this.#metrics.rejected.add();
     else this.#dispatch({ type: 'MESSAGE', from, message });
   }
 

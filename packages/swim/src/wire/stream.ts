@@ -4,15 +4,7 @@
  * more than the configured size.
  */
 import type { Ack, PeerRecord, Ping, PushPull, RejectReason } from '../core/messages.ts';
-import {
-  decodeFields,
-  decodePeer,
-  encodeMessage,
-  Fields,
-  type SkippedRecord,
-  wireType,
-  writePeer,
-} from './messages.ts';
+import { decodeFields, decodePeer, Fields, type SkippedRecord, wireType, writePeer } from './messages.ts';
 import { Reader, Writer } from './msgpack.ts';
 import { compressed, inflate, sameBytes, splitLabel, type WireOptions, withLabel } from './packet.ts';
 import { reasonOf, WireError } from './wire-error.ts';
@@ -41,8 +33,6 @@ export function encodePushPull({ join, members, userState }: PushPull): Uint8Arr
   for (const member of members) writePeer(writer, member);
   return writer.append(userState).take();
 }
-
-export const encodeStreamMessage = (message: Ping | Ack): Uint8Array => encodeMessage(message);
 
 /** Encodes a user message that is too large for a packet, as memberlist does. */
 export const encodeStreamUser = (payload: Uint8Array): Uint8Array =>
