@@ -46,13 +46,18 @@ type Claimed = Extract<MemberEvent, { known: number }>;
 
 const newer = (event: Claimed): boolean => event.claim.incarnation > event.known;
 const notOlder = (event: Claimed): boolean => event.claim.incarnation >= event.known;
-const aliveClaim = ({ event }: { event: MemberEvent }): Alive =>
-  (event as Extract<MemberEvent, { type: 'ALIVE_HEARD' | 'OLD_PLACE_ANSWERED' | 'OLD_PLACE_SILENT' }>).claim;
-const suspectClaim = ({ event }: { event: MemberEvent }): { claim: Suspect } => ({
-  claim: (event as Extract<MemberEvent, { type: 'SUSPECT_HEARD' }>).claim,
+
+type ClaimEvent = Extract<MemberEvent, { claim: unknown }>;
+
+/** An action that gets the claim of its event. */
+const withClaim = <Type extends string>(type: Type) => ({
+  type,
+  params: <E extends ClaimEvent>({ event }: { event: E }): { claim: E['claim'] } => ({ claim: event.claim }),
 });
-const deadClaim = ({ event }: { event: MemberEvent }): { claim: Dead } => ({
-  claim: (event as Extract<MemberEvent, { type: 'DEAD_HEARD' | 'LEFT_HEARD' }>).claim,
+
+const acceptAlive = (notice: MemberNotice) => ({
+  type: 'acceptAlive' as const,
+  params: ({ event }: { event: { claim: Alive } }) => ({ claim: event.claim, notice }),
 });
 
 /** The state of another member as this one believes it: alive, suspect, dead or left. */
@@ -97,40 +102,13 @@ export const memberMachine = setup({
       description: 'It answers, or no member has claimed otherwise about its latest incarnation.',
       on: {
         ALIVE_HEARD: [
-          {
-            guard: 'placeIsProved',
-            actions: {
-              type: 'acceptAlive',
-              params: (args) => ({ claim: aliveClaim(args), notice: 'Updated' as const }),
-            },
-          },
-          {
-            guard: 'addressDiffers',
-            actions: { type: 'reportConflict', params: (args) => ({ claim: aliveClaim(args) }) },
-          },
-          {
-            guard: 'claimIsNewer',
-            actions: {
-              type: 'acceptAlive',
-              params: (args) => ({ claim: aliveClaim(args), notice: 'Updated' as const }),
-            },
-          },
+          { guard: 'placeIsProved', actions: acceptAlive('Updated') },
+          { guard: 'addressDiffers', actions: withClaim('reportConflict') },
+          { guard: 'claimIsNewer', actions: acceptAlive('Updated') },
         ],
-        SUSPECT_HEARD: {
-          guard: 'claimIsNotOlder',
-          target: 'suspect',
-          actions: { type: 'startSuspicion', params: suspectClaim },
-        },
-        DEAD_HEARD: {
-          guard: 'claimIsNotOlder',
-          target: 'dead',
-          actions: { type: 'acceptDeath', params: deadClaim },
-        },
-        LEFT_HEARD: {
-          guard: 'claimIsNotOlder',
-          target: 'left',
-          actions: { type: 'acceptLeave', params: deadClaim },
-        },
+        SUSPECT_HEARD: { guard: 'claimIsNotOlder', target: 'suspect', actions: withClaim('startSuspicion') },
+        DEAD_HEARD: { guard: 'claimIsNotOlder', target: 'dead', actions: withClaim('acceptDeath') },
+        LEFT_HEARD: { guard: 'claimIsNotOlder', target: 'left', actions: withClaim('acceptLeave') },
       },
     },
     suspect: {
@@ -140,53 +118,18 @@ export const memberMachine = setup({
       after: { suspicionTimeout: { target: 'dead', actions: 'declareDead' } },
       on: {
         ALIVE_HEARD: [
-          {
-            guard: 'placeIsProved',
-            target: 'alive',
-            actions: {
-              type: 'acceptAlive',
-              params: (args) => ({ claim: aliveClaim(args), notice: 'Updated' as const }),
-            },
-          },
-          {
-            guard: 'addressDiffers',
-            actions: { type: 'reportConflict', params: (args) => ({ claim: aliveClaim(args) }) },
-          },
-          {
-            guard: 'claimIsNewer',
-            target: 'alive',
-            actions: {
-              type: 'acceptAlive',
-              params: (args) => ({ claim: aliveClaim(args), notice: 'Updated' as const }),
-            },
-          },
+          { guard: 'placeIsProved', target: 'alive', actions: acceptAlive('Updated') },
+          { guard: 'addressDiffers', actions: withClaim('reportConflict') },
+          { guard: 'claimIsNewer', target: 'alive', actions: acceptAlive('Updated') },
         ],
         SUSPECT_HEARD: [
           // The member has refuted in between, and we missed it: the new accusation starts a new suspicion of full length.
           // Deviation: memberlist counts this as a confirmation of the old suspicion, and would declare the old incarnation dead.
-          {
-            guard: 'claimIsNewer',
-            target: 'suspect',
-            reenter: true,
-            actions: { type: 'startSuspicion', params: suspectClaim },
-          },
-          {
-            guard: 'accuserIsNew',
-            target: 'suspect',
-            reenter: true,
-            actions: { type: 'confirmSuspicion', params: suspectClaim },
-          },
+          { guard: 'claimIsNewer', target: 'suspect', reenter: true, actions: withClaim('startSuspicion') },
+          { guard: 'accuserIsNew', target: 'suspect', reenter: true, actions: withClaim('confirmSuspicion') },
         ],
-        DEAD_HEARD: {
-          guard: 'claimIsNotOlder',
-          target: 'dead',
-          actions: { type: 'acceptDeath', params: deadClaim },
-        },
-        LEFT_HEARD: {
-          guard: 'claimIsNotOlder',
-          target: 'left',
-          actions: { type: 'acceptLeave', params: deadClaim },
-        },
+        DEAD_HEARD: { guard: 'claimIsNotOlder', target: 'dead', actions: withClaim('acceptDeath') },
+        LEFT_HEARD: { guard: 'claimIsNotOlder', target: 'left', actions: withClaim('acceptLeave') },
       },
     },
     dead: {
@@ -194,25 +137,11 @@ export const memberMachine = setup({
         'Declared dead. It stays on record for a while, so that old gossip cannot revive it. It may still refute.',
       on: {
         ALIVE_HEARD: [
-          {
-            guard: 'nameIsTaken',
-            actions: { type: 'reportConflict', params: (args) => ({ claim: aliveClaim(args) }) },
-          },
-          {
-            guard: 'claimIsNewerOrAddressDiffers',
-            target: 'alive',
-            actions: {
-              type: 'acceptAlive',
-              params: (args) => ({ claim: aliveClaim(args), notice: 'Joined' as const }),
-            },
-          },
+          { guard: 'nameIsTaken', actions: withClaim('reportConflict') },
+          { guard: 'claimIsNewerOrAddressDiffers', target: 'alive', actions: acceptAlive('Joined') },
         ],
         // Members that missed the leave took the silence for a death. The leave wins, so that all members end in the same state.
-        LEFT_HEARD: {
-          guard: 'claimIsNotOlder',
-          target: 'left',
-          actions: { type: 'acceptLeave', params: deadClaim },
-        },
+        LEFT_HEARD: { guard: 'claimIsNotOlder', target: 'left', actions: withClaim('acceptLeave') },
         REAP_DUE: { target: 'reaped', actions: 'forget' },
         // SUSPECT_HEARD, DEAD_HEARD: the member is dead already.
       },
@@ -224,29 +153,11 @@ export const memberMachine = setup({
         ALIVE_HEARD: [
           // Deviation: memberlist believes the new address at once. One packet with a forged leave and a forged address would then take
           // over the name, and the true member's claims would come from an address that differs from the one on record.
-          {
-            guard: 'nameIsTaken',
-            actions: { type: 'askOldPlace', params: (args) => ({ claim: aliveClaim(args) }) },
-          },
-          {
-            guard: 'claimIsNewerOrAddressDiffers',
-            target: 'alive',
-            actions: {
-              type: 'acceptAlive',
-              params: (args) => ({ claim: aliveClaim(args), notice: 'Joined' as const }),
-            },
-          },
+          { guard: 'nameIsTaken', actions: withClaim('askOldPlace') },
+          { guard: 'claimIsNewerOrAddressDiffers', target: 'alive', actions: acceptAlive('Joined') },
         ],
-        OLD_PLACE_SILENT: {
-          target: 'alive',
-          actions: {
-            type: 'acceptAlive',
-            params: (args) => ({ claim: aliveClaim(args), notice: 'Joined' as const }),
-          },
-        },
-        OLD_PLACE_ANSWERED: {
-          actions: { type: 'reportConflict', params: (args) => ({ claim: aliveClaim(args) }) },
-        },
+        OLD_PLACE_SILENT: { target: 'alive', actions: acceptAlive('Joined') },
+        OLD_PLACE_ANSWERED: { actions: withClaim('reportConflict') },
         REAP_DUE: { target: 'reaped', actions: 'forget' },
         // SUSPECT_HEARD, DEAD_HEARD, LEFT_HEARD: a member that has left cannot fail any more.
       },

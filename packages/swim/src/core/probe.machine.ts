@@ -32,6 +32,24 @@ export type ProbeEvent =
   | { readonly type: 'NACK_RECEIVED'; readonly seqNo: number }
   | { readonly type: 'STREAM_ANSWERED'; readonly seqNo: number };
 
+const pingOfRound = ({ context: { target, seqNo } }: { context: ProbeContext }) => ({ target, seqNo });
+
+/** An answer ends the round, whether it came directly or through another member. */
+const answered = {
+  guard: 'isOfThisRound',
+  target: 'waiting',
+  actions: [
+    {
+      type: 'reportAnswer',
+      params: ({ context, event }: { context: ProbeContext; event: { atMs: number } }) => ({
+        target: context.target,
+        roundTripMs: event.atMs - context.startedAtMs,
+      }),
+    },
+    'waitForRest',
+  ],
+} as const;
+
 /** One probe: direct, then through others. */
 export const probeMachine = setup({
   types: { context: {} as ProbeContext, events: {} as ProbeEvent },
@@ -102,35 +120,16 @@ export const probeMachine = setup({
     },
     direct: {
       description: 'A ping has been sent to the target itself.',
-      entry: {
-        type: 'sendPing',
-        params: ({ context }) => ({ target: context.target, seqNo: context.seqNo }),
-      },
+      entry: { type: 'sendPing', params: pingOfRound },
       after: { pingTimeout: 'indirect' },
       on: {
-        ACK_RECEIVED: {
-          guard: 'isOfThisRound',
-          target: 'waiting',
-          actions: [
-            {
-              type: 'reportAnswer',
-              params: ({ context, event }) => ({
-                target: context.target,
-                roundTripMs: event.atMs - context.startedAtMs,
-              }),
-            },
-            'waitForRest',
-          ],
-        },
+        ACK_RECEIVED: answered,
       },
     },
     indirect: {
       description:
         'No answer came in time. Other members ping the target, and this one tries TCP (SWIM 3.1, ping-req).',
-      entry: {
-        type: 'askOthers',
-        params: ({ context }) => ({ target: context.target, seqNo: context.seqNo }),
-      },
+      entry: { type: 'askOthers', params: pingOfRound },
       after: {
         endOfPeriod: [
           {
@@ -148,20 +147,7 @@ export const probeMachine = setup({
         ],
       },
       on: {
-        ACK_RECEIVED: {
-          guard: 'isOfThisRound',
-          target: 'waiting',
-          actions: [
-            {
-              type: 'reportAnswer',
-              params: ({ context, event }) => ({
-                target: context.target,
-                roundTripMs: event.atMs - context.startedAtMs,
-              }),
-            },
-            'waitForRest',
-          ],
-        },
+        ACK_RECEIVED: answered,
         NACK_RECEIVED: { guard: 'isOfThisRound', actions: 'countNack' },
         STREAM_ANSWERED: { guard: 'isOfThisRound', actions: 'noteStream' },
       },

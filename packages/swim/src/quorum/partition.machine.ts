@@ -37,6 +37,8 @@ export type PartitionEvent =
 /** The reason why a node has stood down. */
 export type StandDownReason = 'minority' | 'unstable' | 'fenced' | 'expendable' | 'no_lease' | 'unrostered';
 
+const standDown = (reason: StandDownReason) => ({ type: 'standDown', params: { reason } }) as const;
+
 /** How this node reacts to a partition. */
 export const partitionMachine = setup({
   types: { events: {} as PartitionEvent, context: {} as PartitionTimings },
@@ -86,11 +88,8 @@ export const partitionMachine = setup({
       initial: 'entering',
       on: {
         ROSTERED: { actions: 'noteTimings' },
-        UNROSTERED: {
-          target: 'joining',
-          actions: { type: 'standDown', params: { reason: 'unrostered' as const } },
-        },
-        FENCED: { target: 'downed', actions: { type: 'standDown', params: { reason: 'fenced' as const } } },
+        UNROSTERED: { target: 'joining', actions: standDown('unrostered') },
+        FENCED: { target: 'downed', actions: standDown('fenced') },
       },
       states: {
         entering: {
@@ -116,10 +115,7 @@ export const partitionMachine = setup({
             'Members are missing. Nothing is decided or taken over until reachability has not changed for the stability window.',
           initial: 'settling',
           after: {
-            unstableDeadline: {
-              target: '#partitionDowned',
-              actions: { type: 'standDown', params: { reason: 'unstable' as const } },
-            },
+            unstableDeadline: { target: '#partitionDowned', actions: standDown('unstable') },
           },
           states: {
             settling: {
@@ -153,18 +149,11 @@ export const partitionMachine = setup({
           entry: 'weigh',
           on: {
             JUDGED: [
-              {
-                guard: 'isExpendable',
-                target: '#partitionDowned',
-                actions: { type: 'standDown', params: { reason: 'expendable' as const } },
-              },
+              { guard: 'isExpendable', target: '#partitionDowned', actions: standDown('expendable') },
               { guard: 'majorityNeedsLease', target: 'asking' },
               { guard: 'minorityNeedsLease', target: 'deferring' },
               { guard: 'isQuorate', target: 'upheld' },
-              {
-                target: '#partitionDowned',
-                actions: { type: 'standDown', params: { reason: 'minority' as const } },
-              },
+              { target: '#partitionDowned', actions: standDown('minority') },
             ],
           },
         },
@@ -178,10 +167,7 @@ export const partitionMachine = setup({
             'This side asks for the lease without the missing members. It gets the lease when theirs has expired.',
           entry: 'askLease',
           after: {
-            leaseTimeout: {
-              target: '#partitionDowned',
-              actions: { type: 'standDown', params: { reason: 'no_lease' as const } },
-            },
+            leaseTimeout: { target: '#partitionDowned', actions: standDown('no_lease') },
           },
           on: {
             LEASE_WON: 'upheld',
