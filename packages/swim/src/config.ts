@@ -6,6 +6,7 @@
  */
 import { type Address, parseConfig } from '@cluster/core';
 import * as z from 'zod';
+import { bytes, decimal, ms, whole } from './settings.ts';
 import {
   encodeTags,
   hostBytes,
@@ -18,10 +19,6 @@ import {
 } from './wire.ts';
 
 const day = 24 * 60 * 60 * 1000;
-const ms = (low: number, high: number, fallback: number): z.ZodDefault<z.ZodNumber> =>
-  z.number().min(low).max(high).default(fallback);
-const whole = (low: number, high: number, fallback: number): z.ZodDefault<z.ZodInt> =>
-  z.int().min(low).max(high).default(fallback);
 
 const host = z.string().min(1).max(255).describe('Host name or IP address.');
 const bind = z.object({ host, port: z.int().min(0).max(65_535).describe('0 takes a free one.') });
@@ -105,10 +102,10 @@ const shape = z.strictObject({
 
   probePeriodMs: ms(10, 60_000, 1000)
     .describe('One member is probed in each period.')
-    .meta({ unit: 'ms', advice: 'A longer period means less load, and slower detection.' }),
+    .meta({ advice: 'A longer period means less load, and slower detection.' }),
   pingTimeoutMs: ms(5, 30_000, 500)
     .describe('How long to wait for an answer. Then other members are asked to try.')
-    .meta({ unit: 'ms', advice: 'Set it above the 99th percentile of the round trip.' }),
+    .meta({ advice: 'Set it above the 99th percentile of the round trip.' }),
   indirectProbes: whole(0, 16, 3).describe('How many other members are asked to try.'),
   streamProbe: z
     .boolean()
@@ -119,24 +116,13 @@ const shape = z.strictObject({
     .max(10_000)
     .default([])
     .describe('Members that get no TCP ping, because their firewall blocks it.'),
-  suspectTimeoutMs: ms(100, 3_600_000, 5000)
-    .describe('Longest time that a member stays suspected.')
-    .meta({ unit: 'ms' }),
-  suspicionMult: z
-    .number()
-    .min(0.1)
-    .max(100)
-    .default(1)
+  suspectTimeoutMs: ms(100, 3_600_000, 5000).describe('Longest time that a member stays suspected.'),
+  suspicionMult: decimal(0.1, 100, 1)
     .describe('Shortest time of a suspicion: so many probe periods, times log10 of the pool size.')
     .meta({ advice: 'Raise it where members are often slow to answer.' }),
-  suspicionMaxMult: z
-    .number()
-    .min(1)
-    .max(100)
-    .default(6)
-    .describe(
-      'A suspicion that nobody confirms lasts so many times the shortest time, and at most suspectTimeoutMs.',
-    ),
+  suspicionMaxMult: decimal(1, 100, 6).describe(
+    'A suspicion that nobody confirms lasts so many times the shortest time, and at most suspectTimeoutMs.',
+  ),
   suspicionConfirmations: whole(0, 16, 2).describe(
     'After so many confirmations by others, a suspicion lasts only the shortest time. 0: it always does.',
   ),
@@ -178,33 +164,27 @@ const shape = z.strictObject({
         'Turn it off only to compare: then a member that is cut off in one direction makes others declare healthy members dead.',
     }),
 
-  gossipPeriodMs: ms(5, 60_000, 200).describe('Time between gossip rounds.').meta({ unit: 'ms' }),
+  gossipPeriodMs: ms(5, 60_000, 200).describe('Time between gossip rounds.'),
   gossipFanout: whole(1, 32, 3).describe('How many members get news in a round.'),
   retransmitMult: whole(1, 32, 4)
     .describe(
       'A member passes each piece of news on so many times, and as often again for each power of ten of the pool size.',
     )
     .meta({ advice: 'A higher value costs bytes, and fewer members have to wait for push/pull.' }),
-  gossipToTheDeadMs: ms(0, day, 30_000)
-    .describe(
-      'How long dead members still get news, so that one that was declared dead by mistake can refute.',
-    )
-    .meta({ unit: 'ms' }),
-  packetBytesMax: whole(1200, 65_507, 1400)
+  gossipToTheDeadMs: ms(0, day, 30_000).describe(
+    'How long dead members still get news, so that one that was declared dead by mistake can refute.',
+  ),
+  packetBytesMax: bytes(1200, 65_507, 1400)
     .describe('Largest UDP payload.')
-    .meta({ unit: 'bytes', advice: 'Keep it below the path MTU.' }),
+    .meta({ advice: 'Keep it below the path MTU.' }),
 
-  pushPullPeriodMs: ms(0, day, 30_000)
-    .describe(
-      'Time between two full exchanges with another member (push/pull); 0: none. It grows with a pool above 32 members.',
-    )
-    .meta({ unit: 'ms' }),
-  reconnectPeriodMs: ms(0, day, 30_000)
-    .describe('Time between two tries to reach dead members over TCP, so that a partition heals; 0: none.')
-    .meta({ unit: 'ms' }),
-  reapAfterMs: ms(0, 30 * day, day)
-    .describe('Members that died or left are forgotten after this time.')
-    .meta({ unit: 'ms' }),
+  pushPullPeriodMs: ms(0, day, 30_000).describe(
+    'Time between two full exchanges with another member (push/pull); 0: none. It grows with a pool above 32 members.',
+  ),
+  reconnectPeriodMs: ms(0, day, 30_000).describe(
+    'Time between two tries to reach dead members over TCP, so that a partition heals; 0: none.',
+  ),
+  reapAfterMs: ms(0, 30 * day, day).describe('Members that died or left are forgotten after this time.'),
   verifyJoiners: z
     .boolean()
     .default(true)
@@ -214,11 +194,9 @@ const shape = z.strictObject({
     .meta({
       advice: 'Costs one round trip, and keeps out members whose UDP is blocked or whose address is wrong.',
     }),
-  rejoinPeriodMs: ms(0, day, 5000)
-    .describe(
-      'Time between two tries of a lonely member to find others; 0: none. After a restart it tries members that it knew. When all others have died, it also tries the seeds of its last join, up to twelve times less often.',
-    )
-    .meta({ unit: 'ms' }),
+  rejoinPeriodMs: ms(0, day, 5000).describe(
+    'Time between two tries of a lonely member to find others; 0: none. After a restart it tries members that it knew. When all others have died, it also tries the seeds of its last join, up to twelve times less often.',
+  ),
   rejoinAfterLeave: z
     .boolean()
     .default(false)
@@ -234,17 +212,11 @@ const shape = z.strictObject({
       'How many addresses of forgotten members are still tried every reconnectPeriodMs, so that a partition of any length heals. Beyond it, the oldest is dropped.',
     )
     .meta({ advice: '0 where machines that died never come back.' }),
-  nameReclaimMs: ms(0, 30 * day, 30_000)
-    .describe(
-      'A member may come back at another address after it was dead for so long. One that had left may as soon as nobody answers at its old address.',
-    )
-    .meta({ unit: 'ms' }),
-  leaveTimeoutMs: ms(10, 60_000, 5000)
-    .describe('Longest time that leave() waits until the others know.')
-    .meta({ unit: 'ms' }),
-  streamTimeoutMs: ms(100, 120_000, 10_000)
-    .describe('Longest time of a TCP exchange, connecting included.')
-    .meta({ unit: 'ms' }),
+  nameReclaimMs: ms(0, 30 * day, 30_000).describe(
+    'A member may come back at another address after it was dead for so long. One that had left may as soon as nobody answers at its old address.',
+  ),
+  leaveTimeoutMs: ms(10, 60_000, 5000).describe('Longest time that leave() waits until the others know.'),
+  streamTimeoutMs: ms(100, 120_000, 10_000).describe('Longest time of a TCP exchange, connecting included.'),
 
   eventsMax: whole(16, 1_000_000, 1024).describe(
     'Events that may wait for one reader. Beyond it, the reader loses the oldest, and gets one Overflow.',
@@ -253,21 +225,20 @@ const shape = z.strictObject({
   broadcastsMax: whole(16, 1_000_000, 20_000).describe(
     'Pieces of news that may wait to be sent. Beyond it, the one that was sent most often is dropped.',
   ),
-  pushPullBytesMax: whole(65_536, 1 << 30, 20 << 20)
-    .describe('Largest push/pull state; a larger one is refused.')
-    .meta({ unit: 'bytes' }),
-  inflateBytesMax: whole(1024, 1 << 30, 20 << 20)
-    .describe('Largest size that compressed content may unfold to.')
-    .meta({ unit: 'bytes' }),
-  userMessageBytesMax: whole(0, 1 << 30, 1 << 20)
-    .describe('Largest user message over TCP; a larger one is refused.')
-    .meta({ unit: 'bytes' }),
-  inboundBytesMax: whole(65_536, 1 << 30, 64 << 20)
+  pushPullBytesMax: bytes(65_536, 1 << 30, 20 << 20).describe(
+    'Largest push/pull state; a larger one is refused.',
+  ),
+  inflateBytesMax: bytes(1024, 1 << 30, 20 << 20).describe(
+    'Largest size that compressed content may unfold to.',
+  ),
+  userMessageBytesMax: bytes(0, 1 << 30, 1 << 20).describe(
+    'Largest user message over TCP; a larger one is refused.',
+  ),
+  inboundBytesMax: bytes(65_536, 1 << 30, 64 << 20)
     .describe(
       'Bytes of unfinished TCP exchanges, of all peers together. A stream that goes beyond is closed.',
     )
     .meta({
-      unit: 'bytes',
       advice: 'At least pushPullBytesMax.',
     }),
   inboundStreamsMax: whole(1, 65_535, 128).describe(
@@ -288,15 +259,11 @@ const shape = z.strictObject({
         .describe(
           "Speaks Serf's protocol on top of memberlist's: user events, queries, and leaves that are announced.",
         ),
-      eventBytesMax: whole(1, 9216, 512)
-        .describe('Largest user event that this member sends, name and payload together.')
-        .meta({ unit: 'bytes' }),
-      queryBytesMax: whole(1, 9216, 1024)
-        .describe('Largest query that this member sends.')
-        .meta({ unit: 'bytes' }),
-      responseBytesMax: whole(1, 9216, 1024)
-        .describe('Largest answer that this member sends.')
-        .meta({ unit: 'bytes' }),
+      eventBytesMax: bytes(1, 9216, 512).describe(
+        'Largest user event that this member sends, name and payload together.',
+      ),
+      queryBytesMax: bytes(1, 9216, 1024).describe('Largest query that this member sends.'),
+      responseBytesMax: bytes(1, 9216, 1024).describe('Largest answer that this member sends.'),
       eventBuffer: whole(16, 65_536, 512).describe(
         'How many user events are remembered, so that none is told twice and members that missed one get it.',
       ),
@@ -304,9 +271,7 @@ const shape = z.strictObject({
         'How many queries are remembered, so that none is answered twice.',
       ),
       queriesMax: whole(1, 65_536, 256).describe('Own queries that may be open at a time; more are refused.'),
-      queryTimeoutMaxMs: ms(100, 3_600_000, 60_000)
-        .describe('Longest time that a query waits for answers.')
-        .meta({ unit: 'ms' }),
+      queryTimeoutMaxMs: ms(100, 3_600_000, 60_000).describe('Longest time that a query waits for answers.'),
       broadcastsMax: whole(16, 1_000_000, 4096).describe(
         'Queries, events and leaves that may wait to be sent, of each kind. Beyond it, the one that was sent most often is dropped.',
       ),
@@ -319,31 +284,25 @@ const shape = z.strictObject({
         .boolean()
         .default(true)
         .describe('Holds a key-value map of every member. It costs a tag of four bytes.'),
-      periodMs: ms(50, 3_600_000, 5000)
-        .describe('Time between two comparisons of all maps with another member. News does not wait for it.')
-        .meta({ unit: 'ms' }),
-      keyBytesMax: whole(1, 4096, 256)
-        .describe('Longest key that this member may write.')
-        .meta({ unit: 'bytes' }),
-      valueBytesMax: whole(0, 1 << 20, 16_384)
-        .describe('Largest value that this member may write.')
-        .meta({ unit: 'bytes' }),
-      ownerBytesMax: whole(1024, 16 << 20, 65_536)
+      periodMs: ms(50, 3_600_000, 5000).describe(
+        'Time between two comparisons of all maps with another member. News does not wait for it.',
+      ),
+      keyBytesMax: bytes(1, 4096, 256).describe('Longest key that this member may write.'),
+      valueBytesMax: bytes(0, 1 << 20, 16_384).describe('Largest value that this member may write.'),
+      ownerBytesMax: bytes(1024, 16 << 20, 65_536)
         .describe(
           'Largest map of one member. Each key counts 32 bytes more. Beyond it, own writes are refused, and the maps of others stay as they were.',
         )
-        .meta({ unit: 'bytes', advice: 'The same on every member.' }),
-      totalBytesMax: whole(65_536, 1 << 30, 64 << 20)
-        .describe('Largest size of all maps together. Beyond it, what others write is refused and counted.')
-        .meta({ unit: 'bytes' }),
-      pieceBytesMax: whole(4096, 64 << 20, 131_072)
+        .meta({ advice: 'The same on every member.' }),
+      totalBytesMax: bytes(65_536, 1 << 30, 64 << 20).describe(
+        'Largest size of all maps together. Beyond it, what others write is refused and counted.',
+      ),
+      pieceBytesMax: bytes(4096, 64 << 20, 131_072)
         .describe('Larger answers go over TCP in pieces of this size.')
-        .meta({ unit: 'bytes', advice: 'Must be above ownerBytesMax: a map is never cut.' }),
-      tombstoneMs: ms(0, day, 60_000)
-        .describe(
-          'How long deleted keys are remembered. A member that was away for longer gets the whole map.',
-        )
-        .meta({ unit: 'ms' }),
+        .meta({ advice: 'Must be above ownerBytesMax: a map is never cut.' }),
+      tombstoneMs: ms(0, day, 60_000).describe(
+        'How long deleted keys are remembered. A member that was away for longer gets the whole map.',
+      ),
     })
     .prefault({})
     .describe('The key-value map of every member.'),

@@ -2,6 +2,7 @@
 import { parseConfig } from '@cluster/core';
 import * as z from 'zod';
 import type { SwimConfigInput } from '../generated/options.ts';
+import { ms } from '../settings.ts';
 import { datacenterTag, wanName, wanTag } from './flood-join.ts';
 
 const shape = z.strictObject({
@@ -13,13 +14,9 @@ const shape = z.strictObject({
     .string()
     .regex(/^[A-Za-z0-9_-]{1,63}$/, 'must be 1 to 63 letters, digits, dashes or underscores')
     .describe('Name of its datacenter.'),
-  floodPeriodMs: z
-    .number()
-    .min(10)
-    .max(3_600_000)
-    .default(10_000)
-    .describe('Members of the datacenter that are missing between datacenters are joined so often.')
-    .meta({ unit: 'ms' }),
+  floodPeriodMs: ms(10, 3_600_000, 10_000).describe(
+    'Members of the datacenter that are missing between datacenters are joined so often.',
+  ),
 });
 
 type Pool = Omit<SwimConfigInput, 'name'>;

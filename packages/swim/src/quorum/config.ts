@@ -1,6 +1,7 @@
 /** The configuration of the quorum, and of what happens in a partition. */
 import { parseConfig } from '@cluster/core';
 import * as z from 'zod';
+import { decimal, ms, whole } from '../settings.ts';
 import { stabilityWindowMs } from './stability.ts';
 import type { QuorumRule } from './strategy.ts';
 
@@ -25,25 +26,13 @@ const shape = z.strictObject({
     .boolean()
     .default(true)
     .describe('keep-oldest: when the oldest member is alone, the others go on instead.'),
-  beatPeriodMs: z
-    .number()
-    .min(5)
-    .max(60_000)
-    .default(1000)
+  beatPeriodMs: ms(5, 60_000, 1000)
     .describe('Time between two requests for grants, or for the lease.')
-    .meta({ unit: 'ms', advice: 'Each member asks every other: n(n-1) small messages in a period.' }),
-  quorumTtlMs: z
-    .number()
-    .min(20)
-    .max(600_000)
-    .default(5000)
+    .meta({ advice: 'Each member asks every other: n(n-1) small messages in a period.' }),
+  quorumTtlMs: ms(20, 600_000, 5000)
     .describe('How long a grant or a lease counts, from when it was asked for.')
-    .meta({ unit: 'ms', advice: 'A minority goes on for at most so long after it was cut off.' }),
-  clockMargin: z
-    .number()
-    .min(0.01)
-    .max(1)
-    .default(0.1)
+    .meta({ advice: 'A minority goes on for at most so long after it was cut off.' }),
+  clockMargin: decimal(0.01, 1, 0.1)
     .describe('Share by which others wait longer, before they take a grant or a lease for expired.')
     .meta({ advice: 'Above the largest difference in the rate of two clocks.' }),
   stabilityMs: z
@@ -53,48 +42,28 @@ const shape = z.strictObject({
     .optional()
     .describe('How long nothing may change before a partition is decided.')
     .meta({ unit: 'ms', advice: 'Default by roster size: 7 s for 5, 10 s for 10, 30 s for 1000 members.' }),
-  unstableRatio: z
-    .number()
-    .min(0.1)
-    .max(10)
-    .default(0.75)
-    .describe(
-      'When members keep coming and going for the stability window and this share of it more, the node stands down.',
-    ),
-  minorityDelayMs: z
-    .number()
-    .min(0)
-    .max(60_000)
-    .default(2000)
-    .describe('lease-majority: how long a side without a majority waits before it asks for the lease.')
-    .meta({ unit: 'ms' }),
-  leaseTimeoutMs: z
-    .number()
-    .min(20)
-    .max(600_000)
-    .default(12_000)
+  unstableRatio: decimal(0.1, 10, 0.75).describe(
+    'When members keep coming and going for the stability window and this share of it more, the node stands down.',
+  ),
+  minorityDelayMs: ms(0, 60_000, 2000).describe(
+    'lease-majority: how long a side without a majority waits before it asks for the lease.',
+  ),
+  leaseTimeoutMs: ms(20, 600_000, 12_000)
     .describe('lease-majority: a side that has not got the lease within this time stands down.')
-    .meta({ unit: 'ms', advice: 'Above quorumTtlMs, which the other side may still have.' }),
+    .meta({ advice: 'Above quorumTtlMs, which the other side may still have.' }),
   shrink: z
     .boolean()
     .default(false)
     .describe('Removes members that stay away from the roster, one at a time.')
     .meta({ advice: 'Needs a roster that changes by agreement.' }),
-  shrinkAfterMs: z
-    .number()
-    .min(20)
-    .max(86_400_000)
-    .default(10_000)
-    .describe('How long a side must have gone on before each removal.')
-    .meta({ unit: 'ms' }),
-  rosterFloor: z.int().min(1).max(128).default(3).describe('The roster never gets smaller than this.'),
-  rosterMax: z.int().min(1).max(128).default(128).describe('A roster larger than this has no quorum.'),
-  fencesMax: z
-    .int()
-    .min(16)
-    .max(65_536)
-    .default(1024)
-    .describe('How many refused lives of members are remembered. Beyond it, the oldest is forgotten.'),
+  shrinkAfterMs: ms(20, 86_400_000, 10_000).describe(
+    'How long a side must have gone on before each removal.',
+  ),
+  rosterFloor: whole(1, 128, 3).describe('The roster never gets smaller than this.'),
+  rosterMax: whole(1, 128, 128).describe('A roster larger than this has no quorum.'),
+  fencesMax: whole(16, 65_536, 1024).describe(
+    'How many refused lives of members are remembered. Beyond it, the oldest is forgotten.',
+  ),
 });
 
 /** The settings of a quorum, as a schema of zod. */
