@@ -32,7 +32,7 @@ import { PathPings, type PingTrain } from './engine/path-pings.ts';
 import { SavedState } from './engine/saved-state.ts';
 import { resolveSeeds } from './engine/seeds.ts';
 import { Streams } from './engine/streams.ts';
-import { type QueryHandler, type QueryRequest, type QuerySink, SerfLayer } from './engine/serf-layer.ts';
+import { type QueryHandler, type QuerySink, SerfLayer } from './engine/serf-layer.ts';
 import { UserMessages } from './engine/user-messages.ts';
 import { memberOf } from './engine/views.ts';
 import {
@@ -49,6 +49,7 @@ import {
 import type { Member, MemberHappening, UserEvent } from './member.ts';
 import { swimMetrics } from './metrics.ts';
 import type { SwimPorts } from './ports.ts';
+import type { QueryRequest } from './serf/messages.ts';
 import type { Coordinate } from './serf/vivaldi.ts';
 import { encodeStreamUser, envelopeBytes, isOurs, type Tags } from './wire.ts';
 

@@ -14,7 +14,7 @@ export {
   parseDatacenterConfig,
 } from './datacenter/config.ts';
 export { Datacenter, type DatacenterPorts } from './datacenter/datacenter.ts';
-export type { Query, QueryAnswer, QueryHandler, QueryRequest, QuerySink } from './engine/serf-layer.ts';
+export type { Query, QueryAnswer, QueryHandler, QuerySink } from './engine/serf-layer.ts';
 export { diskIncarnations, diskKeys, diskPeers } from './stores.ts';
 export type {
   Member,
@@ -41,7 +41,7 @@ export type {
 } from './ports.ts';
 export { Metadata, type MetadataOverflow } from './metadata.ts';
 export type { MetadataChange } from './engine/metadata-layer.ts';
-export type { QueryFilter } from './serf/messages.ts';
+export type { QueryFilter, QueryRequest } from './serf/messages.ts';
 export type { Coordinate } from './serf/vivaldi.ts';
 export type { KeyChange } from './engine/gossip-keys.ts';
 export type { PingTrain } from './engine/path-pings.ts';

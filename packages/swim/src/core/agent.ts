@@ -30,11 +30,10 @@ type Out = Sink<SwimEffect>;
 
 interface JoinAttempt {
   readonly join: number;
-  readonly seeds: readonly SwimSeed[];
+  readonly seeds: readonly Address[];
   readonly reached: number;
   readonly failures: readonly SeedFailure[];
 }
-type SwimSeed = SeedFailure['seed'];
 
 /** The address from which another process last claimed our name. */
 interface Rival {

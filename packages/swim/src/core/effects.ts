@@ -1,7 +1,7 @@
 /** Inputs and effects of the membership core. */
 import type { Address } from '@cluster/core';
 import type { MemberEventType, SavedPeer } from '../member.ts';
-import type { Message, PeerRecord, PeerState, Ping, PushPull, RejectReason } from './messages.ts';
+import type { Message, PeerRecord, Ping, PushPull, RejectReason } from './messages.ts';
 
 /** The kind of a broadcast of the layer above. Intents are sent before queries, and queries before events. */
 export type UserRank = 'intent' | 'query' | 'event';
@@ -82,12 +82,7 @@ export interface SeedFailure {
 }
 
 /** A row of the member table as data. */
-export interface MemberRecord {
-  readonly name: string;
-  readonly address: Address;
-  readonly state: PeerState;
-  readonly incarnation: number;
-  readonly meta: Uint8Array;
+export interface MemberRecord extends Omit<PeerRecord, 'vsn'> {
   readonly lastSeenMs: number;
   readonly stateChangedMs: number;
 }

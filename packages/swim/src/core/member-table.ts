@@ -1,17 +1,11 @@
 /** The table of the other members, one row for each. Rare fields (suspicion, rival) are stored only for the members that have them. */
 import type { Address } from '@cluster/core';
-import type { Alive, PeerState } from './messages.ts';
+import type { Alive, PeerRecord, PeerState } from './messages.ts';
 import { Rows } from './rows.ts';
 import type { Suspicion } from './suspicion.ts';
 
 /** A row as plain data. */
-export interface MemberData {
-  readonly name: string;
-  readonly address: Address;
-  readonly meta: Uint8Array;
-  readonly vsn: Uint8Array;
-  readonly incarnation: number;
-  readonly state: PeerState;
+export interface MemberData extends PeerRecord {
   readonly stateChangedMs: number;
   readonly lastSeenMs: number;
   readonly suspicion: Suspicion | null;

@@ -242,7 +242,7 @@ export class Membership {
     this.#counts.alive++;
     this.#states.add(row.name, nowMs, out);
     this.order.insert(row.name, this.#context.prng);
-    if (isNews) this.#spread(claim, out);
+    if (isNews) this.#parts.spread(claim, out);
     this.#notify('Joined', row, out);
     return undefined;
   }
@@ -333,7 +333,7 @@ export class Membership {
         // Gossiped before it is believed, so that all members check the old address at the same time.
         const { address, incarnation } = row;
         const isAsked = this.#parts.askOldPlace({ address, incarnation, claim }, nowMs, out);
-        if (isAsked && !isKnownRival) this.#spread(claim, out);
+        if (isAsked && !isKnownRival) this.#parts.spread(claim, out);
         return;
       }
       case 'startSuspicion': {
@@ -342,14 +342,14 @@ export class Membership {
         row.suspicion = this.#suspicionOf(row, claim, nowMs);
         row.incarnation = claim.incarnation;
         this.#enter(row, 'suspect', nowMs);
-        this.#spread(claim, out);
+        this.#parts.spread(claim, out);
         if (isNews) this.#notify('Suspect', row, out);
         return;
       }
       case 'confirmSuspicion': {
         const { claim } = action.params;
         row.suspicion = withAccuser(row.suspicion, this.#suspicionOf(row, claim, nowMs));
-        return this.#spread(claim, out);
+        return this.#parts.spread(claim, out);
       }
       case 'acceptDeath':
         return this.#markGone(row, action.params.claim, 'dead', nowMs, out);
@@ -399,7 +399,7 @@ export class Membership {
     row.lastSeenMs = nowMs;
     if (row.state === 'dead') this.lastReturnMs = nowMs;
     this.#enter(row, 'alive', nowMs);
-    this.#spread(claim, out);
+    this.#parts.spread(claim, out);
     if (!isSame) this.#notify(notice, row, out);
   }
 
@@ -415,7 +415,7 @@ export class Membership {
     row.suspicion = null;
     row.incarnation = claim.incarnation;
     this.#enter(row, state, nowMs);
-    this.#spread(claim, out);
+    this.#parts.spread(claim, out);
     this.#notify(state === 'dead' ? 'Dead' : 'Left', row, out);
   }
 
@@ -424,10 +424,6 @@ export class Membership {
     this.#counts[row.state]--;
     this.#counts[state]++;
     row.enter(state, nowMs);
-  }
-
-  #spread(claim: Claim, out: Out): void {
-    this.#parts.spread(claim, out);
   }
 
   #notify(notice: MemberEventType, row: MemberData, out: Out): void {

@@ -1,5 +1,5 @@
 /** The API of a member of a datacenter and of the pool between datacenters. */
-import { ClusterError, type Done, formatAddress, type Outcome, silentLogger } from '@cluster/core';
+import { complete, formatAddress, silentLogger } from '@cluster/core';
 import { calls } from '../arguments.ts';
 import type { Member } from '../member.ts';
 import type { SwimPorts } from '../ports.ts';
@@ -119,16 +119,5 @@ export class Datacenter {
 
 const poolOf = (swim: Swim): FloodPool => ({
   members: () => swim.members(),
-  join: (seeds, done) => void reportOutcome(swim.join(seeds.map(formatAddress)), done),
+  join: (seeds, done) => void complete(() => swim.join(seeds.map(formatAddress)), done),
 });
-
-async function reportOutcome(joining: Promise<number>, done: Done<number>): Promise<void> {
-  let outcome: Outcome<number>;
-  try {
-    outcome = { ok: true, value: await joining };
-  } catch (error) {
-    if (!ClusterError.is(error)) throw error;
-    outcome = { ok: false, error };
-  }
-  done(outcome);
-}

@@ -5,7 +5,7 @@ import { filterInvalid, queriesBusy, tooLargeToSpread } from '../errors.ts';
 import type { MemberHappening, UserEvent } from '../member.ts';
 import type { SerfEffect, SerfInput } from '../serf/effects.ts';
 import { refusedFilter } from '../serf/filters.ts';
-import type { QueryFilter, QueryMessage } from '../serf/messages.ts';
+import type { QueryMessage, QueryRequest } from '../serf/messages.ts';
 import { SerfCore } from '../serf/serf-core.ts';
 import { type Coordinate, distance } from '../serf/vivaldi.ts';
 import {
@@ -38,16 +38,6 @@ export interface QueryAnswer {
   readonly type: 'ack' | 'response';
   readonly from: string;
   readonly payload: Uint8Array;
-}
-
-/** A query: its content, the members that it is for, and its time. */
-export interface QueryRequest {
-  readonly name: string;
-  readonly payload: Uint8Array;
-  readonly filters: readonly QueryFilter[];
-  readonly acks: boolean;
-  readonly relayFactor: number;
-  readonly timeoutMs: number | null;
 }
 
 /** Receives the answers to a query, and its end. */

@@ -12,7 +12,7 @@
  *
  * Rejected: time stamps of the leader in the log, because they jump with every change of leader.
  */
-import type { Clock, Done } from '@cluster/core';
+import { type Clock, type Done, encodeJson } from '@cluster/core';
 import * as z from 'zod';
 import { leaseAnswerUnreadable } from '../errors.ts';
 import { type LeaseAnswer, LeaseLedger, type LeaseLedgerState, type LeaseRequest } from './lease-ledger.ts';
@@ -38,9 +38,7 @@ const stateSchema = z.strictObject({
   fenced: z.array(z.tuple([z.string().max(200), name]).readonly()).readonly(),
 }) satisfies z.ZodType<LeaseLedgerState>;
 
-const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-const encode = (value: unknown): Uint8Array => encoder.encode(JSON.stringify(value));
 
 /** Null for bytes that do not match the schema. */
 function decode<T>(schema: z.ZodType<T>, bytes: Uint8Array): T | null {
@@ -65,11 +63,11 @@ export class LeaseReplica {
     const request = decode(commandSchema, command);
     // A request cannot have outlasted its own index, so this one is wrong.
     if (request === null || request.outlasted >= index) return new Uint8Array(0);
-    return encode(this.#ledger.take(request, index, request.outlasted));
+    return encodeJson(this.#ledger.take(request, index, request.outlasted));
   }
 
   image(): Uint8Array {
-    return encode(this.#ledger.state());
+    return encodeJson(this.#ledger.state());
   }
 
   /** @returns false when the bytes are no image. Nothing has changed then. */
@@ -127,7 +125,7 @@ export class LoggedLease implements LeasePort {
 
   take(request: LeaseRequest, done: Done<LeaseAnswer>): void {
     const { node, boot, without } = request;
-    const command = encode({ node, boot, without, outlasted: this.outlasted });
+    const command = encodeJson({ node, boot, without, outlasted: this.outlasted });
     this.#options.propose(command, (outcome) => {
       if (!outcome.ok) return done(outcome);
       const value = decode(answerSchema, outcome.value);

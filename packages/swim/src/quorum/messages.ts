@@ -1,4 +1,5 @@
 /** Encodes and decodes the two messages of quorum. All checks of a peer's bytes are here. */
+import { encodeJson } from '@cluster/core';
 import * as z from 'zod';
 
 /** Longest list of names or lives: twice the largest roster, so that a change under way fits. */
@@ -38,11 +39,9 @@ export type Ask = z.output<typeof askSchema>;
 export type Answer = z.output<typeof answerSchema>;
 export type QuorumMessage = Ask | Answer;
 
-const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true });
 
-export const encodeQuorumMessage = (message: QuorumMessage): Uint8Array =>
-  encoder.encode(JSON.stringify(message));
+export const encodeQuorumMessage = (message: QuorumMessage): Uint8Array => encodeJson(message);
 
 /** Null when the bytes are no message. That is the peer's fault, and is counted. */
 export function decodeQuorumMessage(bytes: Uint8Array): QuorumMessage | null {

@@ -4,7 +4,7 @@ import type { UserRank } from '../core/effects.ts';
 import type { MemberEventType } from '../member.ts';
 import type { RefusedFilter } from './filters.ts';
 import type { Coordinate } from './vivaldi.ts';
-import type { QueryFilter, QueryMessage, SerfMessage, SerfState } from './messages.ts';
+import type { EventMessage, QueryMessage, QueryRequest, SerfMessage, SerfState } from './messages.ts';
 
 /** An input of the core, as data. */
 export type SerfInput =
@@ -32,23 +32,8 @@ export type SerfInput =
   | { readonly type: 'RIVAL_ANSWERED' }
   | { readonly type: 'VOTE_COUNTED'; readonly voters: number; readonly votes: number; readonly ours: number }
   | { readonly type: 'TAGS_SET'; readonly tags: Readonly<Record<string, string>> }
-  | {
-      readonly type: 'SEND_EVENT';
-      readonly name: string;
-      readonly payload: Uint8Array;
-      readonly coalesce: boolean;
-    }
-  | {
-      readonly type: 'ASK';
-      readonly query: string;
-      readonly name: string;
-      readonly payload: Uint8Array;
-      readonly filters: readonly QueryFilter[];
-      readonly acks: boolean;
-      readonly relayFactor: number;
-      /** Null for the default, which depends on the size of the pool. */
-      readonly timeoutMs: number | null;
-    }
+  | ({ readonly type: 'SEND_EVENT' } & Omit<EventMessage, 'type' | 'lTime'>)
+  | ({ readonly type: 'ASK'; readonly query: string } & QueryRequest)
   | { readonly type: 'CANCEL_QUERY'; readonly query: string }
   | { readonly type: 'ANSWER'; readonly to: QueryMessage; readonly payload: Uint8Array }
   | { readonly type: 'LEAVE' };
@@ -65,13 +50,7 @@ export type SerfEffect =
       readonly isUrgent?: boolean;
     }
   | { readonly type: 'sendTo'; readonly to: Address; readonly payload: Uint8Array }
-  | {
-      readonly type: 'deliverEvent';
-      readonly name: string;
-      readonly payload: Uint8Array;
-      readonly lTime: number;
-      readonly coalesce: boolean;
-    }
+  | ({ readonly type: 'deliverEvent' } & Omit<EventMessage, 'type'>)
   /** A received query has a filter that cannot be compiled, so it is unknown whether the query is for this member. */
   | {
       readonly type: 'refuseFilter';

@@ -28,21 +28,27 @@ export type QueryFilter =
   | { readonly kind: 'nodes'; readonly nodes: readonly string[] }
   | { readonly kind: 'tag'; readonly tag: string; readonly pattern: string };
 
-export interface QueryMessage {
+/** A query: its content, the members that it is for, and its time. */
+export interface QueryRequest {
+  readonly name: string;
+  readonly payload: Uint8Array;
+  readonly filters: readonly QueryFilter[];
+  readonly acks: boolean;
+  /** Number of other members that also relay each answer. */
+  readonly relayFactor: number;
+  /** Null for the default, which depends on the size of the pool. */
+  readonly timeoutMs: number | null;
+}
+
+export interface QueryMessage extends QueryRequest {
   readonly type: 'query';
   readonly lTime: number;
   readonly id: number;
   /** The address for answers. */
   readonly address: Address;
   readonly sourceNode: string;
-  readonly filters: readonly QueryFilter[];
-  readonly acks: boolean;
   readonly noBroadcast: boolean;
-  /** Number of other members that also relay each answer. */
-  readonly relayFactor: number;
   readonly timeoutMs: number;
-  readonly name: string;
-  readonly payload: Uint8Array;
 }
 
 export interface ResponseMessage {

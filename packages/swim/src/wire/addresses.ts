@@ -22,11 +22,14 @@ export function addressOf(bytes: Uint8Array, port: number): Address {
 const hostEntries = new DecodeCache<HostEntry>(16_384);
 const readHost = (bytes: Uint8Array): HostEntry => ({ host: textOfHost(bytes), last: null });
 
+/** Whether this is an IPv4 address in 16 bytes. */
+export const isMapped = (bytes: Uint8Array): boolean =>
+  bytes.length === 16 && bytes.subarray(0, 12).every((byte, i) => byte === (i < 10 ? 0 : 0xff));
+
 function textOfHost(bytes: Uint8Array): string {
   if (bytes.length === 4) return bytes.join('.');
   if (bytes.length !== 16) throw new WireError('address');
-  if (bytes.subarray(0, 10).every((byte) => byte === 0) && bytes[10] === 0xff && bytes[11] === 0xff)
-    return `::ffff:${bytes.subarray(12).join('.')}`;
+  if (isMapped(bytes)) return `::ffff:${bytes.subarray(12).join('.')}`;
   const groups = Array.from(
     { length: 8 },
     (_, i) => ((bytes[2 * i] as number) << 8) | (bytes[2 * i + 1] as number),

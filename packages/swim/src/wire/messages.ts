@@ -130,6 +130,9 @@ export class Fields {
   }
 }
 
+/** The fields of a message that is a type byte and a map. @throws WireError */
+export const fieldsOf = (bytes: Uint8Array): Fields => new Fields(new Reader(bytes, 1, bytes.length).map());
+
 /** Decodes one message without the outer layers. Callers share the result, and must not change it. @throws WireError */
 export function decodeMessage(bytes: Uint8Array, from = 0, to = bytes.length): Message {
   if (from >= to) throw new WireError('truncated');
@@ -140,8 +143,7 @@ export function decodeMessage(bytes: Uint8Array, from = 0, to = bytes.length): M
   return decodeBody(from === 0 && to === bytes.length ? bytes : bytes.subarray(from, to));
 }
 
-const decodeBody = (bytes: Uint8Array): Message =>
-  decodeFields(bytes[0] as number, new Fields(new Reader(bytes, 1, bytes.length).map()));
+const decodeBody = (bytes: Uint8Array): Message => decodeFields(bytes[0] as number, fieldsOf(bytes));
 
 // A copy and not a view, because the engine stores the bytes of a short array within its object, unless its buffer is accessed.
 const readUser = (bytes: Uint8Array): Message => ({ type: 'user', payload: bytes.slice(1) });

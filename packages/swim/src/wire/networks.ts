@@ -1,5 +1,5 @@
 /** Networks in CIDR form (`10.0.0.0/8`, `fd00::/8`), to check the addresses of members. */
-import { hostBytes } from './addresses.ts';
+import { hostBytes, isMapped } from './addresses.ts';
 
 export interface Network {
   /** 4 or 16 bytes. An IPv4 address in 16 bytes counts as IPv4. */
@@ -36,11 +36,5 @@ function shares(bytes: Uint8Array, network: Network): boolean {
   return (((bytes[whole] ?? 0) ^ (network.bytes[whole] ?? 0)) & mask & 0xff) === 0;
 }
 
-function unmapped(bytes: Uint8Array): Uint8Array {
-  const isMapped =
-    bytes.length === 16 &&
-    bytes.subarray(0, 10).every((byte) => byte === 0) &&
-    bytes[10] === 0xff &&
-    bytes[11] === 0xff;
-  return isMapped ? bytes.subarray(mappedPrefixBytes) : bytes;
-}
+const unmapped = (bytes: Uint8Array): Uint8Array =>
+  isMapped(bytes) ? bytes.subarray(mappedPrefixBytes) : bytes;

@@ -4,14 +4,14 @@
  * An error in an outer layer rejects the whole packet. An unreadable part of a compound is rejected alone, as in memberlist, so that an
  * unknown message of a newer peer does not cost the known messages next to it.
  */
-import type { Message, RejectReason, User } from '../core/messages.ts';
+import { bytesEqual, type Message, type RejectReason, type User } from '../core/messages.ts';
 import { noBytes } from '../core/messages.ts';
 import type { PacketCipher } from '../ports.ts';
 import { crc32 } from './crc32.ts';
 import { inflateLzw } from './lzw.ts';
 import { deflateLzw } from './lzw-encode.ts';
-import { decodeMessage, Fields, userBytes, wireType } from './messages.ts';
-import { Reader, Writer } from './msgpack.ts';
+import { decodeMessage, fieldsOf, userBytes, wireType } from './messages.ts';
+import { Writer } from './msgpack.ts';
 import { reasonOf, WireError } from './wire-error.ts';
 
 export interface WireOptions {
@@ -28,11 +28,6 @@ export interface DecodedPacket {
   readonly messages: readonly Message[];
   readonly rejected: readonly RejectReason[];
 }
-
-export const compoundPartsMax = 255;
-
-/** Bytes of a packet besides its parts. */
-export const compoundBytes = (parts: number): number => (parts > 1 ? 2 + 2 * parts : 0);
 
 /** Bytes that label, encryption and checksum add to any packet. */
 export const envelopeBytes = ({ label, cipher }: WireOptions): number =>
@@ -51,7 +46,7 @@ const writePart = (writer: Writer, part: Part): Writer =>
 /**
  * Deviation: memberlist compresses packets, too. That saves no packet, because they are filled before they are compressed, and it takes a
  * twentieth of the time in which a hundred members come together.
- * @param parts at most {@link compoundPartsMax}.
+ * @param parts at most 255.
  * @returns the packet, which must not be changed: a packet of one part may be that part itself.
  */
 export function encodePacket(parts: readonly Part[], checksum: boolean, options: WireOptions): Uint8Array {
@@ -108,7 +103,7 @@ export function decodePacket(bytes: Uint8Array, options: WireOptions): DecodedPa
 
 function openPacket(bytes: Uint8Array, { label, cipher }: WireOptions): Uint8Array {
   const { label: found, rest } = splitLabel(bytes);
-  if (!sameBytes(found, label)) throw new WireError('label');
+  if (!bytesEqual(found, label)) throw new WireError('label');
   if (!cipher) return rest;
   const opened = cipher.open(rest, label);
   if (opened === null) throw new WireError('key');
@@ -124,9 +119,6 @@ export function splitLabel(bytes: Uint8Array): { readonly label: Uint8Array; rea
   if (length === 0) throw new WireError('label');
   return { label: bytes.subarray(2, 2 + length), rest: bytes.subarray(2 + length) };
 }
-
-export const sameBytes = (a: Uint8Array, b: Uint8Array): boolean =>
-  a.length === b.length && a.every((byte, i) => byte === b[i]);
 
 // The allowed layers from outside to inside. Each may appear once, and only inside the ones before it.
 const layers: readonly number[] = [wireType.checksum, wireType.compress, wireType.compound];
@@ -151,7 +143,7 @@ function checked(bytes: Uint8Array): Uint8Array {
 
 /** The content of a compress message (type byte included); valid until the next call. */
 export function inflate(bytes: Uint8Array, bytesMax: number): Uint8Array {
-  const fields = new Fields(new Reader(bytes, 1, bytes.length).map());
+  const fields = fieldsOf(bytes);
   if (fields.count('Algo', 255) !== 0) throw new WireError('compression');
   return inflateLzw(fields.bytes('Buf', bytes.length), bytesMax);
 }

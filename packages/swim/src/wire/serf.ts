@@ -4,7 +4,7 @@ import { noBytes, type RejectReason } from '../core/messages.ts';
 import type { EventsOfTime, QueryFilter, SerfMessage, SerfState } from '../serf/messages.ts';
 import { type Coordinate, dimensions } from '../serf/vivaldi.ts';
 import { hostBytes, hostOf } from './addresses.ts';
-import { Fields, mentionBytesMax } from './messages.ts';
+import { Fields, fieldsOf, mentionBytesMax } from './messages.ts';
 import { DecodeCache } from './decode-cache.ts';
 import { Reader, textOf, type Value, Writer } from './msgpack.ts';
 import { reasonOf, WireError } from './wire-error.ts';
@@ -202,7 +202,7 @@ export function encodeSerfState(state: SerfState): Uint8Array {
 export function decodeSerfState(bytes: Uint8Array): SerfState | RejectReason {
   try {
     if (bytes[0] !== serfType.pushPull) throw new WireError('type');
-    const map = new Fields(new Reader(bytes, 1, bytes.length).map());
+    const map = fieldsOf(bytes);
     return {
       lTime: lTimeOf(map),
       statusLTimes: [...mapOf(map.value('StatusLTimes') ?? new Map<string, Value>())].map(
@@ -223,14 +223,9 @@ export function decodeSerfState(bytes: Uint8Array): SerfState | RejectReason {
 
 /** The event slots in a Serf state, true for an empty one; null when the bytes are no Serf state. */
 export function eventSlots(state: Uint8Array): readonly boolean[] | null {
-  try {
-    if (state[0] !== serfType.pushPull) return null;
-    const events = new Fields(new Reader(state, 1, state.length).map()).value('Events');
-    return arrayOf(events).map((slot) => slot === null);
-  } catch (error) {
-    reasonOf(error);
-    return null;
-  }
+  return readOrNull(state, serfType.pushPull, (fields) =>
+    arrayOf(fields.value('Events')).map((slot) => slot === null),
+  );
 }
 
 function readEvents(value: Value): EventsOfTime {
@@ -254,19 +249,12 @@ export function encodeCoordinate({ vec, error, adjustment, height }: Coordinate)
 
 /** The coordinate in the payload of an ack; null when the payload is something else. */
 export function decodeCoordinate(payload: Uint8Array): Coordinate | null {
-  if (payload[0] !== coordinateVersion) return null;
-  try {
-    const map = new Fields(new Reader(payload, 1, payload.length).map());
-    const vec = arrayOf(map.value('Vec')).map(numberOf);
+  return readOrNull(payload, coordinateVersion, (fields) => {
+    const vec = arrayOf(fields.value('Vec')).map(numberOf);
     if (vec.length !== dimensions) return null;
-    const [error, adjustment, height] = ['Error', 'Adjustment', 'Height'].map((key) =>
-      numberOf(map.value(key)),
-    );
-    return { vec, error: error ?? 0, adjustment: adjustment ?? 0, height: height ?? 0 };
-  } catch (error) {
-    reasonOf(error);
-    return null;
-  }
+    const number = (name: string): number => numberOf(fields.value(name));
+    return { vec, error: number('Error'), adjustment: number('Adjustment'), height: number('Height') };
+  });
 }
 
 function numberOf(value: Value | undefined): number {
@@ -276,13 +264,7 @@ function numberOf(value: Value | undefined): number {
 
 /** The key in a key request; null when the bytes are no key request. */
 export function decodeKeyRequest(payload: Uint8Array): Uint8Array | null {
-  try {
-    if (payload[0] !== serfType.keyRequest) return null;
-    return new Fields(new Reader(payload, 1, payload.length).map()).bytes('Key', 64);
-  } catch (error) {
-    reasonOf(error);
-    return null;
-  }
+  return readOrNull(payload, serfType.keyRequest, (fields) => fields.bytes('Key', 64));
 }
 
 export const encodeKeyRequest = (key: Uint8Array): Uint8Array =>
@@ -305,14 +287,10 @@ export function encodeKeyAnswer({ ok, message, keys, primary }: KeyAnswer): Uint
 
 /** Null when the bytes are no answer to a key request. */
 export function decodeKeyAnswer(payload: Uint8Array): Pick<KeyAnswer, 'ok' | 'message'> | null {
-  try {
-    if (payload[0] !== serfType.keyResponse) return null;
-    const fields = new Fields(new Reader(payload, 1, payload.length).map());
-    return { ok: fields.flag('Result'), message: fields.text('Message', textBytesMax) };
-  } catch (error) {
-    reasonOf(error);
-    return null;
-  }
+  return readOrNull(payload, serfType.keyResponse, (fields) => ({
+    ok: fields.flag('Result'),
+    message: fields.text('Message', textBytesMax),
+  }));
 }
 
 /** The answer to `_serf_conflict`: the address at which this member has a name on record. */
@@ -324,10 +302,15 @@ export function encodeNameAnswer(name: string, address: Address, status: number)
 
 /** The address in an answer to `_serf_conflict`; null when there is none, as from a Serf agent that does not know the name. */
 export function decodeNameAnswer(payload: Uint8Array): Address | null {
+  return readOrNull(payload, serfType.conflict, (fields) => fields.address('Addr', 'Port'));
+}
+
+/** Reads a message of this type; null when the bytes are something else. */
+function readOrNull<T>(bytes: Uint8Array, type: number, from: (fields: Fields) => T): T | null {
   try {
-    if (payload[0] !== serfType.conflict) return null;
-    return new Fields(new Reader(payload, 1, payload.length).map()).address('Addr', 'Port');
+    return bytes[0] === type ? from(fieldsOf(bytes)) : null;
   } catch (error) {
+    // Throws what is not the peer's fault.
     reasonOf(error);
     return null;
   }

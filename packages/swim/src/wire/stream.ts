@@ -3,10 +3,17 @@
  * an error. An unencrypted push/pull does not begin with its length, so the decoder reads member by member as bytes arrive. It never buffers
  * more than the configured size.
  */
-import type { Ack, PeerRecord, Ping, PushPull, RejectReason } from '../core/messages.ts';
+import {
+  type Ack,
+  bytesEqual,
+  type PeerRecord,
+  type Ping,
+  type PushPull,
+  type RejectReason,
+} from '../core/messages.ts';
 import { decodeFields, decodePeer, Fields, type SkippedRecord, wireType, writePeer } from './messages.ts';
 import { Reader, Writer } from './msgpack.ts';
-import { compressed, inflate, sameBytes, splitLabel, type WireOptions, withLabel } from './packet.ts';
+import { compressed, inflate, splitLabel, type WireOptions, withLabel } from './packet.ts';
 import { reasonOf, WireError } from './wire-error.ts';
 
 export type StreamMessage =
@@ -127,7 +134,7 @@ export class StreamDecoder {
     const { label: found, rest } = splitLabel(bytes);
     // Our earlier releases write the label before an answer, too.
     const mayLack = this.#from === 'acceptor' && found.length === 0;
-    if (!mayLack && !sameBytes(found, label)) throw new WireError('label');
+    if (!mayLack && !bytesEqual(found, label)) throw new WireError('label');
     const [type] = rest;
     if (type === undefined) throw new WireError('truncated');
     const { cipher } = this.#options;
