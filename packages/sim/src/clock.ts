@@ -13,42 +13,20 @@ export function hostClock(kernel: Kernel, host: Host): Clock {
   const { incarnation, time } = host;
   return {
     nowMs: () => time.at(kernel.nowMs),
-    setTimer: (delayMs, fire) => new HostTimer(kernel, host, incarnation, delayMs, fire),
+    setTimer: (delayMs, fire) => {
+      const dueMs = time.at(kernel.nowMs) + delayMs;
+      const arm = (localMs: number): TimerHandle =>
+        kernel.after(localMs / time.rate, wake, host, incarnation, true);
+      const wake = (): void => {
+        const remainingMs = dueMs - time.at(kernel.nowMs);
+        // A timer is never early: if the clock has been slowed down meanwhile, the timer waits for the remaining time.
+        if (remainingMs > 0) event = arm(Math.max(remainingMs, delayMinMs));
+        else fire();
+      };
+      let event = arm(delayMs);
+      return { cancel: () => event.cancel() };
+    },
   };
-}
-
-class HostTimer implements TimerHandle {
-  readonly #kernel: Kernel;
-  readonly #host: Host;
-  readonly #incarnation: number;
-  readonly #dueMs: number;
-  readonly #fire: () => void;
-  #event: TimerHandle;
-
-  constructor(kernel: Kernel, host: Host, incarnation: number, delayMs: number, fire: () => void) {
-    this.#kernel = kernel;
-    this.#host = host;
-    this.#incarnation = incarnation;
-    this.#dueMs = host.time.at(kernel.nowMs) + delayMs;
-    this.#fire = fire;
-    this.#event = this.#arm(delayMs);
-  }
-
-  cancel(): void {
-    this.#event.cancel();
-  }
-
-  #arm(localMs: number): TimerHandle {
-    const wake = (): void => this.#wake();
-    return this.#kernel.after(localMs / this.#host.time.rate, wake, this.#host, this.#incarnation, true);
-  }
-
-  #wake(): void {
-    const remainingMs = this.#dueMs - this.#host.time.at(this.#kernel.nowMs);
-    // A timer is never early: if the clock has been slowed down meanwhile, the timer waits for the remaining time.
-    if (remainingMs > 0) this.#event = this.#arm(Math.max(remainingMs, delayMinMs));
-    else this.#fire();
-  }
 }
 
 // Every world begins at the same moment: 2026-01-01T00:00:00Z.

@@ -1,6 +1,6 @@
 /** Faults as data, so that a script of faults can be generated, stored, shortened and replayed. */
 import { unreachable } from '@cluster/core';
-import type { DiskCopy } from './disk/simulated-disk.ts';
+import type { SimulatedDisk } from './disk/simulated-disk.ts';
 import type { Diversion } from './network/diversion.ts';
 import type { NetworkOptions } from './network/links.ts';
 
@@ -24,18 +24,7 @@ export interface FaultTarget {
   setLink(from: string, to: string, options: NetworkOptions): void;
   divert(message: number, how: Diversion): void;
   reseed(seed: number): void;
-  diskOf(node: string): {
-    full: boolean;
-    failRate: number;
-    nextWrite: 'sound' | 'lost' | 'misdirected';
-    rot(): void;
-    wipe(): void;
-    readonly backup: DiskCopy | null;
-    backUp(): void;
-    restore(copy: DiskCopy): void;
-    setTrap(operations: number, spring: () => void): void;
-    disarm(): void;
-  };
+  diskOf(node: string): SimulatedDisk;
 }
 
 /** Something that goes wrong in a simulated world. */

@@ -70,10 +70,6 @@ export class Kernel {
     return this.#digest >>> 0;
   }
 
-  get nextAtMs(): number {
-    return this.#schedule.nextAtMs;
-  }
-
   fold(value: number): void {
     this.#digest = Math.imul(this.#digest ^ value, 0x01000193);
   }

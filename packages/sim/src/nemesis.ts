@@ -118,6 +118,12 @@ function downAt(script: readonly ScriptedFault[], atMs: number): ReadonlySet<str
 /** A fault and its time, as a part of the whole duration (0 to 1). */
 type Timed = readonly [at: number, fault: Fault];
 
+/** A fault that begins, and later ends. */
+const lasting = (begin: Fault, end: Fault): Timed[] => [
+  [0, begin],
+  [1, end],
+];
+
 /** Draws a fault of this kind: everything that happens from its beginning to its end. */
 function draw(
   prng: Prng,
@@ -135,15 +141,9 @@ function draw(
   if (isCrash && down.size >= downMax) return [];
   switch (kind) {
     case 'crash':
-      return [
-        [0, { type: 'crash', node, keepsMemory }],
-        [1, restart],
-      ];
+      return lasting({ type: 'crash', node, keepsMemory }, restart);
     case 'crashAtDisk':
-      return [
-        [0, { type: 'crashAtDisk', node, operations, keepsMemory }],
-        [1, restart],
-      ];
+      return lasting({ type: 'crashAtDisk', node, operations, keepsMemory }, restart);
     case 'crashTwice':
       return [
         [0, { type: 'crashAtDisk', node, operations, keepsMemory: true }],
@@ -160,10 +160,7 @@ function draw(
         [prng.float(), { type: 'restart', node: name }],
       ]);
     case 'pause':
-      return [
-        [0, { type: 'pause', node }],
-        [1, { type: 'resume', node }],
-      ];
+      return lasting({ type: 'pause', node }, { type: 'resume', node });
     case 'block': {
       const times = 1 + prng.below(4);
       return Array.from({ length: times }, (_, i): Timed[] => [
@@ -172,15 +169,15 @@ function draw(
       ]).flat();
     }
     case 'slow':
-      return [
-        [0, { type: 'slow', node, meanMs: 1 + 10 * prng.float() }],
-        [1, { type: 'slow', node, meanMs: 0 }],
-      ];
+      return lasting(
+        { type: 'slow', node, meanMs: 1 + 10 * prng.float() },
+        { type: 'slow', node, meanMs: 0 },
+      );
     case 'starve':
-      return [
-        [0, { type: 'starve', node, runMs: 5 + 50 * prng.float(), stallMs: 20 + 400 * prng.float() }],
-        [1, { type: 'starve', node, runMs: 0, stallMs: 0 }],
-      ];
+      return lasting(
+        { type: 'starve', node, runMs: 5 + 50 * prng.float(), stallMs: 20 + 400 * prng.float() },
+        { type: 'starve', node, runMs: 0, stallMs: 0 },
+      );
     case 'drift':
       // First fast, then slow, so that timers that were set at one rate come due at another.
       return [
@@ -189,10 +186,7 @@ function draw(
         [1, { type: 'drift', node, rate: 1 }],
       ];
     case 'wipe':
-      return [
-        [0, { type: 'wipe', node }],
-        [1, restart],
-      ];
+      return lasting({ type: 'wipe', node }, restart);
     case 'rot':
       return [[0, { type: 'rot', node, bits: prng.between(1, 4) }]];
     case 'badWrite':
@@ -202,10 +196,10 @@ function draw(
       const between = prng.between(1, Math.max(1, nodes.length - 2));
       const sides = shuffled.slice(between);
       const cut = prng.between(1, Math.max(1, sides.length - 1));
-      return [
-        [0, { type: 'partition', sides: [sides.slice(0, cut), sides.slice(cut)], isBridged: true }],
-        [1, { type: 'heal' }],
-      ];
+      return lasting(
+        { type: 'partition', sides: [sides.slice(0, cut), sides.slice(cut)], isBridged: true },
+        { type: 'heal' },
+      );
     }
     case 'link': {
       const options = {
@@ -214,38 +208,29 @@ function draw(
         delayMeanMs: 1 + 30 * prng.float(),
         delayShape: prng.pick(['uniform', 'lognormal', 'pareto'] as const) ?? 'pareto',
       };
-      return [
-        [0, { type: 'link', from: node, to: other, options }],
-        [1, { type: 'link', from: node, to: other, options: {} }],
-      ];
+      return lasting(
+        { type: 'link', from: node, to: other, options },
+        { type: 'link', from: node, to: other, options: {} },
+      );
     }
     case 'partition': {
       const shuffled = prng.shuffle([...nodes]);
       const cut = prng.between(1, Math.max(1, nodes.length - 1));
-      return [
-        [0, { type: 'partition', sides: [shuffled.slice(0, cut), shuffled.slice(cut)] }],
-        [1, { type: 'heal' }],
-      ];
+      return lasting(
+        { type: 'partition', sides: [shuffled.slice(0, cut), shuffled.slice(cut)] },
+        { type: 'heal' },
+      );
     }
     case 'isolate':
-      return [
-        [0, { type: 'partition', sides: [[node], others] }],
-        [1, { type: 'heal' }],
-      ];
+      return lasting({ type: 'partition', sides: [[node], others] }, { type: 'heal' });
     case 'deafen': {
       // The node can send but not receive, or the other way round.
       const receives = prng.chance(0.5);
       const links = others.map((name) => (receives ? { from: node, to: name } : { from: name, to: node }));
-      return links.flatMap((link): Timed[] => [
-        [0, { type: 'cut', ...link }],
-        [1, { type: 'mend', ...link }],
-      ]);
+      return links.flatMap((link) => lasting({ type: 'cut', ...link }, { type: 'mend', ...link }));
     }
     case 'cut':
-      return [
-        [0, { type: 'cut', from: node, to: other }],
-        [1, { type: 'mend', from: node, to: other }],
-      ];
+      return lasting({ type: 'cut', from: node, to: other }, { type: 'mend', from: node, to: other });
     case 'network': {
       const options = {
         lossRate: prng.chance(0.6) ? 0.3 * prng.float() : 0,
@@ -253,21 +238,12 @@ function draw(
         reorderRate: prng.chance(0.6) ? 0.3 * prng.float() : 0,
         delayMeanMs: prng.chance(0.4) ? 1 + 40 * prng.float() : 1,
       };
-      return [
-        [0, { type: 'network', options }],
-        [1, { type: 'network', options: {} }],
-      ];
+      return lasting({ type: 'network', options }, { type: 'network', options: {} });
     }
     case 'diskFull':
-      return [
-        [0, { type: 'diskFull', node, full: true }],
-        [1, { type: 'diskFull', node, full: false }],
-      ];
+      return lasting({ type: 'diskFull', node, full: true }, { type: 'diskFull', node, full: false });
     case 'diskFailing':
-      return [
-        [0, { type: 'diskFailing', node, rate: 0.3 }],
-        [1, { type: 'diskFailing', node, rate: 0 }],
-      ];
+      return lasting({ type: 'diskFailing', node, rate: 0.3 }, { type: 'diskFailing', node, rate: 0 });
     default:
       return unreachable(kind);
   }

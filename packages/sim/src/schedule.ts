@@ -53,7 +53,7 @@ const before = (a: Scheduled, b: Scheduled): boolean =>
   a.atMs < b.atMs || (a.atMs === b.atMs && a.seq < b.seq);
 
 export class Schedule {
-  readonly #heap: Scheduled[] = [];
+  #heap: Scheduled[] = [];
   #seq = 0;
 
   get size(): number {
@@ -82,6 +82,11 @@ export class Schedule {
     }
     heap[at] = event;
     return event;
+  }
+
+  removeCancelled(): void {
+    // A sorted list is a heap.
+    this.#heap = this.#heap.filter(({ run }) => run !== null).sort((a, b) => (before(a, b) ? -1 : 1));
   }
 
   /** When the next event is due, cancelled ones included; Infinity when there is none. */

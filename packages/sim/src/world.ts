@@ -29,10 +29,12 @@ import { InvariantBroken } from './failure.ts';
 import { type Fault, performFault, type ScriptedFault } from './faults.ts';
 import { anySide, Host } from './host.ts';
 import { Kernel } from './kernel.ts';
+import { datagramPort } from './network/datagrams.ts';
 import type { Diversion } from './network/diversion.ts';
 import { Fabric } from './network/fabric.ts';
-import { type Links, type NetworkOptions, quietNetwork } from './network/links.ts';
+import { type NetworkOptions, quietNetwork } from './network/links.ts';
 import { Network } from './network/network.ts';
+import { streamPort } from './network/streams.ts';
 import type { NodePorts, Process } from './process.ts';
 import { runMicrotasks } from './promises.ts';
 import { Starvation } from './starvation.ts';
@@ -76,7 +78,7 @@ export class World {
   readonly #options: WorldOptions;
   readonly #kernel: Kernel;
   readonly #network: Network;
-  readonly #links: Links;
+  readonly #fabric: Fabric;
   readonly #bootSeeds: Prng;
   readonly #diskSeeds: Prng;
   readonly #starvationSeeds: Prng;
@@ -96,9 +98,8 @@ export class World {
       this.#recorder &&
       new Tracer({ sink: { record: (record) => this.#record(record) }, sharedMs: () => this.#kernel.nowMs });
     this.#kernel = new Kernel(options.seed, root.fork('kernel'), this.tracer);
-    const fabric = new Fabric(this.#kernel, root.fork('network'), options.network ?? {});
-    this.#links = fabric.links;
-    this.#network = new Network(fabric);
+    this.#fabric = new Fabric(this.#kernel, root.fork('network'), options.network ?? {});
+    this.#network = new Network(this.#fabric);
     this.#bootSeeds = root.fork('boot');
     this.#diskSeeds = root.fork('disk');
     this.prng = root.fork('scenario');
@@ -161,7 +162,7 @@ export class World {
     const disk = new SimulatedDisk(this.#kernel, host, this.#diskSeeds.fork(name), this.#options.disk ?? {});
     const starvation = new Starvation(this.#kernel, host, this.#starvationSeeds.fork(name));
     this.#nodes.set(name, { host, disk, starvation, boot, process: null, setup: '' });
-    this.#network.add(host);
+    this.#fabric.add(host);
     if (!down) this.#start(name);
   }
 
@@ -269,33 +270,33 @@ export class World {
   /** Cuts one direction of a link. */
   cut(from: string, to: string): void {
     this.counters.add('cuts');
-    this.#links.cut(this.#node(from).host, this.#node(to).host);
+    this.#fabric.links.cut(this.#node(from).host, this.#node(to).host);
   }
 
   mend(from: string, to: string): void {
-    this.#links.mend(this.#node(from).host, this.#node(to).host);
+    this.#fabric.links.mend(this.#node(from).host, this.#node(to).host);
   }
 
   /** True when a packet would get from one node to the other. Its process need not run. */
   reaches(from: string, to: string): boolean {
-    return this.#links.reaches(this.#node(from).host, this.#node(to).host);
+    return this.#fabric.links.reaches(this.#node(from).host, this.#node(to).host);
   }
 
   /** Ends every partition and cut. */
   heal(): void {
     for (const { host } of this.#nodes.values()) host.side = anySide;
-    this.#links.mendAll();
+    this.#fabric.links.mendAll();
   }
 
   /** Changes the options of the network. Those that are not named return to the options of the world. */
   setNetwork(options: NetworkOptions): void {
-    this.#links.change(options);
+    this.#fabric.links.change(options);
   }
 
   /** Gives one direction of a link options of its own. Empty options make it like the other links again. */
   setLink(from: string, to: string, options: NetworkOptions): void {
     if (Object.keys(options).length > 0) this.counters.add('oddLinks');
-    this.#links.changeLink(this.#node(from).host, this.#node(to).host, options);
+    this.#fabric.links.changeLink(this.#node(from).host, this.#node(to).host, options);
   }
 
   /**
@@ -305,7 +306,7 @@ export class World {
   reseed(seed: number): void {
     const root = Prng.fromSeed(seed, 'future');
     const disks = [...this.#nodes.values()].map(({ disk }) => disk.prng);
-    for (const prng of [this.#kernel.prng, this.#links.prng, this.prng, this.#bootSeeds, ...disks])
+    for (const prng of [this.#kernel.prng, this.#fabric.links.prng, this.prng, this.#bootSeeds, ...disks])
       prng.restore(root.fork('').state);
   }
 
@@ -501,8 +502,8 @@ export class World {
       clock: hostClock(this.#kernel, host),
       setup: node.setup,
       wallClock: worldWallClock(this.#kernel),
-      datagrams: this.#network.datagrams(host),
-      streams: this.#network.streams(host),
+      datagrams: datagramPort(this.#fabric, host, incarnation),
+      streams: streamPort(this.#fabric, host, incarnation),
       disk: diskPort(node.disk),
       messages: (topic) => this.#network.messages(host, incarnation, topic),
       seed: this.#bootSeeds.u32(),

@@ -9,7 +9,6 @@ import type { Host } from '../host.ts';
 import { datagramOverheadBytes } from '../socket-buffer.ts';
 import { addressInUse, addressNotHere, datagramTooLarge } from './errors.ts';
 import type { BoundSocket, Fabric } from './fabric.ts';
-import { whyRefused } from './message-log.ts';
 
 // UDP over IPv4.
 const datagramBytesMax = 65_507;
@@ -60,7 +59,10 @@ function bind(
         return fabric.kernel.counters.add('droppedNoReceiver');
       }
       const arrive = (): void => {
-        const receive = (): void => deliver(fabric, bytes, local, target, to.port, message);
+        const receive = (): void => {
+          const { handlers } = fabric.socketsOf(target).get(to.port) ?? {};
+          fabric.deliver(target, bytes, message, handlers && ((copy) => handlers.onMessage(copy, local)));
+        };
         fabric.kernel.receive(target, bytes.length + datagramOverheadBytes, message, receive);
       };
       fabric.kernel.transmit(host, target, bytes.length + datagramOverheadBytes, message, () =>
@@ -71,23 +73,4 @@ function bind(
       if (isOpen()) bound.delete(local.port);
     },
   };
-}
-
-function deliver(
-  fabric: Fabric,
-  bytes: Uint8Array,
-  from: Address,
-  to: Host,
-  port: number,
-  message: number,
-): void {
-  const { messages } = fabric.kernel;
-  const socket = fabric.socketsOf(to).get(port);
-  if (socket === undefined) {
-    messages?.ended(message, to.name, 'refused', whyRefused(to));
-    return fabric.kernel.counters.add('droppedNoReceiver');
-  }
-  fabric.kernel.fold(bytes.length);
-  if (messages === null) socket.handlers.onMessage(bytes.slice(), from);
-  else messages.deliver(message, to, () => socket.handlers.onMessage(bytes.slice(), from));
 }

@@ -86,7 +86,7 @@ export class Endpoint implements Duplex {
   destroy(): void {
     if (!this.isOpen) return;
     this.#sendReset('the peer destroyed it');
-    this.#close(null);
+    this.#break(null);
   }
 
   /** The process has ended, and its callbacks are not called any more. The other end is told if the link works. */
@@ -101,12 +101,16 @@ export class Endpoint implements Duplex {
   fail(error: ClusterError): void {
     if (!this.isOpen) return;
     this.#fabric.kernel.counters.add('streamsBroken');
+    this.#break(error);
+  }
+
+  #break(error: ClusterError | null): void {
+    this.#dropSegments('its stream broke');
     this.#close(error);
   }
 
   #close(error: ClusterError | null): void {
     this.#closed = true;
-    this.#dropSegments('its stream broke');
     this.#fabric.streams.get(this.#host)?.delete(this);
     this.#fabric.kernel.after(0, () => this.handlers.onClose(error), this.#host, this.#incarnation);
   }
@@ -262,13 +266,7 @@ export class Endpoint implements Duplex {
   }
 
   #closeWhenBothEnded(): void {
-    if (this.isOpen && this.#ended && this.#remoteEnded) this.#closeOrderly();
-  }
-
-  /** Both sides have ended the stream. Segments that are on their way still arrive. */
-  #closeOrderly(): void {
-    this.#closed = true;
-    this.#fabric.streams.get(this.#host)?.delete(this);
-    this.#fabric.kernel.after(0, () => this.handlers.onClose(null), this.#host, this.#incarnation);
+    // Segments that are on their way still arrive.
+    if (this.isOpen && this.#ended && this.#remoteEnded) this.#close(null);
   }
 }

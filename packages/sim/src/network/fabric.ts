@@ -54,6 +54,19 @@ export class Fabric {
     return this.#hostAt.get(address);
   }
 
+  /** Passes a datagram or a message to the process of a host. @param receive undefined: nobody listens. */
+  deliver(to: Host, bytes: Uint8Array, message: number, receive?: (bytes: Uint8Array) => void): void {
+    const { counters, messages } = this.kernel;
+    if (receive === undefined) {
+      messages?.ended(message, to.name, 'refused', to.up ? 'nobody listens there' : 'the process is down');
+      return counters.add('droppedNoReceiver');
+    }
+    this.kernel.fold(bytes.length);
+    // A copy for each delivery: if a receiver changes its bytes, a duplicate must not show that.
+    if (messages === null) receive(bytes.slice());
+    else messages.deliver(message, to, () => receive(bytes.slice()));
+  }
+
   /** Replaces a wildcard address and port 0 by concrete ones. Null for an address that is not of this host. */
   resolve(host: Host, local: Address): Address | null {
     if (!wildcards.has(local.host) && local.host !== host.address) return null;

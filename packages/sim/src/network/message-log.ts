@@ -35,9 +35,6 @@ export interface SegmentFlight extends Pick<Flight, 'id' | 'from' | 'to'> {
 /** When a stream sends a lost piece again. */
 export const retransmitMs = 200;
 
-/** Why a message that has arrived at a host was refused there. */
-export const whyRefused = (host: Host): string => (host.up ? 'nobody listens there' : 'the process is down');
-
 export class MessageLog {
   readonly #tracer: Tracer;
   readonly #nowMs: () => number;

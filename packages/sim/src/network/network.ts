@@ -1,10 +1,6 @@
-/** The three ways in which nodes communicate: datagrams, streams, and messages by name. */
-import type { DatagramPort, DuplexPort } from '@cluster/core';
+/** Messages between nodes by name, and what the end of a process does to all its sockets. */
 import type { Host } from '../host.ts';
-import { datagramPort } from './datagrams.ts';
 import type { Fabric } from './fabric.ts';
-import { whyRefused } from './message-log.ts';
-import { streamPort } from './streams.ts';
 
 /**
  * Messages between nodes by name, as a transport offers them to a protocol. They are unordered, and may be lost or duplicated.
@@ -22,18 +18,6 @@ export class Network {
 
   constructor(fabric: Fabric) {
     this.#fabric = fabric;
-  }
-
-  add(host: Host): void {
-    this.#fabric.add(host);
-  }
-
-  datagrams(host: Host): DatagramPort {
-    return datagramPort(this.#fabric, host, host.incarnation);
-  }
-
-  streams(host: Host): DuplexPort {
-    return streamPort(this.#fabric, host, host.incarnation);
   }
 
   messages(host: Host, incarnation: number, topic: string): MessagePort {
@@ -59,16 +43,8 @@ export class Network {
   }
 
   #arrive(from: Host, to: Host, topic: string, bytes: Uint8Array, message: number): void {
-    const { counters, messages } = this.#fabric.kernel;
     const receive = to.up ? this.#topics.get(to)?.get(topic) : undefined;
-    if (receive === undefined) {
-      messages?.ended(message, to.name, 'refused', whyRefused(to));
-      return counters.add('droppedNoReceiver');
-    }
-    this.#fabric.kernel.fold(bytes.length);
-    // A copy for each delivery: if a receiver changes its bytes, a duplicate must not show that.
-    if (messages === null) receive(from.name, bytes.slice());
-    else messages.deliver(message, to, () => receive(from.name, bytes.slice()));
+    this.#fabric.deliver(to, bytes, message, receive && ((copy) => receive(from.name, copy)));
   }
 
   /**

@@ -34,7 +34,7 @@ export function streamPort(fabric: Fabric, host: Host, incarnation: number): Dup
       kernel.after(0, answer, host, incarnation);
     },
     dial(remote, handlers, timeoutMs, done) {
-      if (host.runs(incarnation)) new Dial(fabric, host, remote, handlers, timeoutMs, done).attempt();
+      if (host.runs(incarnation)) dial(fabric, host, remote, handlers, timeoutMs, done);
     },
   };
 }
@@ -59,81 +59,54 @@ function listen(
   };
 }
 
-class Dial {
-  readonly #fabric: Fabric;
-  readonly #host: Host;
-  readonly #incarnation: number;
-  readonly #remote: Address;
-  readonly #handlers: DuplexHandlers;
-  readonly #done: Done<Duplex>;
-  readonly #local: Address;
-  #settled = false;
+function dial(
+  fabric: Fabric,
+  host: Host,
+  remote: Address,
+  handlers: DuplexHandlers,
+  timeoutMs: number,
+  done: Done<Duplex>,
+): void {
+  const { kernel, links } = fabric;
+  const { incarnation } = host;
+  const local = fabric.ephemeral(host);
+  let isSettled = false;
 
-  constructor(
-    fabric: Fabric,
-    host: Host,
-    remote: Address,
-    handlers: DuplexHandlers,
-    timeoutMs: number,
-    done: Done<Duplex>,
-  ) {
-    this.#fabric = fabric;
-    this.#host = host;
-    this.#incarnation = host.incarnation;
-    this.#remote = remote;
-    this.#handlers = handlers;
-    this.#done = done;
-    this.#local = fabric.ephemeral(host);
-    const expire = (): void => this.#finish(dialTimedOut(remote, timeoutMs));
-    fabric.kernel.after(timeoutMs, expire, host, host.incarnation);
-  }
+  const later = (delayMs: number, run: () => void): void =>
+    void kernel.after(delayMs, run, host, incarnation);
 
-  attempt(): void {
-    if (this.#settled || !this.#host.runs(this.#incarnation)) return;
-    const { kernel, links } = this.#fabric;
-    const target = this.#fabric.hostAt(this.#remote.host);
+  const settle: Done<Duplex> = (outcome) => {
+    if (isSettled) return outcome.ok ? outcome.value.destroy() : undefined;
+    isSettled = true;
+    done(outcome);
+  };
+
+  const attempt = (): void => {
+    if (isSettled || !host.runs(incarnation)) return;
+    const target = fabric.hostAt(remote.host);
     const arrives =
-      target !== undefined &&
-      links.carries(this.#host, target) &&
-      !links.chance(links.of(this.#host, target).lossRate);
-    if (arrives) kernel.after(links.delayMs(this.#host, target), () => this.#reach(target), target);
-    else kernel.after(dialRetryMs, () => this.attempt(), this.#host, this.#incarnation);
-  }
+      target !== undefined && links.carries(host, target) && !links.chance(links.of(host, target).lossRate);
+    if (arrives) kernel.after(links.delayMs(host, target), () => reach(target), target);
+    else later(dialRetryMs, attempt);
+  };
 
   /** The dialler's first packet arrives at the target, which answers it. */
-  #reach(target: Host): void {
-    if (this.#settled) return;
-    const { kernel, links } = this.#fabric;
-    if (!links.carries(this.#host, target) || !links.carries(target, this.#host)) {
-      kernel.after(dialRetryMs, () => this.attempt(), this.#host, this.#incarnation);
-      return;
-    }
-    const backMs = links.delayMs(target, this.#host);
-    const listener = target.up ? this.#fabric.listeners.get(formatAddress(this.#remote)) : undefined;
-    if (listener === undefined) {
-      const answer = (): void => this.#finish(refused(this.#remote));
-      kernel.after(backMs, answer, this.#host, this.#incarnation);
-      return;
-    }
-    const theirs = new Endpoint(this.#fabric, target, this.#local, noHandlers);
-    const ours = new Endpoint(this.#fabric, this.#host, this.#remote, this.#handlers);
+  const reach = (target: Host): void => {
+    if (isSettled) return;
+    if (!links.carries(host, target) || !links.carries(target, host)) return later(dialRetryMs, attempt);
+    const backMs = links.delayMs(target, host);
+    const listener = target.up ? fabric.listeners.get(formatAddress(remote)) : undefined;
+    if (listener === undefined) return later(backMs, () => settle({ ok: false, error: refused(remote) }));
+    const theirs = new Endpoint(fabric, target, local, noHandlers);
+    const ours = new Endpoint(fabric, host, remote, handlers);
     // The first byte of the other side cannot arrive before its answer to the dialler's first packet.
     theirs.connect(ours, kernel.nowMs + backMs);
     ours.connect(theirs, kernel.nowMs);
-    kernel.after(backMs, () => this.#open(ours), this.#host, this.#incarnation);
+    later(backMs, () => settle({ ok: true, value: ours }));
     kernel.counters.add('streamsOpened');
     listener.accept(theirs);
-  }
+  };
 
-  #open(ours: Endpoint): void {
-    if (this.#settled) return ours.destroy();
-    this.#settled = true;
-    this.#done({ ok: true, value: ours });
-  }
-
-  #finish(error: ClusterError): void {
-    if (this.#settled) return;
-    this.#settled = true;
-    this.#done({ ok: false, error });
-  }
+  later(timeoutMs, () => settle({ ok: false, error: dialTimedOut(remote, timeoutMs) }));
+  attempt();
 }
