@@ -175,14 +175,13 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
       case 'LIFE_BEGUN':
         return this.#addLease(input.life, nowMs, out);
       case 'LIFE_ENDED':
+      case 'END_COMMITTED':
         return this.#markEnded(input.life, nowMs, out);
       case 'BEAT':
         if (this.stands(input.life)) this.#lastHeartbeats.set(input.life, nowMs);
         return;
       case 'STORE_SLOW':
         return this.#restartSilences(nowMs);
-      case 'END_COMMITTED':
-        return this.#markEnded(input.life, nowMs, out);
       case 'END_REFUSED':
         if (this.#suspicions.has(input.life))
           this.#suspicions.send(input.life, { type: 'REFUSED' }, nowMs, out);

@@ -10,6 +10,8 @@ import {
   ClockWatch,
   type Done,
   Driver,
+  MachineCore,
+  type MachineEffect,
   type TimerHandle,
   type Tracer,
   type WallClock,
@@ -25,8 +27,7 @@ import {
 import { type OwnedCommit, type OwnedCommitOptions, OwnRecord } from '../store/own-record.ts';
 import type { RecordsView } from '../store/records-view.ts';
 import type { LeaseTimings } from '../timings.ts';
-import { NodeLeaseCore, type NodeLeaseEffect } from './node-lease-core.ts';
-import type { NodeLeaseEvent } from './node-lease.machine.ts';
+import { type NodeLeaseEvent, nodeLeaseMachine } from './node-lease.machine.ts';
 import type { NodeLease, NodeLeaseChange, LeaseNeed } from './node-lease.ts';
 
 /** What the lease of a node needs from outside. */
@@ -49,13 +50,15 @@ export interface LeaseKeeperOptions {
   readonly onBug: (error: unknown) => void;
 }
 
+type NodeLeaseEffect = MachineEffect<typeof nodeLeaseMachine>;
+
 const pauseMs = 100;
 
 /** Takes a lease for this node, and keeps it by heartbeats. */
 export class LeaseKeeper implements NodeLease {
   readonly #options: LeaseKeeperOptions;
   readonly #driver: Driver<NodeLeaseEvent, NodeLeaseEffect>;
-  readonly #core = new NodeLeaseCore();
+  readonly #core = new MachineCore(nodeLeaseMachine);
   readonly #clockWatch: ClockWatch;
   readonly #listeners = new Set<(change: NodeLeaseChange) => void>();
   readonly #needs = new Set<LeaseNeed>();
@@ -86,7 +89,7 @@ export class LeaseKeeper implements NodeLease {
       tracer,
       execute: (effect) => this.#execute(effect),
       onBug,
-      view: () => ({ life: this.#id, state: this.#core.state, steward: this.#controller }),
+      view: () => ({ life: this.#id, state: this.#core.state || 'absent', steward: this.#controller }),
     });
     this.#watch = records.onChange(() => this.#recordsChanged());
   }

@@ -218,25 +218,18 @@ function waitForNews(
   done: (news: News | null) => void,
 ): Cancellable {
   const known = store.newsSince(revision);
-  if (known !== null) {
-    const soon = clock.setTimer(0, () => done(known));
-    return soon;
-  }
-  const watch = store.watch(revision, (news) => {
+  if (known !== null) return clock.setTimer(0, () => done(known));
+  const cancel = (): void => {
     timer.cancel();
     watch.cancel();
-    done(news);
-  });
-  const timer = clock.setTimer(waitMs, () => {
-    watch.cancel();
-    done(null);
-  });
-  return {
-    cancel: () => {
-      timer.cancel();
-      watch.cancel();
-    },
   };
+  const end = (news: News | null): void => {
+    cancel();
+    done(news);
+  };
+  const watch = store.watch(revision, end);
+  const timer = clock.setTimer(waitMs, () => end(null));
+  return { cancel };
 }
 
 function tryDecodeEnvelope(bytes: Uint8Array): Outcome<Envelope> {

@@ -1,11 +1,10 @@
 /** The records at one member of their Raft group: applies commands in the order of the log, and tells watchers. */
+import { encodeJson } from '@cluster/core';
 import * as z from 'zod';
 import type { Cancellable, Commit, CommitResult } from './control-store.ts';
 import { Records, type Verdict } from './records.ts';
 
 const decoder = new TextDecoder();
-const encoder = new TextEncoder();
-const encode = (value: unknown): Uint8Array => encoder.encode(JSON.stringify(value));
 
 const revision = z.number().int().min(0);
 export const commitSchema = z.object({
@@ -13,7 +12,7 @@ export const commitSchema = z.object({
   put: z.array(z.object({ key: z.string(), value: z.string() })),
   remove: z.array(z.string()),
 });
-const entrySchema = z.object({ key: z.string(), value: z.string(), revision });
+export const entrySchema = z.object({ key: z.string(), value: z.string(), revision });
 const imageSchema = z.object({ revision, entries: z.array(entrySchema) });
 
 /** The answer of a replica to a command: the verdict, and the index of the command in the log. */
@@ -21,7 +20,7 @@ const answerSchema = z.object({ verdict: z.enum(['committed', 'refused', 'full',
 export type ReplicaAnswer = z.output<typeof answerSchema>;
 
 /** A commit as the bytes of a command. */
-export const encodeCommand = (commit: Commit): Uint8Array => encode(commit);
+export const encodeCommand = (commit: Commit): Uint8Array => encodeJson(commit);
 /** Decodes the answer of a replica. */
 export const decodeAnswer = (bytes: Uint8Array): ReplicaAnswer =>
   answerSchema.parse(JSON.parse(decoder.decode(bytes)));
@@ -59,7 +58,7 @@ export class RecordsReplica {
     // No node of this version sends an unreadable command. Every replica refuses it alike, so the replicas stay equal.
     const verdict: Verdict | 'unreadable' =
       commit === null ? 'unreadable' : this.records.commit(index, commit);
-    return encode({ verdict, revision: index } satisfies ReplicaAnswer);
+    return encodeJson({ verdict, revision: index } satisfies ReplicaAnswer);
   }
 
   /** To be called after a batch of commands. Watchers then get all its changes together. */
@@ -73,7 +72,7 @@ export class RecordsReplica {
   }
 
   image(): Uint8Array {
-    return encode(this.records.image());
+    return encodeJson(this.records.image());
   }
 
   /** Replaces all records. False: the bytes are no image of the records, and nothing has changed. */

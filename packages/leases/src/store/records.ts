@@ -102,7 +102,6 @@ export class Records {
   /** Replaces all records. Watchers from before the image have to read again. */
   install({ revision, entries }: RecordsImage): void {
     this.#kinds.clear();
-    this.#changes = [];
     this.#bytes = 0;
     for (const entry of entries) this.#set(entry);
     this.#changes = [];

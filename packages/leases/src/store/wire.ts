@@ -2,17 +2,16 @@
  * Questions and answers between nodes about the records and leases. They are few and small, so they are JSON. Bytes of a peer are checked here.
  * Nodes of an older release do not know this codec, so it never makes them refuse a connection.
  */
-import type { Outcome } from '@cluster/core';
+import { encodeJson, type Outcome } from '@cluster/core';
 import * as z from 'zod';
 import { leasesError } from '../errors.ts';
 import { recordLimits } from './control-store.ts';
-import { commitSchema } from './records-replica.ts';
+import { commitSchema, entrySchema } from './records-replica.ts';
 
 /** Compared in the transport's handshake if both nodes have it. To be changed whenever the messages get another meaning. */
 export const coordinationCodecHash = 'coordination-1';
 
 const revision = z.number().int().min(0);
-const entry = z.object({ key: z.string(), value: z.string(), revision });
 const change = z.object({ key: z.string(), value: z.string().nullable(), revision });
 
 const questionSchema = z.discriminatedUnion('type', [
@@ -36,7 +35,7 @@ export const answerSchemas = {
   pass: z.boolean(),
   wake: z.boolean(),
   version: z.number().int().min(0),
-  read: z.object({ revision, entries: z.array(entry) }),
+  read: z.object({ revision, entries: z.array(entrySchema) }),
   commit: z.object({ committed: z.boolean(), revision }),
   watch: z
     .discriminatedUnion('type', [
@@ -62,12 +61,10 @@ const envelopeSchema = z.discriminatedUnion('is', [
 ]);
 export type Envelope = z.output<typeof envelopeSchema>;
 
-const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-const encode = (value: unknown): Uint8Array => encoder.encode(JSON.stringify(value));
 
-export const encodeQuestion = (question: Question): Uint8Array => encode(question);
-export const encodeEnvelope = (envelope: Envelope): Uint8Array => encode(envelope);
+export const encodeQuestion = (question: Question): Uint8Array => encodeJson(question);
+export const encodeEnvelope = (envelope: Envelope): Uint8Array => encodeJson(envelope);
 
 /** @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
 export const decodeQuestion = (bytes: Uint8Array): Question => decode(questionSchema, bytes);
