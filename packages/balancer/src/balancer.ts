@@ -21,11 +21,11 @@ import {
 } from '@cluster/core';
 import { type BalancerConfig, parseBalancerConfig, type StrategyName, strategyNames } from './config.ts';
 import type { BalancerConfigInput } from './generated/options.ts';
-import { BalancerCore, type Restrictions } from './core/balancer-core.ts';
+import { BalancerCore } from './core/balancer-core.ts';
 import type { Endpoint, EndpointInput, EndpointMode, LoadReport } from './core/endpoint.ts';
 import type { Explanation } from './core/explanation.ts';
 import type { RouteReason } from './core/explanation.ts';
-import type { BalancerEffect, BalancerInput, EndpointChange, QueryToRoute } from './core/messages.ts';
+import type { BalancerEffect, BalancerInput, EndpointChange, Restrictions } from './core/messages.ts';
 import { placeIn, routeId, usesIn } from './core/open-routes.ts';
 import type { PickRequest } from './core/pickers.ts';
 import { type Demand, DemandMeter } from './demand.ts';
@@ -93,7 +93,7 @@ function checkText(name: string, value: string | undefined): void {
 }
 
 /** Without what is absent, and with lists of its own: a recorded input must not change with those of the caller. */
-const recorded = (restrictions: Restrictions): QueryToRoute =>
+const recorded = (restrictions: Restrictions): Restrictions =>
   Object.fromEntries(
     Object.entries(restrictions).flatMap(([name, value]) =>
       value === undefined ? [] : [[name, Array.isArray(value) ? [...value] : value]],
@@ -515,7 +515,7 @@ export class Balancer {
     const place = this.#isDirect && ok === true ? core.placeOf(route, uses) : -1;
     if (place !== -1 && core.isOrdinary(route, place)) {
       const isUsable = core.succeed(route, place, latencyMs, load, this.#nowMs());
-      this.#metrics?.closed(core.nameAt(place), core.inFlightAt(place));
+      this.#metrics?.setInFlight(core.nameAt(place), core.inFlightAt(place));
       if (!isUsable) this.#metrics?.ignored('report');
       return;
     }

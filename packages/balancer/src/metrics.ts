@@ -90,7 +90,7 @@ export class BalancerMetrics {
       case 'notRouted':
         return this.notRouted();
       case 'closed':
-        return this.closed(effect.nodeId, effect.inFlight);
+        return this.setInFlight(effect.nodeId, effect.inFlight);
       case 'expired':
         return this.#expired[effect.cause].add();
       case 'ignored':
@@ -103,7 +103,7 @@ export class BalancerMetrics {
   routed(strategy: StrategyName, reason: RouteReason, nodeId: string, inFlight: number): void {
     this.#routed[strategy].add();
     this.#reasons[reason].add();
-    this.#setInFlight(nodeId, inFlight);
+    this.setInFlight(nodeId, inFlight);
   }
 
   notRouted(): void {
@@ -114,15 +114,11 @@ export class BalancerMetrics {
     this.#totals[name].add();
   }
 
-  closed(nodeId: string, inFlight: number): void {
-    this.#setInFlight(nodeId, inFlight);
-  }
-
   ignored(what: 'outcome' | 'report' | 'replicas' | 'session'): void {
     this.#ignored[what].add();
   }
 
-  #setInFlight(nodeId: string, inFlight: number): void {
+  setInFlight(nodeId: string, inFlight: number): void {
     let gauge = this.#inFlight.get(nodeId);
     if (gauge === undefined) {
       if (this.#inFlight.size >= this.#labelsMax) return;

@@ -23,7 +23,7 @@ import { drainingMode, EndpointTable, healthyMode, probingMode } from './endpoin
 import { nextEjection, remainingPool } from './ejection.ts';
 import { type Explanation, explanationLine } from './explanation.ts';
 import type { RouteReason } from './explanation.ts';
-import type { BalancerEffect, BalancerInput } from './messages.ts';
+import type { BalancerEffect, BalancerInput, Restrictions } from './messages.ts';
 import { hangingShare, isLatency, observeLateness, observeLatency, observeLoad } from './observations.ts';
 import { takeOutliers } from './outliers.ts';
 import { OpenRoutes, placeIn, routeId, usesIn } from './open-routes.ts';
@@ -37,22 +37,6 @@ import { type Side, Trial } from './trial.ts';
 
 type Out = Sink<BalancerEffect>;
 type Input<T extends BalancerInput['type']> = Extract<BalancerInput, { type: T }>;
-
-/** The restrictions of a pick. */
-export interface Restrictions {
-  readonly candidates?: readonly string[] | undefined;
-  readonly exclude?: readonly string[] | undefined;
-  /** Nodes that the replica map returned for the key. */
-  readonly replicas?: readonly string[] | undefined;
-  /** Preferred nodes. The others can answer too, but less well. */
-  readonly preferred?: readonly string[] | undefined;
-  /** The node of the query's session. With `isStrict` it gets the query in every state. */
-  readonly pinned?: string | undefined;
-  readonly isStrict?: boolean | undefined;
-  /** The query's session, where that has no node yet. */
-  readonly newSession?: string | undefined;
-  readonly statement?: string | undefined;
-}
 
 /** Paths of this quality, from 0 to 1, cost nothing extra. */
 const goodPath = 0.8;
@@ -124,10 +108,6 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
 
   get strategy(): StrategyName {
     return this.#strategy;
-  }
-
-  get openRoutes(): number {
-    return this.#routes.size;
   }
 
   /** Copies. */

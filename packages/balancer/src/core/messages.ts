@@ -1,28 +1,29 @@
 /** The inputs and effects of the core: plain data, so that all of it can be recorded and replayed. */
 import type { StrategyName } from '../config.ts';
 import type { EndpointInput, LoadReport } from './endpoint.ts';
-import type { EjectionCause } from './endpoint.machine.ts';
+import type { Ejection } from './endpoint.machine.ts';
 import type { Explanation, RouteReason } from './explanation.ts';
 
-/** A query for which an endpoint is chosen. */
-export interface QueryToRoute {
-  readonly key?: string;
-  readonly readOnly?: boolean;
-  readonly candidates?: readonly string[];
-  readonly exclude?: readonly string[];
+/** What a query leaves to choose from. */
+export interface Restrictions {
+  readonly candidates?: readonly string[] | undefined;
+  readonly exclude?: readonly string[] | undefined;
   /** Nodes that the replica map returned for the key; absent = any node. */
-  readonly replicas?: readonly string[];
+  readonly replicas?: readonly string[] | undefined;
   /** Preferred nodes. The others can answer too, but less well. */
-  readonly preferred?: readonly string[];
+  readonly preferred?: readonly string[] | undefined;
   /** The node of the query's session: it gets the query unless it is out of use; while it drains, too. */
-  readonly pinned?: string;
+  readonly pinned?: string | undefined;
   /** The node gets the query in every state. */
-  readonly isStrict?: boolean;
+  readonly isStrict?: boolean | undefined;
   /** The query's session, where that has no node yet. */
-  readonly newSession?: string;
+  readonly newSession?: string | undefined;
   /** Its text: adaptive learns what it costs at each node. */
-  readonly statement?: string;
+  readonly statement?: string | undefined;
 }
+
+/** A query for which an endpoint is chosen. */
+type QueryToRoute = Restrictions & { readonly key?: string; readonly readOnly?: boolean };
 
 /** The inputs of the core, as data. */
 export type BalancerInput =
@@ -55,13 +56,7 @@ export type BalancerInput =
 
 /** A change of an endpoint's mode, or a refused change. */
 export type EndpointChange =
-  | {
-      readonly type: 'Ejected';
-      readonly nodeId: string;
-      readonly cause: EjectionCause;
-      readonly ejection: number;
-      readonly ejectionMs: number;
-    }
+  | ({ readonly type: 'Ejected'; readonly nodeId: string } & Ejection)
   | { readonly type: 'EjectionRefused'; readonly nodeId: string }
   | { readonly type: 'Probing'; readonly nodeId: string }
   | { readonly type: 'Restored'; readonly nodeId: string }

@@ -1,5 +1,5 @@
 /** The port every strategy implements, and how the lowest cost is found. */
-import type { BalancerConfig, StrategyName } from '../config.ts';
+import type { BalancerConfig } from '../config.ts';
 import type { EndpointTable } from './endpoint-table.ts';
 
 /** The context of a choice by a strategy. */
@@ -36,7 +36,6 @@ export class PlaceList {
 }
 
 export interface Strategy {
-  readonly name: StrategyName;
   /** Writes to `costs` what each of the candidates costs, in their order. The lowest is chosen; it is never Infinity for all. */
   rate(table: EndpointTable, candidates: PlaceList, view: PickView, costs: Float64Array): void;
   /** Called with the chosen endpoint. */

@@ -92,7 +92,9 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
 
   /** The paths of this node, for a report to the others. */
   links(): readonly ReportedLink[] {
-    return Array.from(this.#paths.values(), (path) => this.#link(path));
+    return Array.from(this.#paths.values(), (path) =>
+      path.link(this.#machines.state(path.peer) as PathState),
+    );
   }
 
   /** The relay that probably reaches a peer best, whether or not that is better than the direct path; null: there is none. */
@@ -230,7 +232,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     path.probe = 0;
     this.#probed?.add(peer);
     path.addAnswer(roundTripMs, this.#config);
-    if (datagrams !== undefined) path.addDatagrams(datagrams, nowMs, this.#config);
+    if (datagrams !== undefined) path.loss.add(datagrams, nowMs, this.#config.lossIntervalMs);
     out.emit({ type: 'answered', peer, roundTripMs });
     const { answeredInRow: answered } = path;
     const event = { type: 'PROBE_ANSWERED', answered, rise: this.#config.rise } as const;
@@ -312,10 +314,6 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
       ...(relay === null ? {} : { relay }),
       ...(savesMs > 0 ? { savesMs } : {}),
     };
-  }
-
-  #link(path: Path): ReportedLink {
-    return path.link(this.#machines.state(path.peer) as PathState);
   }
 
   private saved() {

@@ -32,60 +32,55 @@ const hasChanged = (before: LossRound, recent: LossRound): boolean => {
   return Math.abs(before.answered / before.sent - recent.answered / recent.sent) > errorsMax * error;
 };
 
+const noLoss = () => ({
+  rounds: [] as LossRound[],
+  // Of the round under way.
+  sent: 0,
+  answered: 0,
+  beganMs: null as number | null,
+  ratio: null as number | null,
+});
+
 export class PacketLoss {
-  #rounds: LossRound[] = [];
-  /** Of the round under way. */
-  #sent = 0;
-  #answered = 0;
-  #beganMs: number | null = null;
-  #ratio: number | null = null;
+  #state = noLoss();
 
   /** 0 … 1; null while no round is over. */
   get ratio(): number | null {
-    return this.#ratio;
+    return this.#state.ratio;
   }
 
   /** Whether datagrams were lost recently. Then it is worth sending more, to measure the loss better. */
   get isLossy(): boolean {
-    const { sent, answered } = total(this.#rounds.slice(-recentRounds));
-    return sent + this.#sent > answered + this.#answered;
+    const { sent, answered } = total(this.#state.rounds.slice(-recentRounds));
+    return sent + this.#state.sent > answered + this.#state.answered;
   }
 
   add({ sent, answered }: LossRound, nowMs: number, roundMs: number): void {
-    this.#beganMs ??= nowMs;
-    this.#sent += sent;
-    this.#answered += answered;
-    if (nowMs - this.#beganMs < roundMs) return;
-    this.#rounds.push({ sent: this.#sent, answered: this.#answered });
-    this.#sent = this.#answered = 0;
-    this.#beganMs = nowMs;
-    const before = this.#rounds.slice(-roundsKept, -recentRounds);
-    const recent = this.#rounds.slice(-recentRounds);
-    this.#rounds = hasChanged(total(before), total(recent)) ? recent : [...before, ...recent];
-    const all = total(this.#rounds);
-    this.#ratio = all.sent === 0 ? null : 1 - Math.sqrt(all.answered / all.sent);
+    const state = this.#state;
+    state.beganMs ??= nowMs;
+    state.sent += sent;
+    state.answered += answered;
+    if (nowMs - state.beganMs < roundMs) return;
+    state.rounds.push({ sent: state.sent, answered: state.answered });
+    state.sent = state.answered = 0;
+    state.beganMs = nowMs;
+    const before = state.rounds.slice(-roundsKept, -recentRounds);
+    const recent = state.rounds.slice(-recentRounds);
+    state.rounds = hasChanged(total(before), total(recent)) ? recent : [...before, ...recent];
+    const all = total(state.rounds);
+    state.ratio = all.sent === 0 ? null : 1 - Math.sqrt(all.answered / all.sent);
   }
 
   /** Forgets everything after an outage, which is no loss of single datagrams. */
   clear(): void {
-    this.restore({ rounds: [], sent: 0, answered: 0, beganMs: null, ratio: null });
+    this.#state = noLoss();
   }
 
   checkpoint() {
-    return {
-      rounds: this.#rounds,
-      sent: this.#sent,
-      answered: this.#answered,
-      beganMs: this.#beganMs,
-      ratio: this.#ratio,
-    };
+    return { ...this.#state };
   }
 
-  restore({ rounds, sent, answered, beganMs, ratio }: CheckpointOf<PacketLoss>): void {
-    this.#rounds = [...rounds];
-    this.#sent = sent;
-    this.#answered = answered;
-    this.#beganMs = beganMs;
-    this.#ratio = ratio;
+  restore(saved: CheckpointOf<PacketLoss>): void {
+    this.#state = { ...saved, rounds: [...saved.rounds] };
   }
 }

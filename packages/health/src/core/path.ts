@@ -2,7 +2,7 @@
 import type { CheckpointOf } from '@cluster/core';
 import type { HealthConfig } from '../config.ts';
 import { acknowledge, noBandwidth } from './bandwidth.ts';
-import { type LossRound, PacketLoss } from './packet-loss.ts';
+import { PacketLoss } from './packet-loss.ts';
 import type { PathFigures } from './path.machine.ts';
 import type { PathState, ReportedLink } from './link.ts';
 import { newRoute, type RouteFigures } from './routes.ts';
@@ -132,10 +132,6 @@ export class Path {
     this.averageMs = this.window.averageMs;
   }
 
-  addDatagrams(datagrams: LossRound, nowMs: number, { lossIntervalMs }: HealthConfig): void {
-    this.loss.add(datagrams, nowMs, lossIntervalMs);
-  }
-
   acknowledged(bytes: number, nowMs: number): void {
     this.#bandwidth = acknowledge(this.#bandwidth, bytes, nowMs);
   }
@@ -209,24 +205,15 @@ export class Path {
     };
   }
 
-  restore({
-    probe,
-    nextProbeMs,
-    outcomes,
-    failureRatio,
-    loss,
-    bandwidth,
-    route,
-    figures,
-  }: CheckpointOf<Path>): void {
-    this.probe = probe;
-    this.nextProbeMs = nextProbeMs;
-    this.failureRatio = failureRatio;
-    this.loss.restore(loss);
-    this.#bandwidth = bandwidth;
-    this.route = { ...route };
-    this.window.restore(outcomes);
+  restore(saved: CheckpointOf<Path>): void {
+    this.probe = saved.probe;
+    this.nextProbeMs = saved.nextProbeMs;
+    this.failureRatio = saved.failureRatio;
+    this.loss.restore(saved.loss);
+    this.#bandwidth = saved.bandwidth;
+    this.route = { ...saved.route };
+    this.window.restore(saved.outcomes);
     this.averageMs = this.window.averageMs;
-    this.#figures = { ...figures };
+    this.#figures = { ...saved.figures };
   }
 }

@@ -127,7 +127,6 @@ function deriveAll(table: EndpointTable, view: PickView): void {
 }
 
 export const adaptive: Strategy = {
-  name: 'adaptive',
   rate(table, { list, count }, view, costs) {
     const { config, nowMs, routers } = view;
     if (nowMs - table.best.atMs >= refreshMs) deriveAll(table, view);

@@ -2,7 +2,6 @@
 import type { Strategy } from '../strategy.ts';
 
 export const leastConnections: Strategy = {
-  name: 'least-connections',
   rate({ columns: { inFlight, weight } }, { list, count }, _view, costs) {
     for (let i = 0; i < count; i++) {
       const place = list[i] as number;

@@ -19,7 +19,6 @@ function hasRoom({ columns }: EndpointTable, place: number, { config, nowMs }: P
 }
 
 export const localityAware: Strategy = {
-  name: 'locality-aware',
   rate(table, { list, count }, view, costs) {
     const { inFlight, queue, queueAtMs, weight, tier } = table.columns;
     const { config, nowMs, routers } = view;

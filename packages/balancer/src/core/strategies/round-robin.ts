@@ -5,7 +5,6 @@
 import type { Strategy } from '../strategy.ts';
 
 export const roundRobin: Strategy = {
-  name: 'round-robin',
   rate({ columns: { turn } }, { list, count }, _view, costs) {
     for (let i = 0; i < count; i++) costs[i] = turn[list[i] as number] as number;
   },

@@ -5,7 +5,6 @@
 import type { Strategy } from '../strategy.ts';
 
 export const weightedRoundRobin: Strategy = {
-  name: 'weighted-round-robin',
   rate({ columns: { credit, weight } }, { list, count }, _view, costs) {
     for (let i = 0; i < count; i++) {
       const place = list[i] as number;
