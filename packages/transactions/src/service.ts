@@ -112,6 +112,9 @@ const statementSchema = callOptions({
 });
 const reasonSchema = z.looseObject({ reason: z.string().min(1) });
 
+const deadlineOf = (parts: TransactionParts, options: CallOptions): Deadline<TransactionsErrorCode> =>
+  new Deadline(transactionsError, parts.clock, options.timeoutMs ?? parts.timeoutMs, options.signal);
+
 /** Runs the whole of a transaction, with its repetitions. */
 type Around = <T>(work: () => Promise<T>) => Promise<T>;
 
@@ -141,10 +144,7 @@ export class Transactions implements TransactionManager {
   async begin(options: CallOptions = {}): Promise<Transaction> {
     check(callSchema, options, 'transactions.begin(options)');
     const parts = this.#parts('transactions.begin');
-    return this.#begin(
-      parts,
-      new Deadline(transactionsError, parts.clock, options.timeoutMs ?? parts.timeoutMs, options.signal),
-    );
+    return this.#begin(parts, deadlineOf(parts, options));
   }
 
   async run<T>(body: (transaction: Transaction) => Promise<T>, options: CallOptions = {}): Promise<T> {
@@ -156,12 +156,7 @@ export class Transactions implements TransactionManager {
       throw argumentError(invalid, 'transactions.run(body) must be a function', body);
     check(callSchema, options, 'transactions.run(options)');
     const parts = this.#parts('transactions.run');
-    const deadline = new Deadline(
-      transactionsError,
-      parts.clock,
-      options.timeoutMs ?? parts.timeoutMs,
-      options.signal,
-    );
+    const deadline = deadlineOf(parts, options);
     let place: ReturnType<RepeatLines['enter']> | null = null;
     let takesTurn = false;
     try {

@@ -18,20 +18,28 @@ export const renderTable = (columns: readonly string[], rows: readonly (readonly
     rows.map((row) => row.map(cell)),
   );
 
-/** Columns as wide as their longest value. */
+/** Columns as wide as their longest value, with a rule under their names. */
 export function table(columns: readonly string[], rows: readonly (readonly string[])[]): string {
-  const head = columns.map((name) => printable(name));
-  const body = rows.map((row) => row.map((value) => printable(value)));
-  const widths = head.map((name, i) =>
-    body.reduce((width, row) => Math.max(width, row[i]?.length ?? 0), name.length),
+  const { lines, rule } = align([columns, ...rows]);
+  return `${lines.toSpliced(1, 0, rule).join('\n')}\n`;
+}
+
+/** The rows as lines, in as many columns as the first one has. */
+export function align(rows: readonly (readonly string[])[]): {
+  readonly lines: string[];
+  readonly rule: string;
+} {
+  const shown = rows.map((row) => row.map((value) => printable(value)));
+  const widths = (shown[0] ?? []).map((_, i) =>
+    shown.reduce((width, row) => Math.max(width, row[i]?.length ?? 0), 0),
   );
-  const line = (row: readonly string[]): string =>
+  const lines = shown.map((row) =>
     row
       .map((value, i) => value.padEnd(widths[i] ?? 0))
       .join('  ')
-      .trimEnd();
-  const rule = widths.map((width) => '-'.repeat(width)).join('  ');
-  return `${[line(head), rule, ...body.map(line)].join('\n')}\n`;
+      .trimEnd(),
+  );
+  return { lines, rule: widths.map((width) => '-'.repeat(width)).join('  ') };
 }
 
 function cell(value: SqlValue): string {

@@ -3,9 +3,10 @@
  * another one is down. The leader lets a voter go when a majority of voters that are up to date stays, without it and without those that it
  * has let go before.
  */
-import { type Clock, decodeJson, encodeJson, onAbort } from '@cluster/core';
+import { type Clock, decodeJson, encodeJson } from '@cluster/core';
 import * as z from 'zod';
 import type { LogStatus, MemberView, MessengerComponent } from '../components.ts';
+import { Deadline } from '../deadline.ts';
 import { controlTypeIds } from '../messages/messages.ts';
 import { tagNames } from './node-info.ts';
 
@@ -115,7 +116,7 @@ export async function untilSpared(node: GoingNode, spareMs: number, signal?: Abo
       if (obstacle === null) return;
       onObstacle(obstacle);
     }
-    await pause(clock, Math.min(askAgainMs, endMs - clock.nowMs()), signal);
+    await new Deadline(clock, endMs - clock.nowMs(), signal).sleep(askAgainMs);
   }
 }
 
@@ -132,15 +133,3 @@ async function question(
     return code === 'TRANSPORT_UNKNOWN_TYPE' ? null : 'the leader did not answer';
   }
 }
-
-const pause = (clock: Clock, ms: number, signal: AbortSignal | undefined): Promise<void> =>
-  new Promise((resolve) => {
-    const timer = clock.setTimer(Math.max(0, ms), () => {
-      stop();
-      resolve();
-    });
-    const stop = onAbort(signal, () => {
-      timer.cancel();
-      resolve();
-    });
-  });

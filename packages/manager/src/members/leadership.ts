@@ -48,7 +48,6 @@ export class Leadership {
   readonly #assertOpen: (what: string) => void;
   /** Null where there is no log, and while the manager does not run. */
   readonly #log: () => LogComponent | null;
-  readonly #wallNow: () => number;
 
   readonly #logFailure: () => ClusterError | null;
 
@@ -65,7 +64,6 @@ export class Leadership {
     this.#assertOpen = assertOpen;
     this.#log = log;
     this.#logFailure = logFailure;
-    this.#wallNow = wallNow;
     this.#hub = new EventHub({
       capacity: eventQueue,
       onOverflow: (dropped) => ({ type: 'Overflow', dropped, at: wallNow() }),
@@ -152,11 +150,6 @@ export class Leadership {
   /** @internal */
   close(): void {
     this.#hub.close();
-  }
-
-  /** @internal */
-  now(): number {
-    return this.#wallNow();
   }
 }
 

@@ -1,6 +1,7 @@
 /** Asks a running node over the socket in its data folder. */
 import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
+import { text as textOf } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { type CallOptions, ClusterError, describeError, failureSchema } from '@cluster/core';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
@@ -25,9 +26,7 @@ interface NodeConversation {
  */
 export async function askRunning(dataDir: string, path: string, body?: object): Promise<string> {
   const { response } = await open(dataDir, path, body === undefined ? undefined : JSON.stringify(body));
-  let text = '';
-  response.setEncoding('utf8');
-  for await (const piece of response) text += String(piece);
+  const text = await textOf(response);
   // A probe says by its status what its text says, too.
   const isFailure =
     response.statusCode !== 200 && response.headers['content-type']?.includes('json') === true;

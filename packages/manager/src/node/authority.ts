@@ -4,7 +4,7 @@
  * `spiffe://<clusterName>/node/<nodeId>` or `spiffe://<clusterName>/client/<clientId>`.
  */
 import 'reflect-metadata';
-import { createPrivateKey, type KeyObject, webcrypto, X509Certificate } from 'node:crypto';
+import { createPrivateKey, KeyObject, webcrypto, X509Certificate } from 'node:crypto';
 import * as x509 from '@peculiar/x509';
 import { managerError } from '../errors.ts';
 
@@ -65,7 +65,7 @@ export async function createAuthority(options: AuthorityOptions = {}): Promise<C
     },
     webcrypto,
   );
-  return { cert: certificate.toString('pem'), key: await exportKey(keys.privateKey) };
+  return { cert: certificate.toString('pem'), key: exportKey(keys.privateKey) };
 }
 
 /** A certificate for a node: it may listen and dial. @throws ClusterError `MANAGER_CERTIFICATE_MISMATCH` for a bad id. */
@@ -131,7 +131,7 @@ async function issue(
     },
     webcrypto,
   );
-  return { ca: authority.cert, cert: certificate.toString('pem'), key: await exportKey(keys.privateKey) };
+  return { ca: authority.cert, cert: certificate.toString('pem'), key: exportKey(keys.privateKey) };
 }
 
 function readAuthority(pem: string | ArrayBuffer): x509.X509Certificate {
@@ -167,11 +167,8 @@ function validity(
   };
 }
 
-async function exportKey(key: webcrypto.CryptoKey): Promise<string> {
-  const der = Buffer.from(await webcrypto.subtle.exportKey('pkcs8', key));
-  const lines = der.toString('base64').match(/.{1,64}/g) ?? [];
-  return `-----BEGIN PRIVATE KEY-----\n${lines.join('\n')}\n-----END PRIVATE KEY-----\n`;
-}
+const exportKey = (key: webcrypto.CryptoKey): string =>
+  KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString();
 
 /** Finds the certificate of the authority in a file with several, e.g. with the root of an intermediate, or with its successor. */
 function certificateOf(pem: string, secret: KeyObject): x509.X509Certificate {

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { open, rm } from 'node:fs/promises';
 import { createConnection, createServer, type Socket } from 'node:net';
 import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { renameDurably } from '@cluster/core/node';
 import { asClusterError, managerError } from '../errors.ts';
@@ -86,27 +87,20 @@ export async function* backupOfRunning(dataDir: string): AsyncGenerator<Uint8Arr
   });
   const socket = createConnection(path);
   try {
-    const chunks = (socket as AsyncIterable<Buffer>)[Symbol.asyncIterator]();
+    const chunks = socket[Symbol.asyncIterator]() as AsyncIterableIterator<Buffer>;
     const first = await chunks.next().catch((cause: unknown) => {
       throw managerError('MANAGER_BACKUP_FAILED', `No node runs on ${dataDir}.`, { cause });
     });
-    if (first.done === true || first.value[0] !== answers.bytes)
-      throw managerError(
-        'MANAGER_BACKUP_FAILED',
-        await errorTextOf(first.done === true ? null : first.value, chunks),
-      );
+    if (first.done === true) throw managerError('MANAGER_BACKUP_FAILED', 'The node ended the connection.');
+    if (first.value[0] !== answers.bytes) {
+      const text = Buffer.concat([first.value.subarray(1), await buffer(chunks)]).toString('utf8');
+      throw managerError('MANAGER_BACKUP_FAILED', text);
+    }
     yield first.value.subarray(1);
-    for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) yield next.value;
+    yield* chunks;
   } finally {
     // If the reader stops early, e.g. because its disk is full, the node must stop too.
     socket.destroy();
     await folder?.close();
   }
-}
-
-async function errorTextOf(first: Buffer | null, chunks: AsyncIterator<Buffer>): Promise<string> {
-  if (first === null) return 'The node ended the connection.';
-  const parts = [first.subarray(1)];
-  for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) parts.push(next.value);
-  return Buffer.concat(parts).toString('utf8');
 }

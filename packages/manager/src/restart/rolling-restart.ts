@@ -38,6 +38,7 @@ import {
   returnObstacle,
   type Situation,
 } from './preflight.ts';
+import { progressOf } from './progress.ts';
 import { RollingRestartCore, type RollingRestartEffect } from './rolling-restart-core.ts';
 
 /** What a rolling restart needs from outside. */
@@ -405,8 +406,7 @@ export class RollingRestart {
   }
 
   #report(step: RestartProgress['step']): void {
-    const { node, done, order } = (this.#record as Held<RestartRecord>).value;
-    this.#plan.onProgress({ step, nodeId: node, done, left: order.filter((id) => !done.includes(id)) });
+    this.#plan.onProgress({ ...progressOf((this.#record as Held<RestartRecord>).value), step });
   }
 
   #end(outcome: Parameters<Done<void>>[0]): void {

@@ -3,6 +3,7 @@ import type { NodePath, PathMatrix } from '@cluster/manager';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { connect, type RemoteOptions } from '../remote.ts';
+import { align } from '../table.ts';
 
 interface Options extends RemoteOptions {
   readonly json?: boolean;
@@ -33,21 +34,13 @@ export const pathsCommand: MakeCommand = ({ out }, done) =>
 /** A row for each node, a column for each peer. */
 export function matrixText({ nodes, paths, missing, oneWay, silent }: PathMatrix): string {
   const cells = new Map(paths.map((path) => [`${path.from} ${path.peer}`, cellOf(path)]));
-  // Each is what a node says.
-  const rows = [
+  const { lines } = align([
     ['from \\ to', ...nodes],
     ...nodes.map((from) => [
       from,
       ...nodes.map((to) => (from === to ? '·' : (cells.get(`${from} ${to}`) ?? '-'))),
     ]),
-  ].map((row) => row.map((cell) => printable(cell)));
-  const widths = rows[0]?.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0))) ?? [];
-  const lines = rows.map((row) =>
-    row
-      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-      .join('  ')
-      .trimEnd(),
-  );
+  ]);
   const pair = (arrow: string, all: PathMatrix['missing']): string =>
     printable(all.map(({ from, to }) => `${from} ${arrow} ${to}`).join(', '));
   if (missing.length > 0) lines.push('', `do not reach each other: ${pair('–', missing)}`);
