@@ -8,19 +8,14 @@ const sizeMin = 1024;
 /** A full table is searched for idle sessions at most once in this share of `idleMs`. */
 const searchShare = 0.01;
 
-interface Columns {
-  readonly low: Uint32Array;
-  readonly high: Uint32Array;
-  /** Number of the node's name, from 1; 0 = the entry is free. */
-  readonly node: Uint16Array;
-  /** When the session was last used, in seconds. */
-  readonly usedS: Uint32Array;
-}
+type Columns = Readonly<ReturnType<typeof makeColumns>>;
 
-const makeColumns = (size: number): Columns => ({
+const makeColumns = (size: number) => ({
   low: new Uint32Array(size),
   high: new Uint32Array(size),
+  /** Number of the node's name, from 1; 0 = the entry is free. */
   node: new Uint16Array(size),
+  /** When the session was last used, in seconds. */
   usedS: new Uint32Array(size),
 });
 

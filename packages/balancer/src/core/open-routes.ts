@@ -16,25 +16,16 @@ export const placeIn = (id: number): number => id % placeSpan;
 export const usesIn = (id: number): number => Math.floor(id / placeSpan);
 export const routeId = (place: number, uses: number): number => uses * placeSpan + place;
 
-interface Columns {
-  readonly endpoint: Int32Array;
-  readonly openedAtMs: Float64Array;
-  readonly uses: Int32Array;
-  /** The next older and younger route; of a free place, `younger` is the next free one. */
-  readonly older: Int32Array;
-  readonly younger: Int32Array;
-  /** The number of its statement, 0 = none, who chose the endpoint, and how long the answer should take. */
-  readonly statement: Int32Array;
-  readonly side: Int32Array;
-  readonly expectedMs: Float64Array;
-}
+type Columns = Readonly<ReturnType<typeof makeColumns>>;
 
-const makeColumns = (size: number): Columns => ({
+const makeColumns = (size: number) => ({
   endpoint: new Int32Array(size).fill(none),
   openedAtMs: new Float64Array(size),
   uses: new Int32Array(size),
+  /** The next older and younger route; of a free place, `younger` is the next free one. */
   older: new Int32Array(size),
   younger: new Int32Array(size),
+  /** The number of its statement, 0 = none, who chose the endpoint, and how long the answer should take. */
   statement: new Int32Array(size),
   side: new Int32Array(size),
   expectedMs: new Float64Array(size),

@@ -34,13 +34,9 @@ const pauseMs = 10_000;
 const logAlpha = 0.005;
 const logRiseMax = Math.log(4);
 
-interface Answers {
-  count: number;
-  mean: number;
-  squares: number;
-}
+type Answers = ReturnType<typeof noAnswers>;
 
-const noAnswers = (): Answers => ({ count: 0, mean: 0, squares: 0 });
+const noAnswers = () => ({ count: 0, mean: 0, squares: 0 });
 
 export interface TrialState {
   readonly mode: 'shadow' | 'trial' | 'on';

@@ -56,15 +56,6 @@ export interface PathQuality {
 // RFC 3550 smooths jitter by a sixteenth.
 const jitterAlpha = 1 / 16;
 
-interface Smoothed {
-  lastMs: number | null;
-  smoothedMs: number | null;
-  jitterMs: number;
-  smoothedLoss: number;
-  answeredInRow: number;
-  lostInRow: number;
-}
-
 /** The states of the machines of a path. */
 export interface PathStates {
   readonly path: PathState;
@@ -85,9 +76,9 @@ export class Path {
   readonly loss = new PacketLoss();
   route: RouteFigures = newRoute();
   #bandwidth = noBandwidth;
-  #figures: Smoothed = {
-    lastMs: null,
-    smoothedMs: null,
+  #figures = {
+    lastMs: null as number | null,
+    smoothedMs: null as number | null,
     jitterMs: 0,
     smoothedLoss: 0,
     answeredInRow: 0,

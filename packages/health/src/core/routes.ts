@@ -50,22 +50,16 @@ interface PeerReport {
   readonly links: ReadonlyMap<string, ReportedLink>;
 }
 
-export interface RouteFigures {
-  /** The relay in use, or else the best known one. */
-  relay: string | null;
-  savesMs: number;
-  /** How many judgements in a row found so. */
-  betterInRow: number;
-  pointlessInRow: number;
-  /** The direct path was down. When it works again, a pointless relay is dropped at once. */
-  wasDead: boolean;
-}
+export type RouteFigures = ReturnType<typeof newRoute>;
 
-export const newRoute = (): RouteFigures => ({
-  relay: null,
+export const newRoute = () => ({
+  /** The relay in use, or else the best known one. */
+  relay: null as string | null,
   savesMs: 0,
+  /** How many judgements in a row found so. */
   betterInRow: 0,
   pointlessInRow: 0,
+  /** The direct path was down. When it works again, a pointless relay is dropped at once. */
   wasDead: false,
 });
 
