@@ -7,16 +7,9 @@
 import { type Address, parseConfig } from '@cluster/core';
 import * as z from 'zod';
 import { bytes, decimal, ms, whole } from './settings.ts';
-import {
-  encodeTags,
-  hostBytes,
-  isWithin,
-  metaBytesMax,
-  metadataTag,
-  metadataTagValue,
-  parseNetwork,
-  type Tags,
-} from './wire.ts';
+import { hostBytes } from './wire/addresses.ts';
+import { encodeTags, metaBytesMax, metadataTag, metadataTagValue, type Tags } from './wire/meta.ts';
+import { isWithin, parseNetwork } from './wire/networks.ts';
 
 const day = 24 * 60 * 60 * 1000;
 

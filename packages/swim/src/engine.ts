@@ -51,7 +51,10 @@ import { swimMetrics } from './metrics.ts';
 import type { SwimPorts } from './ports.ts';
 import type { QueryRequest } from './serf/messages.ts';
 import type { Coordinate } from './serf/vivaldi.ts';
-import { encodeStreamUser, envelopeBytes, isOurs, type Tags } from './wire.ts';
+import { isOurs } from './wire/former-version.ts';
+import type { Tags } from './wire/meta.ts';
+import { envelopeBytes } from './wire/packet.ts';
+import { encodeStreamUser } from './wire/stream.ts';
 
 /** A member as an API of callbacks, with its core, sockets and files. */
 export class SwimEngine {

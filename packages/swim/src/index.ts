@@ -75,5 +75,6 @@ export {
   type RosterPort,
 } from './quorum/roster.ts';
 export type { Strategy } from './quorum/strategy.ts';
-export { parseAddress, type Tags } from './wire.ts';
+export { parseAddress } from './wire/addresses.ts';
+export type { Tags } from './wire/meta.ts';
 export * from './deprecated.ts';

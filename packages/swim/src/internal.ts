@@ -21,13 +21,7 @@ export type { QuorumEffect, QuorumInput } from './quorum/quorum-effects.ts';
 export { stabilityWindowMs } from './quorum/stability.ts';
 export type { SerfEffect, SerfInput } from './serf/effects.ts';
 export { SerfCore, type SerfOptions } from './serf/serf-core.ts';
-export {
-  decodeMetadata,
-  decodePacket,
-  decodeTags,
-  encodeMessage,
-  encodeMetadata,
-  encodePacket,
-  encodeTags,
-  isMetadata,
-} from './wire.ts';
+export { encodeMessage } from './wire/messages.ts';
+export { decodeTags, encodeTags } from './wire/meta.ts';
+export { decodeMetadata, encodeMetadata, isMetadata } from './wire/metadata.ts';
+export { decodePacket, encodePacket } from './wire/packet.ts';

@@ -17,7 +17,9 @@ import { QuorumEngine } from './quorum/quorum-engine.ts';
 import type { QuorumPorts } from './quorum/quorum-ports.ts';
 import type { Coordinate } from './serf/vivaldi.ts';
 import type { QueryFilter } from './serf/messages.ts';
-import { decodeKeyAnswer, encodeKeyRequest, parseAddress, type Tags } from './wire.ts';
+import { parseAddress } from './wire/addresses.ts';
+import type { Tags } from './wire/meta.ts';
+import { decodeKeyAnswer, encodeKeyRequest } from './wire/serf.ts';
 
 /** Options of a call that can be cancelled. */
 export interface Cancellable {

@@ -2,7 +2,10 @@
 import type { Candidate, SwimConfigInput } from '@cluster/swim';
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../src/core/messages.ts';
-import { encodeMessage, encodePushPull, encodeSerf, isWithin, parseNetwork } from '../src/wire.ts';
+import { encodeMessage } from '../src/wire/messages.ts';
+import { isWithin, parseNetwork } from '../src/wire/networks.ts';
+import { encodeSerf } from '../src/wire/serf.ts';
+import { encodePushPull } from '../src/wire/stream.ts';
 import { alive, peer, vsn } from './core-rig.ts';
 import { Pool } from './pool.ts';
 

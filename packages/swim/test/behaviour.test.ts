@@ -1,7 +1,8 @@
 /** What memberlist promises of membership, and what we add, each as a sentence; a core driven by hand, no network. */
 import { describe, expect, it } from 'vitest';
 import type { Message, PeerRecord } from '../src/core/messages.ts';
-import { encodeMessage, encodeTags } from '../src/wire.ts';
+import { encodeMessage } from '../src/wire/messages.ts';
+import { encodeTags } from '../src/wire/meta.ts';
 import { addressOf, alive, CoreRig, dead, killed, noBytes, peer, suspect, vsn } from './core-rig.ts';
 
 const others = ['a', 'b', 'c', 'd'];

@@ -2,17 +2,11 @@
 import { Prng } from '@cluster/core';
 import { parseSwimConfig } from '@cluster/swim';
 import { describe, expect, it } from 'vitest';
-import {
-  decodePacket,
-  encodeMessage,
-  encodePacket,
-  encodePushPull,
-  sealStream,
-  StreamDecoder,
-} from '../src/wire.ts';
 import { deflateLzw } from '../src/wire/lzw-encode.ts';
 import { inflateLzw } from '../src/wire/lzw.ts';
-import { compressed } from '../src/wire/packet.ts';
+import { encodeMessage } from '../src/wire/messages.ts';
+import { compressed, decodePacket, encodePacket } from '../src/wire/packet.ts';
+import { encodePushPull, sealStream, StreamDecoder } from '../src/wire/stream.ts';
 import { alive, noBytes, peer } from './core-rig.ts';
 
 const options = {

@@ -3,7 +3,7 @@ import type { Sink, TimerEffect, TimerInput } from '@cluster/core';
 import { parseSwimConfig, type SwimConfigInput } from '@cluster/swim';
 import { SwimCore, type SwimEffect, type SwimInput } from '@cluster/swim/internal';
 import type { Alive, Dead, Message, PeerRecord, Suspect } from '../src/core/messages.ts';
-import { encodeMessage } from '../src/wire.ts';
+import { encodeMessage } from '../src/wire/messages.ts';
 
 export const noBytes = new Uint8Array(0);
 export const vsn = Uint8Array.of(1, 5, 2, 2, 5, 5);

@@ -3,15 +3,9 @@ import { Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import type { Message, Ping } from '../src/core/messages.ts';
 import { keyring } from '../src/node/keyring.ts';
-import {
-  decodePacket,
-  encodeMessage,
-  encodePacket,
-  encodePushPull,
-  sealStream,
-  StreamDecoder,
-  type StreamOptions,
-} from '../src/wire.ts';
+import { encodeMessage } from '../src/wire/messages.ts';
+import { decodePacket, encodePacket } from '../src/wire/packet.ts';
+import { encodePushPull, sealStream, StreamDecoder, type StreamOptions } from '../src/wire/stream.ts';
 import { addressOf, alive, CoreRig, dead, noBytes, peer, suspect } from './core-rig.ts';
 
 const plain: StreamOptions = {

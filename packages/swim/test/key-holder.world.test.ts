@@ -4,7 +4,10 @@
  */
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../src/core/messages.ts';
-import { decodePacket, encodeMessage, encodeSerf, encodeTags, type Tags } from '../src/wire.ts';
+import { encodeMessage } from '../src/wire/messages.ts';
+import { encodeTags, type Tags } from '../src/wire/meta.ts';
+import { decodePacket } from '../src/wire/packet.ts';
+import { encodeSerf } from '../src/wire/serf.ts';
 import { alive, dead, noBytes, suspect, vsn } from './core-rig.ts';
 import { Pool } from './pool.ts';
 

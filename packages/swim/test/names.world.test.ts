@@ -1,6 +1,6 @@
 /** Who is let in, and who keeps a name, in the simulated world. */
 import { describe, expect, it } from 'vitest';
-import { decodeNameAnswer, encodeNameAnswer } from '../src/wire.ts';
+import { decodeNameAnswer, encodeNameAnswer } from '../src/wire/serf.ts';
 import { Pool } from './pool.ts';
 
 function pooled(names: readonly string[], seed: number): Pool {

@@ -6,20 +6,13 @@ import { createCipheriv } from 'node:crypto';
 import { keyring } from '@cluster/swim/node';
 import { describe, expect, it } from 'vitest';
 import type { PeerRecord } from '../src/core/messages.ts';
-import {
-  encodeMessage,
-  encodePushPull,
-  encodeSerf,
-  encodeSerfState,
-  encodeStreamUser,
-  encodeTags,
-  hostBytes,
-  metadataTag,
-  metadataTagValue,
-} from '../src/wire.ts';
+import { hostBytes } from '../src/wire/addresses.ts';
+import { encodeMessage } from '../src/wire/messages.ts';
+import { encodeTags, metadataTag, metadataTagValue } from '../src/wire/meta.ts';
 import { Writer } from '../src/wire/msgpack.ts';
 import { splitLabel } from '../src/wire/packet.ts';
-import { StreamDecoder } from '../src/wire/stream.ts';
+import { encodeSerf, encodeSerfState } from '../src/wire/serf.ts';
+import { encodePushPull, encodeStreamUser, StreamDecoder } from '../src/wire/stream.ts';
 import { alive, CoreRig, noBytes, peer, vsn } from './core-rig.ts';
 import { Pool } from './pool.ts';
 

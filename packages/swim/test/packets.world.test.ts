@@ -4,7 +4,7 @@ import type { NodePorts } from '@cluster/sim';
 import type { SwimPorts } from '@cluster/swim';
 import { keyring } from '@cluster/swim/node';
 import { describe, expect, it } from 'vitest';
-import { decodePacket } from '../src/wire.ts';
+import { decodePacket } from '../src/wire/packet.ts';
 import { alive, CoreRig, noBytes } from './core-rig.ts';
 import { Pool } from './pool.ts';
 

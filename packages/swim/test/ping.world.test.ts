@@ -3,7 +3,7 @@ import type { Outcome } from '@cluster/core';
 import type { PingTrain } from '@cluster/swim';
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../src/core/messages.ts';
-import { decodePacket } from '../src/wire.ts';
+import { decodePacket } from '../src/wire/packet.ts';
 import { noBytes } from './core-rig.ts';
 import { Pool } from './pool.ts';
 import { PathPings } from '../src/engine/path-pings.ts';

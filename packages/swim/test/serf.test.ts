@@ -10,6 +10,7 @@ import { keyring } from '../src/node/keyring.ts';
 import type { QueryMessage, SerfMessage, SerfState } from '../src/serf/messages.ts';
 import { distance, isValid, origin, Vivaldi } from '../src/serf/vivaldi.ts';
 import { compilePattern } from '../src/serf/pattern.ts';
+import { Writer } from '../src/wire/msgpack.ts';
 import {
   decodeCoordinate,
   decodeSerf,
@@ -17,8 +18,7 @@ import {
   encodeCoordinate,
   encodeSerf,
   encodeSerfState,
-} from '../src/wire.ts';
-import { Writer } from '../src/wire/msgpack.ts';
+} from '../src/wire/serf.ts';
 import { CoreRig } from './core-rig.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -10,7 +10,7 @@ import { SwimCore } from '@cluster/swim/internal';
 import { keyring, startDatacenter, startSwim } from '@cluster/swim/node';
 import { until } from '@cluster/sim/testing';
 import { afterEach, describe, expect, it } from 'vitest';
-import { encodeMessage } from '../src/wire.ts';
+import { encodeMessage } from '../src/wire/messages.ts';
 
 const running: Swim[] = [];
 const folders: string[] = [];

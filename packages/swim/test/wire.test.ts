@@ -1,21 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import type { Message, PushPull } from '../src/core/messages.ts';
 import type { PacketCipher } from '../src/ports.ts';
+import { crc32 } from '../src/wire/crc32.ts';
+import { inflateLzw } from '../src/wire/lzw.ts';
+import { decodeMessage, encodeMessage } from '../src/wire/messages.ts';
+import { decodeTags, encodeTags } from '../src/wire/meta.ts';
+import { decodePacket, encodePacket } from '../src/wire/packet.ts';
 import {
-  decodeMessage,
-  decodePacket,
-  decodeTags,
-  encodeMessage,
-  encodePacket,
   encodePushPull,
   encodeStreamError,
-  encodeTags,
   sealStream,
   StreamDecoder,
   type StreamOptions,
-} from '../src/wire.ts';
-import { crc32 } from '../src/wire/crc32.ts';
-import { inflateLzw } from '../src/wire/lzw.ts';
+} from '../src/wire/stream.ts';
 import { alive, dead, noBytes, peer, suspect, vsn } from './core-rig.ts';
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');

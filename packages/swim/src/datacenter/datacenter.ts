@@ -4,7 +4,8 @@ import { calls } from '../arguments.ts';
 import type { Member } from '../member.ts';
 import type { SwimPorts } from '../ports.ts';
 import { type Cancellable, Swim } from '../swim.ts';
-import { parseAddress, type Tags } from '../wire.ts';
+import { parseAddress } from '../wire/addresses.ts';
+import type { Tags } from '../wire/meta.ts';
 import {
   type DatacenterConfig,
   type DatacenterConfigInput,

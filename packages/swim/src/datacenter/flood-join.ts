@@ -14,7 +14,7 @@ import {
   type TimerHandle,
 } from '@cluster/core';
 import type { Member } from '../member.ts';
-import { parseAddress } from '../wire.ts';
+import { parseAddress } from '../wire/addresses.ts';
 
 /** The part of a pool that `FloodJoin` uses. `SwimEngine` implements it. */
 export interface FloodPool {

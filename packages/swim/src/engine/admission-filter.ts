@@ -9,7 +9,9 @@ import { type Address, describeError, type Logger } from '@cluster/core';
 import type { SwimConfig } from '../config.ts';
 import type { Message, PeerRecord, PushPull, RejectReason } from '../core/messages.ts';
 import type { Admission, Candidate } from '../ports.ts';
-import { type DecodedPacket, decodeTags, isWithin, type Network, parseNetwork } from '../wire.ts';
+import { decodeTags } from '../wire/meta.ts';
+import { isWithin, type Network, parseNetwork } from '../wire/networks.ts';
+import type { DecodedPacket } from '../wire/packet.ts';
 
 export interface FilteredExchange {
   /** Null when the application vetoed the whole exchange. */

@@ -5,7 +5,7 @@ import type { SwimInput } from '../core/effects.ts';
 import type { Member } from '../member.ts';
 import type { SwimMetrics } from '../metrics.ts';
 import type { SwimPorts } from '../ports.ts';
-import type { StreamOptions } from '../wire.ts';
+import type { StreamOptions } from '../wire/stream.ts';
 import type { AdmissionFilter } from './admission-filter.ts';
 import type { GossipKeys } from './gossip-keys.ts';
 

@@ -5,7 +5,7 @@ import type { SwimCore } from '../core/swim-core.ts';
 import { describeFailures, hasLeft, isSuspicious, joinAborted, joinBusy, joinFailed } from '../errors.ts';
 import type { MemberHappening } from '../member.ts';
 import type { SwimDelegate } from '../ports.ts';
-import { isMetadata } from '../wire.ts';
+import { isMetadata } from '../wire/metadata.ts';
 import type { EngineContext } from './engine-context.ts';
 import type { MetadataLayer } from './metadata-layer.ts';
 import type { OpenCalls } from './open-calls.ts';

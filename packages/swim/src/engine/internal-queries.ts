@@ -1,6 +1,6 @@
 /** Answers Serf's internal queries, whose names begin with `_serf_`. Serf's command line sends them to every member. */
 import type { Member, MemberState } from '../member.ts';
-import { decodeKeyRequest, encodeKeyAnswer, encodeNameAnswer, type KeyAnswer } from '../wire.ts';
+import { decodeKeyRequest, encodeKeyAnswer, encodeNameAnswer, type KeyAnswer } from '../wire/serf.ts';
 import type { GossipKeys, KeyChange } from './gossip-keys.ts';
 
 export interface InternalQueriesOptions {

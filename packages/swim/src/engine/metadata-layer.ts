@@ -6,7 +6,8 @@ import type { MetadataEffect, MetadataInput } from '../metadata/effects.ts';
 import { MetadataCore } from '../metadata/metadata-core.ts';
 import type { OwnerMap } from '../metadata/owner-map.ts';
 import { textBytes } from '../metadata/owner-map.ts';
-import { decodeMetadata, encodeMetadata, envelopeBytes } from '../wire.ts';
+import { decodeMetadata, encodeMetadata } from '../wire/metadata.ts';
+import { envelopeBytes } from '../wire/packet.ts';
 import type { EngineContext } from './engine-context.ts';
 
 /** A change of one key in a member's map. */

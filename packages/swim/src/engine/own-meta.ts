@@ -1,7 +1,8 @@
 /** This member's tags as the encoded Meta that it spreads. */
 import { type SwimConfig, tagsOf } from '../config.ts';
 import { tagReserved, tagsTooLarge } from '../errors.ts';
-import { encodeTags, metaBytesMax, metadataTag, sharedBytes, type Tags } from '../wire.ts';
+import { sharedBytes } from '../wire/messages.ts';
+import { encodeTags, metaBytesMax, metadataTag, type Tags } from '../wire/meta.ts';
 
 /** @throws ClusterError `SWIM_TAG_RESERVED` or `SWIM_TAGS_TOO_LARGE`. */
 export function ownMeta(config: SwimConfig, tags: Tags): Uint8Array {

@@ -5,14 +5,10 @@ import type { SwimInput } from '../core/effects.ts';
 import type { Claim, Message, User } from '../core/messages.ts';
 import { cipherMissing } from '../errors.ts';
 import type { PacketCipher } from '../ports.ts';
-import {
-  decodePacket,
-  dialable,
-  encodeMessage,
-  encodePacket,
-  userBytes,
-  type StreamOptions,
-} from '../wire.ts';
+import { dialable } from '../wire/addresses.ts';
+import { encodeMessage, userBytes } from '../wire/messages.ts';
+import { decodePacket, encodePacket } from '../wire/packet.ts';
+import type { StreamOptions } from '../wire/stream.ts';
 import type { EngineContext } from './engine-context.ts';
 
 /**

@@ -8,7 +8,7 @@
  */
 import type { Address, Clock, Done, TimerHandle } from '@cluster/core';
 import type { Ack, Message, Ping, PingSource } from '../core/messages.ts';
-import { nameBytesMax } from '../wire.ts';
+import { nameBytesMax } from '../wire/messages.ts';
 
 /** The result of a train of pings. */
 export interface PingTrain {

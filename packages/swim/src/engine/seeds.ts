@@ -3,7 +3,7 @@ import { type Address, type ClusterError, type Task, wait } from '@cluster/core'
 import type { SeedFailure } from '../core/effects.ts';
 import { seedFailureCode } from '../errors.ts';
 import type { SwimPorts } from '../ports.ts';
-import { hostBytes } from '../wire.ts';
+import { hostBytes } from '../wire/addresses.ts';
 import type { AdmissionFilter } from './admission-filter.ts';
 
 export interface ResolvedSeeds {

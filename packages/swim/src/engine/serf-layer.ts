@@ -8,17 +8,17 @@ import { refusedFilter } from '../serf/filters.ts';
 import type { QueryMessage, QueryRequest } from '../serf/messages.ts';
 import { SerfCore } from '../serf/serf-core.ts';
 import { type Coordinate, distance } from '../serf/vivaldi.ts';
+import { dialable } from '../wire/addresses.ts';
+import type { Tags } from '../wire/meta.ts';
 import {
   decodeCoordinate,
   decodeNameAnswer,
   decodeSerf,
   decodeSerfState,
-  dialable,
   encodeCoordinate,
   encodeSerf,
   encodeSerfState,
-  type Tags,
-} from '../wire.ts';
+} from '../wire/serf.ts';
 import type { EngineContext } from './engine-context.ts';
 import { InternalQueries } from './internal-queries.ts';
 import { LogOnce } from './log-once.ts';

@@ -7,20 +7,19 @@ import type { SeedFailure, SwimEffect } from '../core/effects.ts';
 import { noBytes, type PeerRecord, type Ping, type PushPull, type RejectReason } from '../core/messages.ts';
 import { seedFailureCode } from '../errors.ts';
 import type { SwimDelegate } from '../ports.ts';
-import type { EngineContext } from './engine-context.ts';
-import { LogOnce } from './log-once.ts';
+import { dialable } from '../wire/addresses.ts';
+import { expectsLabel } from '../wire/former-version.ts';
+import { encodeMessage, nameBytesMax } from '../wire/messages.ts';
 import {
-  dialable,
-  encodeMessage,
   encodePushPull,
   encodeStreamError,
-  expectsLabel,
-  nameBytesMax,
   sealAnswer,
   sealStream,
   StreamDecoder,
   type StreamMessage,
-} from '../wire.ts';
+} from '../wire/stream.ts';
+import type { EngineContext } from './engine-context.ts';
+import { LogOnce } from './log-once.ts';
 
 export interface StreamsOptions extends EngineContext {
   readonly delegate: SwimDelegate | undefined;

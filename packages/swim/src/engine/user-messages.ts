@@ -4,7 +4,8 @@
  */
 import type { Address } from '@cluster/core';
 import { delegateMissing, notRunning, tooLargeToSpread } from '../errors.ts';
-import { envelopeBytes, userBytes } from '../wire.ts';
+import { userBytes } from '../wire/messages.ts';
+import { envelopeBytes } from '../wire/packet.ts';
 import type { EngineContext } from './engine-context.ts';
 
 // A compound message has a type and a count, and the length of its only part.

@@ -1,7 +1,7 @@
 /** Converts the core's records to the `Member` objects of the API. The tags of each Meta are decoded once. */
 import type { MemberRecord } from '../core/effects.ts';
 import type { Member, MemberState } from '../member.ts';
-import { decodeTags, metadataTag, metadataTagValue, type Tags } from '../wire.ts';
+import { decodeTags, metadataTag, metadataTagValue, type Tags } from '../wire/meta.ts';
 
 const states: Readonly<Record<MemberRecord['state'], MemberState>> = {
   alive: 'Alive',
