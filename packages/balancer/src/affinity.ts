@@ -8,8 +8,6 @@ const sizeMin = 1024;
 /** A full table is searched for idle sessions at most once in this share of `idleMs`. */
 const searchShare = 0.01;
 
-type Columns = Readonly<ReturnType<typeof makeColumns>>;
-
 const makeColumns = (size: number) => ({
   low: new Uint32Array(size),
   high: new Uint32Array(size),

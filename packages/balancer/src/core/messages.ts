@@ -1,7 +1,7 @@
 /** The inputs and effects of the core: plain data, so that all of it can be recorded and replayed. */
 import type { StrategyName } from '../config.ts';
 import type { EndpointInput, LoadReport } from './endpoint.ts';
-import type { Ejection } from './endpoint.machine.ts';
+import type { EjectionCause } from './endpoint.machine.ts';
 import type { Explanation, RouteReason } from './explanation.ts';
 
 /** What a query leaves to choose from. */
@@ -56,7 +56,13 @@ export type BalancerInput =
 
 /** A change of an endpoint's mode, or a refused change. */
 export type EndpointChange =
-  | ({ readonly type: 'Ejected'; readonly nodeId: string } & Ejection)
+  | {
+      readonly type: 'Ejected';
+      readonly nodeId: string;
+      readonly cause: EjectionCause;
+      readonly ejection: number;
+      readonly ejectionMs: number;
+    }
   | { readonly type: 'EjectionRefused'; readonly nodeId: string }
   | { readonly type: 'Probing'; readonly nodeId: string }
   | { readonly type: 'Restored'; readonly nodeId: string }
