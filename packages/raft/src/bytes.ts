@@ -38,6 +38,11 @@ export class ByteWriter {
     this.#length = 0;
   }
 
+  /** Takes the next bytes as they are: what was written there before the last reset. */
+  skip(count: number): void {
+    this.#advance(count);
+  }
+
   u8(value: number): void {
     // The position has to be computed first, because making room may replace the buffer and its view.
     const at = this.#advance(1);
@@ -57,8 +62,9 @@ export class ByteWriter {
   /** Writes a non-negative integer of up to 52 bits in eight bytes. */
   u64(value: number): void {
     const at = this.#advance(8);
-    this.#view.setUint32(at, value % 0x1_0000_0000, true);
-    this.#view.setUint32(at + 4, Math.floor(value / 0x1_0000_0000), true);
+    // Each keeps the lowest 32 bits of the whole part.
+    this.#view.setUint32(at, value, true);
+    this.#view.setUint32(at + 4, value / 0x1_0000_0000, true);
   }
 
   raw(bytes: Uint8Array): void {
@@ -83,8 +89,8 @@ export class ByteWriter {
   align(step: number): void {
     const rest = this.#length % step;
     if (rest === 0) return;
-    const at = this.#advance(step - rest);
-    this.#bytes.fill(0, at, at + step - rest);
+    // A call of `fill` takes longer than these few bytes.
+    for (let at = this.#advance(step - rest); at < this.#length; at++) this.#bytes[at] = 0;
   }
 
   /** Overwrites four bytes that were written before. */
@@ -120,8 +126,8 @@ export const u32At = (bytes: Uint8Array, at: number): number =>
  * a decoder can read all fields without checking each, and check `failed` once at the end.
  */
 export class ByteReader {
-  readonly #bytes: Uint8Array;
-  readonly #lends: boolean;
+  #bytes: Uint8Array;
+  #lends: boolean;
   #at = 0;
   #failed = false;
 
@@ -144,6 +150,13 @@ export class ByteReader {
 
   get at(): number {
     return this.#at;
+  }
+
+  /** Copies the bytes once, so that many blobs need no copy of their own. They are views of that copy. */
+  copyOnce(): void {
+    // `slice` of a Buffer would not copy.
+    if (!this.#lends) this.#bytes = new Uint8Array(this.#bytes);
+    this.#lends = true;
   }
 
   fail(): void {
@@ -188,7 +201,8 @@ export class ByteReader {
     if (!this.#has(length)) return new Uint8Array(0);
     this.#at += length;
     const start = this.#at - length;
-    return this.#lends ? this.#bytes.subarray(start, this.#at) : this.#bytes.slice(start, this.#at);
+    const view = this.#bytes.subarray(start, this.#at);
+    return this.#lends ? view : new Uint8Array(view);
   }
 
   name(): string {

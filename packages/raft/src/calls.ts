@@ -89,9 +89,10 @@ export class Calls {
       return refuse(done, errors.tooManyPending(config.groupId));
     }
     const ref = ++this.#refs;
-    const kind = draft.session === null ? 'command' : 'sessionCommand';
-    this.#waiting.set(ref, { done, kind, startedMs: clock.nowMs() });
-    this.#queue.push({ ref, timeoutMs: timeoutMs ?? config.proposalTimeoutMs, ...draft });
+    const { kind, session, command } = draft;
+    const startedMs = clock.nowMs();
+    this.#waiting.set(ref, { done, kind: session === null ? 'command' : 'sessionCommand', startedMs });
+    this.#queue.push({ ref, timeoutMs: timeoutMs ?? config.proposalTimeoutMs, kind, session, command });
     this.#awaitTurnEnd();
     return () => this.#abandon(ref);
   }

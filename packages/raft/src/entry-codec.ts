@@ -2,7 +2,7 @@
 import { ByteReader, type ByteWriter } from './bytes.ts';
 import { readConfiguration } from './configuration-codec.ts';
 import { isSoundNoop } from './storages-codec.ts';
-import type { Draft, EntryKind, SessionKey } from './core/types.ts';
+import type { Draft, Entry, EntryKind, SessionKey } from './core/types.ts';
 
 const kinds: readonly EntryKind[] = ['noop', 'command', 'openSession', 'barrier', 'configuration'];
 const sessionFlag = 0x80;
@@ -28,7 +28,8 @@ export function writeEntryBody(writer: ByteWriter, { kind, session, command }: E
   writer.blob(command);
 }
 
-export function readEntryBody(reader: ByteReader): EntryBody {
+/** Reads the body of the entry with this index and term. */
+export function readEntry(reader: ByteReader, index: number, term: number): Entry {
   const code = reader.u8();
   const kind = kinds[code & ~sessionFlag];
   const hasSession = (code & sessionFlag) !== 0;
@@ -38,11 +39,11 @@ export function readEntryBody(reader: ByteReader): EntryBody {
   const command = reader.blob();
   if (kind === 'configuration' && !isConfiguration(command)) reader.fail();
   if (kind === 'noop' && command.length > 0 && !isSoundNoop(command)) reader.fail();
-  return { kind: kind ?? 'noop', session, command };
+  return { index, term, kind: kind ?? 'noop', session, command };
 }
 
 export function readDraft(reader: ByteReader): Draft {
-  const { kind, session, command } = readEntryBody(reader);
+  const { kind, session, command } = readEntry(reader, 0, 0);
   // Only the leader itself makes such entries.
   const isNoDraft = kind === 'noop' || kind === 'configuration';
   if (isNoDraft) reader.fail();

@@ -20,7 +20,7 @@ import {
   type SnapshotId,
   type Verdict,
 } from './core/types.ts';
-import { entryBodyBytesMin, readDraft, readEntryBody, writeEntryBody } from './entry-codec.ts';
+import { entryBodyBytesMin, readDraft, readEntry, writeEntryBody } from './entry-codec.ts';
 
 const version = 1;
 
@@ -151,12 +151,14 @@ export function decodeTogether(bytes: Uint8Array): readonly Uint8Array[] | null 
 
 // One writer is used for all messages, because creating a buffer takes longer than writing a small message into it.
 let messageWriter = new ByteWriter(4096);
-const keptWriterBytes = 64 * 1024;
+const keptWriterBytes = 256 * 1024;
+/** The entries of the last message, and where their bytes are in the writer. The next follower mostly gets the same ones. */
+let written: { readonly entries: readonly Entry[]; readonly from: number; readonly to: number } | null = null;
 
 /** A message as bytes. */
 export function encodeMessage({ groupId, message, label }: Envelope): Uint8Array {
-  if (messageWriter.capacity > keptWriterBytes) messageWriter = new ByteWriter(4096);
   const writer = messageWriter;
+  if (message.type !== 'append') written = null;
   writer.reset();
   writer.u8(label === undefined ? version : labelledVersion);
   writer.u32(groupId);
@@ -164,7 +166,23 @@ export function encodeMessage({ groupId, message, label }: Envelope): Uint8Array
   writer.u8(types.indexOf(message.type) + 1);
   writer.u64(message.term);
   writeFields(writer, message);
+  if (writer.capacity > keptWriterBytes) {
+    messageWriter = new ByteWriter(4096);
+    written = null;
+  }
   return writer.take();
+}
+
+function writeEntries(writer: ByteWriter, entries: readonly Entry[]): void {
+  const from = writer.length;
+  const isSame = (entry: Entry, at: number): boolean => entry === entries[at];
+  if (written?.from === from && written.entries.length === entries.length && written.entries.every(isSame))
+    return writer.skip(written.to - from);
+  for (const entry of entries) {
+    writer.u64(entry.term);
+    writeEntryBody(writer, entry);
+  }
+  written = { entries, from, to: writer.length };
 }
 
 function writeLabel(writer: ByteWriter, { isAgreed, isWhole, log, start, knownAs, calledAs }: Label): void {
@@ -203,11 +221,7 @@ function writeFields(writer: ByteWriter, message: RaftMessage): void {
       writer.u64(message.prevTerm);
       writer.u64(message.commit);
       writer.u32(message.entries.length);
-      for (const entry of message.entries) {
-        writer.u64(entry.term);
-        writeEntryBody(writer, entry);
-      }
-      return;
+      return writeEntries(writer, message.entries);
     case 'appendAccepted':
       return writer.u64(message.match);
     case 'appendRejected':
@@ -394,11 +408,13 @@ function readEntries(
 ): readonly Entry[] {
   const entries: Entry[] = [];
   let lowest = Math.max(prevTerm, 1);
-  for (let left = readCount(reader, 8 + entryBodyBytesMin); left > 0 && !reader.failed; left--) {
+  const count = readCount(reader, 8 + entryBodyBytesMin);
+  if (count > 1) reader.copyOnce();
+  for (let left = count; left > 0 && !reader.failed; left--) {
     const entryTerm = reader.u64();
     if (entryTerm < lowest || entryTerm > term) reader.fail();
     lowest = entryTerm;
-    entries.push({ index: prevIndex + entries.length + 1, term: entryTerm, ...readEntryBody(reader) });
+    entries.push(readEntry(reader, prevIndex + entries.length + 1, entryTerm));
   }
   return entries;
 }

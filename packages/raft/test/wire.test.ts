@@ -11,6 +11,7 @@ import {
   type RaftMessage,
 } from '../src/index.ts';
 import { encodeConfiguration } from '../src/core/membership.ts';
+import type { Entry } from '../src/core/types.ts';
 import { encodeStorages } from '../src/storages-codec.ts';
 import { log } from './support/bench.ts';
 
@@ -227,6 +228,53 @@ describe('the codec’s hash', () => {
     expect([raftLabelCodecHash, more.toString(16)]).toEqual(['d31adfdf', 'e6afb6db']);
     const rest = resting.reduce((crc, envelope) => crc32c(encodeMessage(envelope), crc), 0);
     expect([raftRestCodecHash, rest.toString(16)]).toEqual(['800936c7', '174f1aa3']);
+  });
+});
+
+describe('entries', () => {
+  const append = (entries: readonly Entry[]): RaftMessage => ({
+    type: 'append',
+    term: 5,
+    prevIndex: 0,
+    prevTerm: 0,
+    commit: 0,
+    entries,
+  });
+  const withCommands = (...values: number[]): readonly Entry[] =>
+    values.map((value, at) => ({
+      index: at + 1,
+      term: 1,
+      kind: 'command',
+      session: null,
+      command: new Uint8Array(100).fill(value),
+    }));
+
+  it('are right in each message, whichever was encoded before', () => {
+    const label = { log: 1, isAgreed: true, start: 2, knownAs: 3, calledAs: 4, isWhole: true };
+    const [some, others] = [withCommands(1, 2), withCommands(3, 4)];
+    const envelopes: readonly Envelope[] = [
+      { groupId: 0, message: append(some) },
+      { groupId: 1, message: append([...some]) },
+      { groupId: 0, message: append(some), label },
+      { groupId: 0, message: append(some), label: { ...label, knownAs: 9 } },
+      { groupId: 0, message: append(others) },
+      { groupId: 0, message: append(some.slice(0, 1)) },
+      ...samples.map((message) => ({ groupId: 0, message, label })),
+    ];
+    for (const before of envelopes)
+      for (const envelope of envelopes) {
+        encodeMessage(envelope);
+        encodeMessage(before);
+        expect(decodeMessage(encodeMessage(envelope), Infinity)).toEqual(envelope);
+      }
+  });
+
+  it.each([[[1]], [[1, 2]]])('keep their commands when the channel uses its Buffer again: %j', (values) => {
+    const envelope = { groupId: 0, message: append(withCommands(...values)) };
+    const received = Buffer.from(encodeMessage(envelope));
+    const decoded = decodeMessage(received, Infinity);
+    received.fill(0);
+    expect(decoded).toEqual(envelope);
   });
 });
 

@@ -18,8 +18,7 @@ export function raftChannel(
     onMessage: (receive) =>
       transport.handle(
         controlTypeIds.raft,
-        // Raft keeps the commands in these bytes, so they are copied once, here, into memory of exactly their size.
-        (bytes, { from }) => receive(from, new Uint8Array(bytes)),
+        (bytes, { from }) => receive(from, bytes),
         { roles: ['node'], lent: true },
       ),
     onPeerLost: (lost) =>

@@ -10,7 +10,7 @@
 import { ByteReader, ByteWriter } from '../bytes.ts';
 import type { Entry, SnapshotId } from '../core/types.ts';
 import { crc32c } from '../crc32c.ts';
-import { readEntryBody, writeEntryBody } from '../entry-codec.ts';
+import { readEntry, writeEntryBody } from '../entry-codec.ts';
 
 const magic = new TextEncoder().encode('CLRFBKUP');
 const version = 1;
@@ -119,7 +119,7 @@ export function decodeEntries(piece: Uint8Array, after: number): readonly Entry[
     const index = reader.u64();
     const term = reader.u64();
     if (index !== after + entries.length + 1 || term < (entries.at(-1)?.term ?? 0)) reader.fail();
-    entries.push({ index, term, ...readEntryBody(reader) });
+    entries.push(readEntry(reader, index, term));
   }
   return reader.failed ? null : entries;
 }

@@ -121,8 +121,9 @@ export class Applying {
       }
     }
     this.appliedIndex = batch.lastIndex;
-    for (const [at, planned] of batch.plan.entries()) {
-      const entry = this.#shared.log.entryAt(batch.firstIndex + at);
+    let index = batch.firstIndex;
+    for (const planned of batch.plan) {
+      const entry = this.#shared.log.entryAt(index++);
       assert(entry !== undefined, 'an applied entry is in the log');
       if (isAwaited(entry)) settle(entry, verdictOn(entry, planned, results));
     }

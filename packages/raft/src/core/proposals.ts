@@ -269,7 +269,10 @@ export class Proposals {
         proposals,
         refuse,
         (pending, index) => {
-          Object.assign(pending, { at: 'logged', submitted: true, term, index });
+          pending.at = 'logged';
+          pending.submitted = true;
+          pending.term = term;
+          pending.index = index;
           this.#waiters.add({ index, term, node: null, boot: this.#boot, ref: pending.ref });
         },
         out,
@@ -336,9 +339,9 @@ export class Proposals {
   #takeVerdict(pending: Pending, verdict: Verdict, appliedIndex: number, out: Out): void {
     switch (verdict.status) {
       case 'applied':
+        if (pending.kind !== 'barrier') return this.#answer(pending, verdict, out);
         Object.assign(pending, { at: 'agreed', index: verdict.index, term: verdict.term });
-        if (pending.kind !== 'barrier') this.#answer(pending, verdict, out);
-        else if (verdict.index <= appliedIndex) this.#answerBarrier(pending, out);
+        if (verdict.index <= appliedIndex) this.#answerBarrier(pending, out);
         else this.#agreed.add(pending);
         return;
       case 'dropped':
@@ -364,7 +367,7 @@ export class Proposals {
 
   #answer(pending: Pending, answer: Answer, out: Out): void {
     this.#pending.delete(pending.ref);
-    this.#agreed.delete(pending);
+    if (pending.at === 'agreed') this.#agreed.delete(pending);
     out.emit({ type: 'respond', ref: pending.ref, answer });
   }
 

@@ -18,7 +18,7 @@
 import { ByteReader, type ByteWriter, u32At } from '../bytes.ts';
 import type { Entry, HardState, LogBase } from '../core/types.ts';
 import { crc32c } from '../crc32c.ts';
-import { readEntryBody, writeEntryBody } from '../entry-codec.ts';
+import { readEntry, writeEntryBody } from '../entry-codec.ts';
 import type { LogWrite } from '../ports.ts';
 import { isPiece, votesOf } from './storage-record.ts';
 
@@ -205,8 +205,8 @@ export function readRecords(records: Uint8Array, visitor: RecordVisitor): boolea
       case recordTypes.entry: {
         const index = reader.u64();
         const term = reader.u64();
-        const { kind, session, command } = readEntryBody(reader);
-        if (!reader.failed) visitor.entry(groupId, { index, term, kind, session, command });
+        const entry = readEntry(reader, index, term);
+        if (!reader.failed) visitor.entry(groupId, entry);
         break;
       }
       default:

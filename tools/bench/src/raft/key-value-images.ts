@@ -8,6 +8,8 @@ import type { ByteSource, StateImages } from '@cluster/raft';
 type Values = Map<string, Uint8Array>;
 
 const pieceBytes = 256 * 1024;
+// Room for the last value of a piece, unless that is large.
+const spareBytes = 4096;
 // key length, value length
 const headBytes = 5;
 
@@ -31,20 +33,22 @@ export class KeyValueImages implements StateImages {
     // A Map is walked in the order of its keys' first puts, and meets those that come meanwhile at its end.
     const keys = this.#values.keys();
     const next = (): Uint8Array | null => {
-      const parts: Uint8Array[] = [];
-      for (let bytes = 0; bytes < pieceBytes;) {
+      let piece = Buffer.allocUnsafeSlow(pieceBytes + spareBytes);
+      let at = 0;
+      while (at < pieceBytes) {
         const { value: key, done: isEnd } = keys.next();
         if (isEnd === true) break;
         const value = before.has(key) ? before.get(key) : this.#values.get(key);
         if (value === null || value === undefined) continue;
-        const head = Buffer.allocUnsafe(headBytes + key.length);
-        head.writeUInt8(key.length, 0);
-        head.writeUInt32LE(value.length, 1);
-        head.write(key, headBytes, 'latin1');
-        parts.push(head, value);
-        bytes += head.length + value.length;
+        const valueAt = at + headBytes + key.length;
+        if (valueAt + value.length > piece.length) piece = Buffer.concat([piece], valueAt + value.length);
+        piece.writeUInt8(key.length, at);
+        piece.writeUInt32LE(value.length, at + 1);
+        piece.write(key, at + headBytes, 'latin1');
+        piece.set(value, valueAt);
+        at = valueAt + value.length;
       }
-      return parts.length === 0 ? null : Buffer.concat(parts);
+      return at === 0 ? null : piece.subarray(0, at);
     };
     const close = (): void => {
       if (this.#before === before) this.#before = null;

@@ -3,7 +3,7 @@ import type { StateMachine } from '@cluster/raft';
 import { KeyValueImages } from './key-value-images.ts';
 
 export function putCommand(key: string, value: Uint8Array): Uint8Array {
-  const bytes = Buffer.allocUnsafeSlow(1 + key.length + value.length);
+  const bytes = Buffer.allocUnsafe(1 + key.length + value.length);
   bytes[0] = key.length;
   bytes.write(key, 1, 'latin1');
   bytes.set(value, 1 + key.length);

@@ -34,8 +34,7 @@ let raft: Raft;
 const channel = (): RaftChannel => ({
   send: (to, bytes) => void transport.post(to, requestTypes.raft, bytes, { priority: 'High' }),
   onMessage: (receive) =>
-    // As the manager has it: Raft keeps the commands in these bytes, so they are copied once.
-    transport.handle(requestTypes.raft, (bytes, { from }) => receive(from, new Uint8Array(bytes)), {
+    transport.handle(requestTypes.raft, (bytes, { from }) => receive(from, bytes), {
       roles: ['node'],
       lent: true,
     }),
