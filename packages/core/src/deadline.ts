@@ -22,7 +22,8 @@ const timeIsUp = 'The time for the call is up.';
 export class Deadline<Code extends string> {
   readonly #fail: ErrorMaker<Code>;
   readonly #clock: Clock;
-  readonly #dueMs: number;
+  /** When the time is up, by the clock. */
+  readonly dueMs: number;
   readonly signal: AbortSignal | undefined;
   readonly #details: ErrorDetails;
 
@@ -35,13 +36,13 @@ export class Deadline<Code extends string> {
   ) {
     this.#fail = fail;
     this.#clock = clock;
-    this.#dueMs = clock.nowMs() + timeoutMs;
+    this.dueMs = clock.nowMs() + timeoutMs;
     this.signal = signal;
     this.#details = details;
   }
 
   get leftMs(): number {
-    return Math.max(0, this.#dueMs - this.#clock.nowMs());
+    return Math.max(0, this.dueMs - this.#clock.nowMs());
   }
 
   /** Gives the work a deadline that also ends when the signal aborts. */
@@ -58,7 +59,7 @@ export class Deadline<Code extends string> {
 
   /** The same deadline with further details for its errors. */
   with(details: ErrorDetails): Deadline<Code> {
-    return new Deadline(this.#fail, this.#clock, this.#dueMs - this.#clock.nowMs(), this.signal, details);
+    return new Deadline(this.#fail, this.#clock, this.dueMs - this.#clock.nowMs(), this.signal, details);
   }
 
   /** @throws ClusterError `MANAGER_ABORTED`, or `code` when the time is up. */
@@ -78,16 +79,6 @@ export class Deadline<Code extends string> {
   /** As `check`, for a call that has not begun. */
   checkFirst(code: Code): void {
     if (this.signal?.aborted === true || this.leftMs <= 0) throw this.with(notBegun).error(code);
-  }
-
-  /** Calls `end` at the deadline or on abort. The signal must not have aborted yet. @returns a function that stops waiting. */
-  onEnd(end: () => void): () => void {
-    const timer = this.#clock.setTimer(this.leftMs, end);
-    const stopWaiting = onAbort(this.signal, end);
-    return () => {
-      timer.cancel();
-      stopWaiting();
-    };
   }
 
   /** Resolves after the pause, at the deadline, on abort, or when `subscribe`'s listener is called, whichever is first. */

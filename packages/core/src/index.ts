@@ -32,6 +32,7 @@ export { type ConfigEntry, type ConfigMeta, describeConfig, parseConfig } from '
 export type { ProtocolCore, Sink, TimerEffect, TimerInput, Typed } from './core.ts';
 export { complete, isPromise } from './complete.ts';
 export { type BrokenConstraint, brokenConstraint } from './broken-constraint.ts';
+export { BlockCopier } from './block-copier.ts';
 export { Deadline, notBegun } from './deadline.ts';
 export { Driver, type DriverOptions } from './driver.ts';
 export {
@@ -49,6 +50,7 @@ export { type CoreErrorCode, coreErrors } from './error-codes.ts';
 export type { ClusterErrorCode } from './generated/error-codes.ts';
 export { failureOf, failureSchema } from './failure-wire.ts';
 export { type Coalescing, EventHub, type EventHubOptions, type EventsOverflow } from './events.ts';
+export { type Due, DueTimes } from './due-times.ts';
 export { FairQueue } from './fair-queue.ts';
 export { type InstanceCheckpoint, MachineInstance, type Perform } from './machine.ts';
 export { MachineCore, type MachineEffect } from './machine-core.ts';

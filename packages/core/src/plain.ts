@@ -132,6 +132,8 @@ export function unpackPlain(bytes: Uint8Array): unknown {
 export function plainEqual(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
+  if (Array.isArray(a) && Array.isArray(b))
+    return a.length === b.length && a.findIndex((one, at) => !plainEqual(one, b[at])) === -1;
   if (a instanceof Uint8Array || b instanceof Uint8Array) {
     if (!(a instanceof Uint8Array && b instanceof Uint8Array) || a.length !== b.length) return false;
     return a.every((byte, i) => byte === b[i]);

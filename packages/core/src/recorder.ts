@@ -68,8 +68,9 @@ export class RingRecorder implements TraceSink {
     const old = this.#ring[at] as TraceEvent;
     this.#ring[at] = undefined;
     this.#bytes -= this.#bytesOf[at] ?? 0;
-    const core = `${old.node}/${old.core}`;
     const checkpoints = this.#evictedCheckpoints;
+    if (checkpoints.size === 0 && old.kind !== 'checkpoint') return;
+    const core = `${old.node}/${old.core}`;
     checkpoints.delete(core);
     if (old.kind !== 'checkpoint') return;
     checkpoints.set(core, old);
@@ -88,7 +89,7 @@ export class RingRecorder implements TraceSink {
 /** Number of bytes that a value holds in byte arrays. @param depth enough for the command of an entry in a message. */
 function bytesIn(value: unknown, depth = 5): number {
   if (typeof value !== 'object' || value === null || depth === 0) return 0;
-  if (value instanceof Uint8Array) return value.length;
+  if (ArrayBuffer.isView(value)) return value.byteLength;
   let bytes = 0;
   if (Array.isArray(value)) for (const one of value) bytes += bytesIn(one, depth - 1);
   else for (const name in value) bytes += bytesIn((value as Record<string, unknown>)[name], depth - 1);

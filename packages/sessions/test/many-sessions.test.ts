@@ -1,9 +1,8 @@
 /** With many sessions a node still answers others in between: what is done in one turn has a bound, and what waits costs next to nothing. */
-import type { Done } from '@cluster/core';
+import { type Done, type Due, DueTimes } from '@cluster/core';
 import { CountingClock, failure, ManualClock } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
 import { Caller } from '../src/calls/caller.ts';
-import { type Due, DueTimes } from '../src/due-times.ts';
 import type { SessionHandler } from '../src/handler.ts';
 import { CopySender, type CopySource } from '../src/serving/copy-sender.ts';
 import { encodeCopyAnswer } from '../src/serving/copy-wire.ts';

@@ -12,7 +12,8 @@ const packr = new Packr({ useRecords: false });
 /** Where there are no records, their 64 signs are the numbers from 64 on, which have no fields. */
 const numbers = Array.from({ length: 64 }, () => 0);
 /** A copy: otherwise it would be a part of a large block, and threads are sent the whole of it. */
-const pack = (value: unknown): Uint8Array => new Uint8Array(packr.pack(value, RESET_BUFFER_MODE));
+const ownCopy = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
+const pack = (value: unknown, keep = ownCopy): Uint8Array => keep(packr.pack(value, RESET_BUFFER_MODE));
 /** With it begins the list that a write is, and that of writes which share an entry. */
 const mark = 'sql';
 /** The rules since which writes are packed, and can share an entry. */
@@ -26,16 +27,11 @@ export const isPacked = (bytes: Uint8Array): boolean =>
   bytes[3] === 0x71 &&
   bytes[4] === 0x6c;
 
-/** The bytes of a write without settings. */
-export const packWrite = ({
-  rules,
-  sql,
-  params,
-  atMs,
-  seed,
-  copy,
-}: Write & Required<Pick<Write, 'rules' | 'atMs' | 'seed'>>): Uint8Array =>
-  pack([mark, rules, sql, params, atMs, seed, copy ?? null]);
+/** The bytes of a write without settings. @param keep copies them out of memory that is used again. */
+export const packWrite = (
+  { rules, sql, params, atMs, seed, copy }: Write & Required<Pick<Write, 'rules' | 'atMs' | 'seed'>>,
+  keep?: (bytes: Uint8Array) => Uint8Array,
+): Uint8Array => pack([mark, rules, sql, params, atMs, seed, copy ?? null], keep);
 
 /** The writes that share an entry, as `packWrite` has made them. */
 export const packShared = (writes: readonly Uint8Array[]): Uint8Array => pack([mark, writes]);

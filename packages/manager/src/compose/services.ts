@@ -96,6 +96,7 @@ export class Services {
         ? null
         : new Proposer({
             clock,
+            afterTurn: environment.afterTurn,
             log,
             attemptTimeoutMs: config.attemptTimeoutMs,
             self: this.self,

@@ -27,6 +27,8 @@ const notProposed: ManagerErrorDetails = {
 
 export interface ProposerOptions {
   readonly clock: Clock;
+  /** Runs a function after this turn of the event loop. Default: by a timer. */
+  readonly afterTurn?: ((run: () => void) => void) | undefined;
   readonly log: LogComponent;
   /** A replica that is behind may take half of it to hear of the writer of a caller. */
   readonly attemptTimeoutMs: number;
@@ -45,10 +47,10 @@ export class Proposer {
 
   constructor(options: ProposerOptions) {
     this.#options = options;
-    const { clock, sharing } = options;
+    const { clock, sharing, afterTurn = (run) => void clock.setTimer(0, run) } = options;
     const propose = (command: Uint8Array, deadline: Deadline): Promise<Committed> =>
       this.propose(command, deadline);
-    this.#shared = sharing === undefined ? null : new SharedEntries({ clock, sharing, propose });
+    this.#shared = sharing === undefined ? null : new SharedEntries({ clock, afterTurn, sharing, propose });
     this.#writer = new Writer(options.clock, (deadline) => this.openWriter(options.self, deadline));
   }
 

@@ -25,7 +25,7 @@ function setUp() {
         resolve({ index: entries.length, term: 1, result: encode(text.toUpperCase()) });
       entries.push({ text, done, fail: (code) => reject(failure(code, 'useless')) });
     });
-  const shared = new SharedEntries({ clock, sharing, propose });
+  const shared = new SharedEntries({ clock, afterTurn: (run) => void clock.setTimer(0, run), sharing, propose });
   const write = async (text: string, timeoutMs = 1000): Promise<string> =>
     decode((await shared.propose(encode(text), new Deadline(clock, timeoutMs, undefined))).result);
   return { clock, entries, write };
@@ -129,4 +129,33 @@ test('results that come together are given out in several turns, so that timers 
   expect(ended).toBe(32);
   await clock.advance(10);
   await Promise.all(all);
+});
+
+test('callers that write again at each result keep sharing one entry', async () => {
+  const { clock, entries, write } = setUp();
+  const all = Array.from({ length: 100 }, async (_, i) => [await write(`a${i}`), await write(`b${i}`)]);
+  await settle();
+  entries[0]?.done();
+  await clock.advance(10);
+  expect(entries.map(({ text }) => text.split(' ').length)).toEqual([100, 100]);
+  entries[1]?.done();
+  await clock.advance(10);
+  expect((await Promise.all(all)).at(-1)).toEqual(['A99', 'B99']);
+});
+
+test('a write is sent when those before it in the line have given up', async () => {
+  const { clock, entries, write } = setUp();
+  for (const text of ['a', 'b', 'c', 'd']) {
+    void write(text);
+    await settle();
+  }
+  const gone = Array.from({ length: 300 }, (_, i) => rejection(write(`gone${i}`, 50)));
+  await clock.advance(60);
+  await Promise.all(gone);
+  const late = write('late');
+  entries[0]?.done();
+  await settle();
+  expect(entries.slice(4).map(({ text }) => text)).toEqual(['late']);
+  entries[4]?.done();
+  expect(await late).toBe('LATE');
 });

@@ -5,8 +5,7 @@
  * A request keeps its number, so sending it twice does no harm. It is sent again when its slot has moved, and when the connection has failed.
  * It is not sent again because an answer takes long, because the owner may be waiting for its copy.
  */
-import { asClusterError, type Clock, type ClusterError } from '@cluster/core';
-import { type Due, DueTimes } from '../due-times.ts';
+import { asClusterError, type Clock, type ClusterError, type Due, DueTimes } from '@cluster/core';
 import { sessionsError } from '../errors.ts';
 import type { SlotTable } from '../slots/table.ts';
 import {

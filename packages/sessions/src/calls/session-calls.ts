@@ -1,5 +1,5 @@
 /** The requests of this process to sessions, as promises. Each has a number, and ends with an answer, an error, its deadline or its signal. */
-import { aborted, type CallOptions, type Clock, ClusterError, onAbort, throwIfAborted } from '@cluster/core';
+import { aborted, BlockCopier, type CallOptions, type Clock, ClusterError, onAbort, throwIfAborted } from '@cluster/core';
 import { sessionsError } from '../errors.ts';
 import { calledSessionsMax, repeatMsMax } from '../limits.ts';
 import {
@@ -34,7 +34,7 @@ export interface SessionCallsOptions {
 export class SessionCalls {
   readonly #options: SessionCallsOptions;
   readonly #numbers: CallNumbers;
-  readonly #bodies = new BodyCopier();
+  readonly #bodies = new BlockCopier();
 
   constructor(options: SessionCallsOptions) {
     this.#options = options;
@@ -94,29 +94,9 @@ export class SessionCalls {
   }
 }
 
-const blockBytes = 8192;
-
-/** Copies small bodies into shared blocks, because allocating an array for each body takes longer than copying it. */
-class BodyCopier {
-  #block = new Uint8Array(0);
-  #at = 0;
-
-  copy(body: Uint8Array): Uint8Array {
-    const { length } = body;
-    if (length > blockBytes / 8) return new Uint8Array(body);
-    if (this.#at + length > this.#block.length) {
-      this.#block = new Uint8Array(blockBytes);
-      this.#at = 0;
-    }
-    const copy = this.#block.subarray(this.#at, (this.#at += length));
-    copy.set(body);
-    return copy;
-  }
-}
-
 /** Copies an answer that is a small part of a large buffer. Else a caller that keeps the answer would keep the whole buffer in memory. */
 const withoutLargeBuffer = (answer: Uint8Array): Uint8Array =>
-  answer.buffer.byteLength > answer.length + blockBytes ? new Uint8Array(answer) : answer;
+  answer.buffer.byteLength > answer.length + BlockCopier.blockBytes ? new Uint8Array(answer) : answer;
 
 /** A call that has no answer yet. It is a class instead of closures to save memory, because there may be many. */
 class PendingCall implements CallListener {

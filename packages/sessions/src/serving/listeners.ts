@@ -3,8 +3,7 @@
  * some, or after a while without any. Then it asks again, whichever node serves the session by then. So nothing about listeners has to move with a
  * session, and nobody waits for a slow one.
  */
-import type { Clock } from '@cluster/core';
-import { type Due, DueTimes } from '../due-times.ts';
+import { type Clock, type Due, DueTimes } from '@cluster/core';
 import { listenersMax } from '../limits.ts';
 import { answerKinds, encodeFailure, noBytes, type Reply, type SessionRequest } from '../wire/call-wire.ts';
 import { encodeEventPage, lastEventIn } from '../wire/event-history.ts';

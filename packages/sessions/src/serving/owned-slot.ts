@@ -1,6 +1,6 @@
 /** A slot that this node's lease owns: its latest known record, its sessions, and the leases that get copies of them. */
+import type { Due } from '@cluster/core';
 import type { Held } from '@cluster/leases';
-import type { Due } from '../due-times.ts';
 import type { SlotRecord } from '../slots/slot-record.ts';
 import type { SlotChange } from '../slots/slot-writer.ts';
 import type { CopySource, CopyTrack } from './copy-sender.ts';

@@ -7,9 +7,8 @@
  *
  * The runner creates no promises and no events of a machine, because there are tens of thousands of requests a second.
  */
-import { type Clock, ClusterError, describeError, isPromise, rules, type WallClock } from '@cluster/core';
+import { type Clock, ClusterError, describeError, type Due, DueTimes, isPromise, rules, type WallClock } from '@cluster/core';
 import type { AsyncContext } from '../async-context.ts';
-import { type Due, DueTimes } from '../due-times.ts';
 import { sessionsError } from '../errors.ts';
 import type { OpenSession } from '../handler.ts';
 import { answerSeconds, repeatMsMax, sessionBytesMax, type SessionLimits, waitingMax } from '../limits.ts';

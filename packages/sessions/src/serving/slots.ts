@@ -3,18 +3,9 @@
  *
  * The machine of each slot decides, and this class carries out its effects. Requests do not pass through the machine, see `runner.ts`.
  */
-import {
-  type Clock,
-  Driver,
-  type MachineStep,
-  type TimerHandle,
-  type Tracer,
-  type TraceView,
-  type WallClock,
-} from '@cluster/core';
+import { type Clock, Driver, DueTimes, type MachineStep, type TimerHandle, type Tracer, type TraceView, type WallClock } from '@cluster/core';
 import type { ControlStore, Held, NodeLease } from '@cluster/leases';
 import type { AsyncContext } from '../async-context.ts';
-import { DueTimes } from '../due-times.ts';
 import type { OpenSession } from '../handler.ts';
 import type { SessionLimits } from '../limits.ts';
 import type { SlotRecord } from '../slots/slot-record.ts';

@@ -1,7 +1,7 @@
 /** The manager's database port on SQLite, with a thread that writes and others that read. */
 import { chmodSync, closeSync, existsSync, openSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { ClusterError, describeError, type Done, toPromise } from '@cluster/core';
+import { BlockCopier, ClusterError, describeError, type Done, toPromise } from '@cluster/core';
 import { type FolderLock, lockFolder, systemRandom, systemWallClock } from '@cluster/core/node';
 import type {
   Database,
@@ -141,8 +141,9 @@ export class SqliteDatabase implements Database {
   #rules = 0;
   /** The highest that this copy has applied. */
   #appliedRules = 0;
-  /** Commands that may share an entry. */
-  readonly #sharable = new WeakSet<Uint8Array>();
+  /** Commands that may share an entry are known by their blocks. To remember each of them would slow down the garbage collector. */
+  readonly #sharableBlocks = new WeakSet<ArrayBufferLike>();
+  readonly #sharable = new BlockCopier();
   #hasAppliedElsewhere: (index: number) => Promise<boolean> = () => Promise.resolve(false);
   readonly #disk: DiskSpace;
   #obstacle: ClusterError | null = null;
@@ -205,8 +206,9 @@ export class SqliteDatabase implements Database {
     // Releases without packed writes would pass over them. They stop at the first command with rules, which is never packed.
     if (settings !== null || this.#appliedRules < packedRules)
       return encodeCommand({ ...ruled, ...(settings && { settings }) });
-    const command = packWrite(ruled);
-    if (mayShareEntry(sql)) this.#sharable.add(command);
+    if (!mayShareEntry(sql)) return packWrite(ruled);
+    const command = packWrite(ruled, (bytes) => this.#sharable.copy(bytes));
+    if (command.byteOffset === 0) this.#sharableBlocks.add(command.buffer);
     return command;
   }
 
@@ -274,7 +276,7 @@ export class SqliteDatabase implements Database {
   };
 
   readonly sharing: WriteSharing = {
-    mayShare: (command) => this.#sharable.has(command),
+    mayShare: (command) => this.#sharableBlocks.has(command.buffer),
     join: packShared,
     split: splitResults,
   };

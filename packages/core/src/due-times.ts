@@ -1,6 +1,7 @@
 /** Many deadlines with one timer, because a timer for each of many short calls would cost more than the calls. */
-import type { Clock, TimerHandle } from '@cluster/core';
+import type { Clock, TimerHandle } from './ports.ts';
 
+/** What waits for its time. */
 export interface Due {
   readonly dueMs: number;
   /** Index in the list of waiting items. -1: the item does not wait. */
@@ -12,6 +13,7 @@ const searchPauseMsPerItem = 0.001;
 /** How many due items are handled together. Handling them may take a while, so other work runs before the next ones. */
 const itemsAtOnce = 256;
 
+/** Calls `onDue` with each item whose time has come, unless it was deleted before. */
 export class DueTimes<T extends Due> {
   readonly #clock: Clock;
   readonly #onDue: (item: T) => void;
