@@ -287,7 +287,10 @@ export class PayloadPool {
   };
 
   /** Takes back a payload that nobody needs any more. Memory of other origin, or which has come back already, is ignored. */
-  give({ buffer }: Uint8Array): void {
+  give(payload: Uint8Array): void {
+    // To ask for the buffer takes long.
+    if (payload.length < pooledBytesMin) return;
+    const { buffer } = payload;
     if (!this.#borrowed.delete(buffer) || this.#freeBytes + buffer.byteLength > pooledBytesMax) return;
     this.#isReused = true;
     this.#free.push(new Uint8Array(buffer));
@@ -322,6 +325,11 @@ export class ReadBuffer {
   #copy: Uint8Array = none;
   /** Where in `bytes` the copy begins. */
   #copiedFrom = 0;
+
+  /** The rest of this read has been copied. */
+  get isCopied(): boolean {
+    return this.#copy !== none;
+  }
 
   begin(bytes: Uint8Array): void {
     this.#bytes = bytes;

@@ -24,8 +24,9 @@ export class ClientPeers {
 
   /** The newest process that is connected, or else the newest. Undefined for nodes. */
   newest(name: string): Peer | undefined {
-    if (this.#byName.size === 0) return undefined;
-    const all = [...(this.#byName.get(name) ?? [])];
+    const known = this.all(name);
+    if (known === undefined) return undefined;
+    const all = [...known];
     return all.findLast(({ connection }) => connection !== null) ?? all.at(-1);
   }
 

@@ -229,6 +229,11 @@ export class Connection implements FrameSink {
   readonly retain = (payload: Uint8Array): Uint8Array =>
     this.stream?.lendsReads === true ? this.#readBuffer.retain(payload) : payload;
 
+  /** `retain` copies nothing more for this read. */
+  get isRetained(): boolean {
+    return this.#readBuffer.isCopied;
+  }
+
   // Frames that are not part of the session.
 
   /** Queues a control frame. It is written before all waiting frames, but never in the middle of one. */

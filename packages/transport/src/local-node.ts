@@ -2,13 +2,13 @@
  * What all parts of a node's transport share: its settings, ports, counters, memory and handlers, and the core that decides
  * about connections.
  */
-import { type ClusterError, type Clock, Driver, parseConfig, type TraceView } from '@cluster/core';
+import { type ClusterError, type Clock, Driver, type TraceView } from '@cluster/core';
 import { PayloadPool } from './buffers.ts';
 import {
   capabilitiesOf,
   compressionUse,
   type TransportConfig,
-  transportConfigSchema,
+  parseTransportConfig,
   bulkUse,
   type Use,
 } from './config.ts';
@@ -63,7 +63,7 @@ export class LocalNode {
     onBug: (error: unknown) => void,
     view: (peers: readonly string[] | null) => TraceView,
   ) {
-    this.config = parseConfig(transportConfigSchema, config, 'TRANSPORT_CONFIG_INVALID');
+    this.config = parseTransportConfig(config);
     this.limits = limitsOf(this.config);
     this.ports = ports;
     this.clock = ports.clock;

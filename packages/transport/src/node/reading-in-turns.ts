@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 
-/** After so much time in one turn, it is the turn of others. Few reads take a tenth of it. */
+/** After so much time for the bytes of one socket, it is the turn of others. Few reads take a tenth of it. */
 const turnMs = 20;
 
 /**
@@ -13,17 +13,15 @@ const turnMs = 20;
  * @returns does the same, and pauses the socket when that has taken long.
  */
 export function inTurns(socket: Socket, handle: (bytes: Uint8Array) => void): (bytes: Uint8Array) => void {
-  let sinceMs: number | null = null;
-  const nextTurn = (): void => {
-    sinceMs = null;
-    if (socket.isPaused()) socket.resume();
-  };
+  // It is added up over turns, too: a needless pause now and then costs less than to watch for the end of each turn.
+  let usedMs = 0;
   return (bytes) => {
-    if (sinceMs === null) {
-      sinceMs = performance.now();
-      setImmediate(nextTurn);
-    }
+    const startMs = performance.now();
     handle(bytes);
-    if (performance.now() - sinceMs >= turnMs) socket.pause();
+    usedMs += performance.now() - startMs;
+    if (usedMs < turnMs) return;
+    usedMs = 0;
+    socket.pause();
+    setImmediate(() => socket.resume());
   };
 }

@@ -4,13 +4,12 @@ import {
   type Clock,
   type Logger,
   type Metrics,
-  parseConfig,
   type Tracer,
   type WallClock,
 } from '@cluster/core';
 import { readTextFile, systemClock, systemWallClock } from '@cluster/core/node';
 import { calls } from '../arguments.ts';
-import { transportConfigSchema } from '../config.ts';
+import { parseTransportConfig } from '../config.ts';
 import type { TransportConfigInput } from '../generated/options.ts';
 import type { PeerDirectory, TransportPorts } from '../ports.ts';
 import { nodeDeflate } from './deflate.ts';
@@ -51,7 +50,7 @@ const relaysMaxDefault = 64;
  */
 export async function startTransport(options: StartOptions, ports: StartPorts): Promise<NodeTransport> {
   const { tls, ...input } = options ?? {};
-  const config = parseConfig(transportConfigSchema, input, 'TRANSPORT_CONFIG_INVALID');
+  const config = parseTransportConfig(input);
   calls.check('startTransport', { directory: ports?.directory });
   const { nodeId, clusterName, bind, handshakeTimeoutMs, handshakesMax } = config;
   const wallClock = ports.wallClock ?? systemWallClock;

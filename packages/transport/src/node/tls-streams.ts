@@ -305,7 +305,7 @@ class TlsStream implements SecureStream {
       // As a plain array: methods of Buffer differ from it in what they copy.
       handle(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
       // Only a TCP socket can read into a given buffer, and not a stream through a relay.
-      if (++this.#reads === lendAfterReads && relay === undefined)
+      if (socket.readableLength === 0 && ++this.#reads === lendAfterReads && relay === undefined)
         this.#lendsReads = lendReads(socket, (bytes) => {
           countMoved(bytes.length);
           handle(bytes);

@@ -25,7 +25,9 @@ export const batchedTypes: readonly FrameType[] = [
 
 /** Whether a message can share its frame with others. */
 export const isBatchable = (type: FrameType, flags: number, length: number): boolean =>
-  length <= messageBytesMax && (flags & flagsMask) === 0 && batchedTypes.includes(type);
+  length <= messageBytesMax &&
+  (flags & flagsMask) === 0 &&
+  (type === frameTypes.message || type === frameTypes.request || type === frameTypes.response);
 
 /** Passes on to the callers of all requests in a batch what becomes of it. */
 class Listeners implements FrameListener {
@@ -81,7 +83,7 @@ export function join(
   bytes.set(payload, end + headerBytes);
   frame.length += size;
   frame.messages++;
-  if (frame.listener instanceof Listeners) frame.listener.all.push(listener);
+  if (type === frameTypes.request) (frame.listener as Listeners).all.push(listener);
   return frame.length - length;
 }
 

@@ -55,6 +55,7 @@ const badBatch = violation('batch', 'a frame of messages that is none');
 const overWindow = violation('credit', 'it sends more than it may');
 const oversized = violation('oversized', 'a message too large');
 const tooCheap = violation('credit', 'it gives up less than it has begun');
+const asItIs = (payload: Uint8Array): Uint8Array => payload;
 const isAnswerType = (type: FrameType): boolean => type === frameTypes.response || type === frameTypes.error;
 
 export class Peer implements ConnectedPeer {
@@ -410,7 +411,7 @@ export class Peer implements ConnectedPeer {
   /** A numbered frame that has not come before. Null, or what about it breaks the protocol. */
   #deliver(connection: Connection, frame: IncomingFrame): Violation | null {
     const { type, payload } = frame;
-    if (type < frameTypes.cancel) return this.#message(connection, frame);
+    if (type < frameTypes.cancel) return this.#message(connection, frame, connection.retain);
     if (type === frameTypes.chunk) return this.#chunk(frame);
     if (type === frameTypes.batch) return this.#batch(connection, frame);
     if (type === frameTypes.void) return this.#void(frame);
@@ -427,12 +428,22 @@ export class Peer implements ConnectedPeer {
     const priority = flags & flagBits.priority;
     let messages = 0;
     if (payload.length === 0 || payload.length > batchBytesMax) return badBatch;
-    for (let at = 0; at < payload.length; messages++) {
-      at = readFrame(payload, at, frame);
+    let bytes = payload;
+    let { retain } = connection;
+    for (let at = 0; at < bytes.length; messages++) {
+      // Once there is a lasting copy, the messages are taken from that, and need no second view each.
+      if (retain !== asItIs && connection.isRetained) {
+        bytes = retain(bytes.subarray(at));
+        at = 0;
+        retain = asItIs;
+      }
+      at = readFrame(bytes, at, frame);
       const isWithdrawn = type === frameTypes.request && frame.type === frameTypes.cancel;
       const isFit = frame.type === type || isWithdrawn;
-      if (at > payload.length || !isFit || (frame.flags & ~flagBits.traced) !== priority) return badBatch;
-      const problem = isWithdrawn ? this.#withdrawn(priority, frame) : this.#message(connection, frame);
+      if (at > bytes.length || !isFit || (frame.flags & ~flagBits.traced) !== priority) return badBatch;
+      const problem = isWithdrawn
+        ? this.#withdrawn(priority, frame)
+        : this.#message(connection, frame, retain);
       if (problem !== null) return problem;
     }
     this.session.arrived += messages - 1;
@@ -448,7 +459,8 @@ export class Peer implements ConnectedPeer {
     return null;
   }
 
-  #message(connection: Connection, frame: IncomingFrame): Violation | null {
+  /** @param retain gives a payload that stays valid after the read that brought it. */
+  #message(connection: Connection, frame: IncomingFrame, retain: Connection['retain']): Violation | null {
     const { type, flags, payload, stream, typeId } = frame;
     const { receiveCredit } = this.session;
     const isAnswer = isAnswerType(type);
@@ -479,10 +491,10 @@ export class Peer implements ConnectedPeer {
     if ((flags & flagBits.traced) !== 0 && (isAnswer || body.length < traceBytes)) return noTrace;
     this.#local.metrics.messagesReceived.add();
     if (isAnswer) {
-      this.#answer(connection, frame, body);
+      this.#answer(frame, body, retain, connection.lastHeardMs);
       return null;
     }
-    const refusal = this.inbound.receive(frame, body, connection.retain, connection.lastHeardMs);
+    const refusal = this.inbound.receive(frame, body, retain, connection.lastHeardMs);
     if (refusal === null) return null;
     if (type === frameTypes.request) this.session.reply(frameTypes.error, priority, stream, refusal);
     else {
@@ -530,13 +542,18 @@ export class Peer implements ConnectedPeer {
     return null;
   }
 
-  #answer(connection: Connection, { type, stream }: IncomingFrame, payload: Uint8Array): void {
+  #answer(
+    { type, stream }: IncomingFrame,
+    payload: Uint8Array,
+    retain: Connection['retain'],
+    nowMs: number,
+  ): void {
     // There is no call when it was aborted or has timed out, which the peer could not know yet.
     const call = this.calls.get(stream);
     if (call?.plan.until !== 'answer') return;
     if (type === frameTypes.response) {
-      this.#local.metrics.requestDuration.observe(connection.lastHeardMs - call.startedMs);
-      call.succeed(connection.retain(payload));
+      this.#local.metrics.requestDuration.observe(nowMs - call.startedMs);
+      call.succeed(retain(payload));
     } else {
       const { code, message } = decodeRemoteError(payload);
       call.fail(new RemoteHandlerError(this.session.peer, code, message));
