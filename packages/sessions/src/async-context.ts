@@ -2,4 +2,6 @@
 export interface AsyncContext<V> {
   run<T>(value: V, work: () => T): T;
   getStore(): V | undefined;
+  /** Carries nothing until the next `run`. */
+  disable?(): void;
 }

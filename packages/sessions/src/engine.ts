@@ -20,6 +20,7 @@ import type { SessionLimits } from './limits.ts';
 import { type HomeOptions, Homes } from './serving/homes.ts';
 import { answerListing, isListing } from './serving/listing.ts';
 import type { PendingRequest } from './serving/request-queue.ts';
+import { RunningRequests } from './serving/running-requests.ts';
 import { SessionStore } from './serving/session-store.ts';
 import { Slots } from './serving/slots.ts';
 import { servingLeases } from './slots/serving-leases.ts';
@@ -108,6 +109,7 @@ export class SessionEngine {
   readonly usage: Usage;
   readonly caller: Caller;
   readonly slots: Slots;
+  readonly #running: RunningRequests;
   readonly #options: SessionEngineOptions;
   readonly #store: SessionStore;
   readonly #batched: BatchedRequests;
@@ -122,6 +124,7 @@ export class SessionEngine {
 
   constructor(options: SessionEngineOptions) {
     this.#options = options;
+    this.#running = new RunningRequests(options.running);
     this.table = new SlotTable(options.slotCount);
     const { nodeId, clock, records, lease, channel, limits } = options;
     this.usage = new Usage(limits);
@@ -130,7 +133,7 @@ export class SessionEngine {
     this.slots = new Slots({
       ...options,
       wallClock: options.wallClock ?? clock,
-      running: options.running,
+      running: this.#running,
       usage: this.usage,
       store: this.#store,
       table: this.table,
@@ -180,9 +183,7 @@ export class SessionEngine {
 
   /** The requests that wait for a call that is made now, because it is made by the handler of the last one. */
   get callers(): readonly CallingRequest[] {
-    const request = this.#options.running?.getStore();
-    // What a handler has left behind, such as a timer, is not waited for.
-    return request === undefined || request.hasRun || request.isOver ? none : request.chain;
+    return this.#running.caller()?.chain ?? none;
   }
 
   get isStopped(): boolean {

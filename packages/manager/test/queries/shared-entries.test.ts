@@ -25,7 +25,12 @@ function setUp() {
         resolve({ index: entries.length, term: 1, result: encode(text.toUpperCase()) });
       entries.push({ text, done, fail: (code) => reject(failure(code, 'useless')) });
     });
-  const shared = new SharedEntries({ clock, afterTurn: (run) => void clock.setTimer(0, run), sharing, propose });
+  const shared = new SharedEntries({
+    clock,
+    afterTurn: (run) => void clock.setTimer(0, run),
+    sharing,
+    propose,
+  });
   const write = async (text: string, timeoutMs = 1000): Promise<string> =>
     decode((await shared.propose(encode(text), new Deadline(clock, timeoutMs, undefined))).result);
   return { clock, entries, write };

@@ -77,6 +77,20 @@ test('a reentrant session answers inside of the request that waits, and saves bo
   expect(decode((await call('v')).value)).toBe('v+++ ');
 });
 
+test('a node that has long seen no call of a handler misses one circle, and names the next', async () => {
+  await serve(false);
+  for (let i = 0; i < 21; i++) await Promise.all(Array.from({ length: 50 }, () => call('v')));
+  await expect(call('v w v')).rejects.toMatchObject({ code: 'MANAGER_SESSION_TIMEOUT' });
+  await cluster.clock.advance(60_000);
+  await expect(call('v w v')).rejects.toMatchObject({ code: 'MANAGER_SESSION_CIRCLE' });
+});
+
+test('a reentrant session answers inside of its request, however long it has called nobody', async () => {
+  await serve(true);
+  for (let i = 0; i < 21; i++) await Promise.all(Array.from({ length: 50 }, () => call('v')));
+  expect(decode((await call('v w v')).value).replaceAll('+', '')).toBe('v w v ');
+});
+
 test('a node of an older release gets calls of sessions in the form that it knows, and cannot end sessions', async () => {
   await serve(false);
   const refuse = (): Promise<never> => Promise.reject(failure('TRANSPORT_UNKNOWN_TYPE', 'safe', 'caller'));

@@ -9,7 +9,15 @@
  * The message: a mark (1 byte), then the length (4) and bytes of each request. The answer: for each finished request its index in the message
  * (2), and the length (4) and bytes of its answer.
  */
-import { asClusterError, type Clock, type ClusterError, type Done, type Due, DueTimes, type Outcome } from '@cluster/core';
+import {
+  asClusterError,
+  type Clock,
+  type ClusterError,
+  type Done,
+  type Due,
+  DueTimes,
+  type Outcome,
+} from '@cluster/core';
 import {
   type AnswerKind,
   encodeSessionRequest,

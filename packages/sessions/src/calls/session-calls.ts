@@ -1,5 +1,13 @@
 /** The requests of this process to sessions, as promises. Each has a number, and ends with an answer, an error, its deadline or its signal. */
-import { aborted, BlockCopier, type CallOptions, type Clock, ClusterError, onAbort, throwIfAborted } from '@cluster/core';
+import {
+  aborted,
+  BlockCopier,
+  type CallOptions,
+  type Clock,
+  ClusterError,
+  onAbort,
+  throwIfAborted,
+} from '@cluster/core';
 import { sessionsError } from '../errors.ts';
 import { calledSessionsMax, repeatMsMax } from '../limits.ts';
 import {

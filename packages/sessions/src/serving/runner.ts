@@ -7,8 +7,16 @@
  *
  * The runner creates no promises and no events of a machine, because there are tens of thousands of requests a second.
  */
-import { type Clock, ClusterError, describeError, type Due, DueTimes, isPromise, rules, type WallClock } from '@cluster/core';
-import type { AsyncContext } from '../async-context.ts';
+import {
+  type Clock,
+  ClusterError,
+  describeError,
+  type Due,
+  DueTimes,
+  isPromise,
+  rules,
+  type WallClock,
+} from '@cluster/core';
 import { sessionsError } from '../errors.ts';
 import type { OpenSession } from '../handler.ts';
 import { answerSeconds, repeatMsMax, sessionBytesMax, type SessionLimits, waitingMax } from '../limits.ts';
@@ -36,13 +44,13 @@ import {
 import { Listeners } from './listeners.ts';
 import type { OwnedSlot } from './owned-slot.ts';
 import { InnerRequest, PendingRequest, RequestQueue } from './request-queue.ts';
+import type { RunningRequests } from './running-requests.ts';
 import { clientOf, endedSeconds, forbidden, Session } from './session.ts';
 
 export interface RunnerOptions {
   readonly clock: Clock;
   readonly wallClock: WallClock;
-  /** Tells the request whose handler makes a call. Absent: circles of calls are not noticed. */
-  readonly running: AsyncContext<PendingRequest> | undefined;
+  readonly running: RunningRequests;
   readonly limits: SessionLimits;
   /** What all sessions of this node take. */
   readonly usage: Usage;
@@ -310,9 +318,7 @@ export class SessionRunner {
     const handler = session.handler as NonNullable<Session['handler']>;
     const { body } = pending.request;
     const call = pending.context(slot.epoch, session, wallClock, outermost);
-    return running === undefined
-      ? handler.handle(body, call)
-      : running.run(pending, () => handler.handle(body, call));
+    return running.run(pending, handler.reentrant === true, () => handler.handle(body, call));
   }
 
   /**
@@ -351,6 +357,8 @@ export class SessionRunner {
   #settled(running: Running, answer: Uint8Array | null, error: unknown): void {
     const { slot, session, pending } = running;
     this.#running.delete(running);
+    // It may have waited in a circle.
+    if (this.#options.clock.nowMs() - (pending.startedMs ?? 0) > circleMs) this.#options.running.carryAll();
     if (pending.isOver) return;
     if (answer === null && error !== null) this.#fail(slot, session, pending, error);
     else this.#finish(slot, session, pending, answer as Uint8Array);
@@ -406,6 +414,7 @@ export class SessionRunner {
 
   #timeOut({ slot, session, pending }: Running): void {
     if (pending.isOver) return;
+    this.#options.running.carryAll();
     pending.abandon();
     this.#fail(slot, session, pending, tooLate(session));
   }

@@ -3,9 +3,17 @@
  *
  * The machine of each slot decides, and this class carries out its effects. Requests do not pass through the machine, see `runner.ts`.
  */
-import { type Clock, Driver, DueTimes, type MachineStep, type TimerHandle, type Tracer, type TraceView, type WallClock } from '@cluster/core';
+import {
+  type Clock,
+  Driver,
+  DueTimes,
+  type MachineStep,
+  type TimerHandle,
+  type Tracer,
+  type TraceView,
+  type WallClock,
+} from '@cluster/core';
 import type { ControlStore, Held, NodeLease } from '@cluster/leases';
-import type { AsyncContext } from '../async-context.ts';
 import type { OpenSession } from '../handler.ts';
 import type { SessionLimits } from '../limits.ts';
 import type { SlotRecord } from '../slots/slot-record.ts';
@@ -17,7 +25,7 @@ import type { Usage } from '../usage.ts';
 import type { Reply, SessionRequest } from '../wire/call-wire.ts';
 import { CopySender, type CopySenderOptions, type CopyTrack } from './copy-sender.ts';
 import { OwnedSlot } from './owned-slot.ts';
-import type { PendingRequest } from './request-queue.ts';
+import type { RunningRequests } from './running-requests.ts';
 import { SessionRunner } from './runner.ts';
 import type { SessionStore } from './session-store.ts';
 import type { Session } from './session.ts';
@@ -26,7 +34,7 @@ export interface SlotsOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly wallClock: WallClock;
-  readonly running: AsyncContext<PendingRequest> | undefined;
+  readonly running: RunningRequests;
   readonly tracer: Tracer | undefined;
   readonly controlStore: Pick<ControlStore, 'read'>;
   readonly lease: NodeLease;

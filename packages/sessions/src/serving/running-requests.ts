@@ -1,0 +1,52 @@
+/**
+ * Tells the request whose handler makes a call, so that circles of calls are noticed.
+ *
+ * For that, the request is carried through all that its handler waits for. Before Node 24, this slows every promise of the process, and calls of
+ * sessions by a quarter. So a node stops it when its handlers have long called no session, and begins again for good at the first sign that they do. Only
+ * a circle that begins at a session which is not reentrant can come before such a sign. It waits until its time is up, and a long wait is a sign, too.
+ */
+import type { AsyncContext } from '../async-context.ts';
+import type { PendingRequest } from './request-queue.ts';
+
+const requestsWithoutCalls = 1000;
+
+export class RunningRequests {
+  readonly #context: AsyncContext<PendingRequest> | undefined;
+  /** So many more requests are carried. */
+  #left = requestsWithoutCalls;
+  /** The request whose handler has not returned yet, if it is not carried. */
+  #current: PendingRequest | undefined;
+
+  /** @param context absent: circles are not noticed. */
+  constructor(context: AsyncContext<PendingRequest> | undefined) {
+    this.#context = context;
+  }
+
+  run<T>(pending: PendingRequest, isReentrant: boolean, handle: () => T): T {
+    if (this.#context === undefined) return handle();
+    if (isReentrant || (pending.request.extras?.callers.length ?? 0) > 0) this.carryAll();
+    if (this.#left-- > 0) return this.#context.run(pending, handle);
+    if (this.#left === -1) this.#context.disable?.();
+    const outer = this.#current;
+    this.#current = pending;
+    try {
+      return handle();
+    } finally {
+      this.#current = outer;
+    }
+  }
+
+  /** The request that waits for a call that is made now. */
+  caller(): PendingRequest | null {
+    const request = this.#context?.getStore() ?? this.#current;
+    // What a handler has left behind, such as a timer, is not waited for.
+    if (request === undefined || request.hasRun || request.isOver) return null;
+    this.carryAll();
+    return request;
+  }
+
+  /** Handlers may call sessions. */
+  carryAll(): void {
+    this.#left = Infinity;
+  }
+}
