@@ -381,21 +381,20 @@ export class PortableManager implements AsyncDisposable {
    * 'received'}` on arrival. A `Query` runs at that node, if it holds the data, and a write in it happens once.
    * @throws ClusterError `MANAGER_MESSAGE_INVALID`, or the transport's; an error of the remote handler carries its code.
    */
-  async sendMessage(
+  sendMessage(
     nodeId: string,
     message: ClusterMessageInput,
     options: SendMessageOptions = {},
   ): Promise<ClusterMessage | undefined> {
-    calls.check('sendMessage', { nodeId, message }, options);
-    this.#lifecycle.assertOpen('sendMessage');
-    throwIfAborted(options.signal);
-    return await this.#traced(
-      () => callSpan(message.kind === 'Custom' ? message.topic : message.kind, nodeId),
-      () =>
-        this.#runtime.underWay.during(() =>
-          this.#node.services('sendMessage').sendMessage(nodeId, message, options),
-        ),
-    );
+    return rejecting(() => {
+      calls.check('sendMessage', { nodeId, message }, options);
+      const services = this.#node.services('sendMessage');
+      throwIfAborted(options.signal);
+      return this.#traced(
+        () => callSpan(message.kind === 'Custom' ? message.topic : message.kind, nodeId),
+        () => this.#runtime.underWay.during(() => services.sendMessage(nodeId, message, options)),
+      );
+    });
   }
 
   /**
@@ -427,13 +426,15 @@ export class PortableManager implements AsyncDisposable {
    * @throws ClusterError `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`, `MANAGER_QUERY_TIMEOUT` (it may have been applied),
    * `MANAGER_SESSION_EXPIRED`.
    */
-  async propose(command: Uint8Array, options: ProposeOptions = {}): Promise<ProposeResult> {
-    calls.check('propose', { command }, options);
-    this.#node.services('propose');
-    return await this.#traced(
-      () => callSpan('propose'),
-      () => this.#runtime.underWay.during(() => this.#writes.propose(command, options)),
-    );
+  propose(command: Uint8Array, options: ProposeOptions = {}): Promise<ProposeResult> {
+    return rejecting(() => {
+      calls.check('propose', { command }, options);
+      this.#node.services('propose');
+      return this.#traced(
+        () => callSpan('propose'),
+        () => this.#runtime.underWay.during(() => this.#writes.propose(command, options)),
+      );
+    });
   }
 
   /**
@@ -836,5 +837,14 @@ export class PortableManager implements AsyncDisposable {
   #info(member: MemberView): NodeInfo {
     const joining = member.id === this.nodeId && this.state === 'running.joining';
     return toNodeInfo(member, joining ? 'Joining' : member.state, this.#environment.wallClock.nowMs());
+  }
+}
+
+/** Gives an exception as a rejection, as an `async` function does. That would make two more promises for each of many short calls. */
+function rejecting<T>(call: () => Promise<T>): Promise<T> {
+  try {
+    return call();
+  } catch (error) {
+    return Promise.reject(error);
   }
 }

@@ -16,11 +16,10 @@ export function raftChannel(
     send: (to, bytes) =>
       void transport.post(to, controlTypeIds.raft, bytes, { priority: 'High', compress: isFar?.(to) }),
     onMessage: (receive) =>
-      transport.handle(
-        controlTypeIds.raft,
-        (bytes, { from }) => receive(from, bytes),
-        { roles: ['node'], lent: true },
-      ),
+      transport.handle(controlTypeIds.raft, (bytes, { from }) => receive(from, bytes), {
+        roles: ['node'],
+        lent: true,
+      }),
     onPeerLost: (lost) =>
       void transport.onEvent(({ type, peer }) => {
         if (type === 'down') lost(peer);

@@ -2,30 +2,31 @@
 import type { Deadline } from '../deadline.ts';
 
 /** Calls that have begun at about the same time. */
-interface Group {
-  count: number;
-  onEnd: (() => void) | null;
+class Group {
+  count = 0;
+  onEnd: (() => void) | null = null;
+
+  readonly callEnded = (): void => {
+    if (--this.count === 0) this.onEnd?.();
+  };
 }
 
 export class CallsUnderWay {
-  #group: Group = { count: 0, onEnd: null };
+  #group = new Group();
 
   /** Not `async`, which would create further promises for each of many short calls. */
   during<T>(work: () => Promise<T>): Promise<T> {
     const call = work();
     const group = this.#group;
     group.count++;
-    const end = (): void => {
-      if (--group.count === 0) group.onEnd?.();
-    };
-    call.then(end, end);
+    call.then(group.callEnded, group.callEnded);
     return call;
   }
 
   /** Resolves when the calls that have begun by now have ended, or when the time is up. There may be new ones all the time. */
   async ended(deadline: Deadline): Promise<void> {
     const group = this.#group;
-    this.#group = { count: 0, onEnd: null };
+    this.#group = new Group();
     if (group.count === 0) return;
     await deadline.sleep(deadline.leftMs, (wake) => {
       group.onEnd = wake;
