@@ -14,6 +14,14 @@ describe('the cache of decoded bytes', () => {
     expect(cache.get(Uint8Array.of(65, 67), read).text).toBe('AC2');
   });
 
+  test('begins small, and holds a thousand values once it has missed as many', () => {
+    const cache = new DecodeCache<string>(16_384);
+    const keys = Array.from({ length: 1000 }, (_, i) => Uint8Array.of(i, i >> 8));
+    for (const key of [...keys, ...keys]) cache.get(key, () => 'kept');
+    const kept = keys.filter((key) => cache.get(key, () => 'again') === 'kept');
+    expect(kept.length).toBeGreaterThan(980);
+  });
+
   test('never takes one for another, however few its slots', () => {
     const cache = new DecodeCache<string>(2);
     for (let round = 0; round < 3; round++)

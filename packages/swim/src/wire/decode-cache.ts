@@ -11,6 +11,8 @@
 
 // Longer bytes are rarely repeated, and would allow the cache to take much memory.
 const keyBytesMax = 512;
+// Enough for a small pool. After as many misses, the cache begins anew with all its slots.
+const firstSlots = 512;
 
 interface Entry<T> {
   readonly key: Uint8Array;
@@ -18,16 +20,22 @@ interface Entry<T> {
 }
 
 export class DecodeCache<T> {
-  readonly #mask: number;
+  readonly #slotsMax: number;
   /** The hashes of the entries, so that an entry with another hash need not be compared. */
-  readonly #hashes: Int32Array;
+  #hashes = new Int32Array(0);
   readonly #entries: (Entry<T> | undefined)[] = [];
+  #misses = 0;
 
-  /** @param slots a power of two. */
-  constructor(slots: number) {
-    this.#mask = slots - 2;
+  /** @param slotsMax a power of two. */
+  constructor(slotsMax: number) {
+    this.#slotsMax = slotsMax;
+    this.#begin(Math.min(slotsMax, firstSlots));
+  }
+
+  #begin(slots: number): void {
     this.#hashes = new Int32Array(slots);
-    // Array.from takes milliseconds for this, at every import.
+    // Array.from takes milliseconds for this.
+    this.#entries.length = 0;
     this.#entries.length = slots;
   }
 
@@ -38,8 +46,10 @@ export class DecodeCache<T> {
    */
   get(bytes: Uint8Array, read: (bytes: Uint8Array) => T, from = 0, to = bytes.length): T {
     if (to - from > keyBytesMax) return read(bytes.slice(from, to));
+    if (this.#misses > this.#hashes.length && this.#hashes.length < this.#slotsMax)
+      this.#begin(this.#slotsMax);
     const sum = hash(bytes, from, to);
-    const first = sum & this.#mask;
+    const first = sum & (this.#hashes.length - 2);
     for (let slot = first; slot <= first + 1; slot++) {
       if (this.#hashes[slot] !== sum) continue;
       const entry = this.#entries[slot];
@@ -48,6 +58,7 @@ export class DecodeCache<T> {
     // Copied, because the owner of the packet may reuse its buffer.
     const key = bytes.slice(from, to);
     const value = read(key);
+    this.#misses++;
     this.#hashes[first + 1] = this.#hashes[first] as number;
     this.#entries[first + 1] = this.#entries[first];
     this.#hashes[first] = sum;
