@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { bundle } from '@cluster/programs';
 import { Workplace } from '../process/workplace.ts';
 import type { BenchResult, BenchRow, Expectation } from '../result.ts';
+import { idleRows } from './idle.ts';
 import { proposalRows, type ProposalsBenchOptions } from './proposals.ts';
 import { type SessionFailoverOptions, sessionFailoverRows } from './session-failover.ts';
 import type * as measuredMemory from './session-memory.ts';
@@ -17,6 +18,7 @@ import { watchedRows } from './watched.ts';
 export const managerCases = [
   'calls',
   'failover',
+  'idle',
   'memory',
   'proposals',
   'replacement',
@@ -69,6 +71,7 @@ export async function benchManager(
   const subjects: Readonly<Record<(typeof managerCases)[number], () => Promise<Measured>>> = {
     calls: () => sessionRows(options, say),
     failover: () => sessionFailoverRows(options, say),
+    idle: () => idleRows(options, say),
     memory: () =>
       bundled('session-memory', async (path) =>
         ((await import(path)) as typeof measuredMemory).sessionMemoryRows(options, say),

@@ -13,7 +13,7 @@ export function openCounter(_id: string, state: Uint8Array | null): SessionHandl
   if (state !== null) sum.set(state);
   const view = new DataView(sum.buffer);
   return {
-    handle: () => {
+    handle: async () => {
       view.setUint32(0, view.getUint32(0) + 1);
       return sum;
     },

@@ -1,5 +1,5 @@
 /**
- * Writes through `propose` of a manager, made at the leader, in pairs with the same writes at a bare replica of the log. Or beside `before`:
+ * Writes through `propose` of a manager, made at the leader, in pairs with the same writes at a bare replica of the log, and with the `puts` of `bench raft`, which a client sends. Or beside `before`:
  * the same program with the packages of another checkout. Each node is a process of its own and flushes its log.
  */
 import { mkdir } from 'node:fs/promises';
@@ -10,7 +10,9 @@ import { inTurn } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
 import type { Remote } from '../process/remote.ts';
 import { Workplace } from '../process/workplace.ts';
+import type { RaftLoad, RaftLoadResult } from '../raft/client-program.ts';
 import { issueServers, startOurs } from '../raft/clusters.ts';
+import { raftDefaults } from '../raft/options.ts';
 import { type BenchRow, pairedRow } from '../result.ts';
 import { medianInterval } from '../statistics.ts';
 import { startManagers } from './sessions.ts';
@@ -51,49 +53,64 @@ export function proposalRows(
         return (done * 1000) / tookMs;
       };
     };
-    const log = async (): Promise<Write> => {
-      const { server: program } = await bundle({
-        programs: { server: source('../raft/server-program.ts') },
+    const log = async (): Promise<{ readonly limit: Write; readonly puts: Write }> => {
+      const { server: program, client } = await bundle({
+        programs: {
+          server: source('../raft/server-program.ts'),
+          client: source('../raft/client-program.ts'),
+        },
         outdir: join(place.folder, 'log-programs'),
       });
       const home = join(place.folder, 'log');
       await Promise.all(
         ['n1', 'n2', 'n3'].map((id) => mkdir(join(home, id), { recursive: true, mode: 0o700 })),
       );
-      const cluster = await startOurs({
-        place,
-        program,
-        identities: await issueServers(),
-        folder: home,
-        settings: {},
+      const identities = await issueServers();
+      const cluster = await startOurs({ place, program, identities, folder: home, settings: {} });
+      const server = await cluster.leader();
+      const loader = place.start('client', client, [], { core: null });
+      await loader.call('open', {
+        name: 'ours',
+        kind: 'ours',
+        place: identities['client'],
+        servers: cluster.servers,
       });
-      const leader = await cluster.leader();
-      return (inFlight, forMs) => cluster.propose(leader, { inFlight, runMs: forMs });
+      return {
+        limit: (inFlight, forMs) => cluster.propose(server, { inFlight, runMs: forMs }),
+        puts: async (inFlight, forMs) => {
+          const sizes = { clients: inFlight, valueBytes: raftDefaults.valueBytes, warmMs: 0, runMs: forMs };
+          const load: RaftLoad = { store: 'ours', server, kind: 'put', ...sizes };
+          return (await loader.call<RaftLoadResult>('run', load)).perSecond;
+        },
+      };
     };
     if (profile !== undefined) await mkdir(profile, { recursive: true });
-    const ours = await managers('ours');
-    const limit = beside === undefined ? await log() : await managers('before', otherCheckout(beside));
-    const contenders = [ours, limit];
-    const samples = new Map(clients.map((count) => [count, { ours: [] as number[], limit: [] as number[] }]));
+    const contenders = Object.entries<Write>({
+      ours: await managers('ours'),
+      ...(beside === undefined ? await log() : { limit: await managers('before', otherCheckout(beside)) }),
+    });
+    const samples = new Map(clients.map((count): [number, Record<string, number[]>] => [count, {}]));
     // The first runs warm up the processes.
-    for (const write of contenders) await write(Math.max(...clients), runMs);
+    for (const [, write] of contenders) await write(Math.max(...clients), runMs);
     for (let round = 0; round < rounds; round++) {
       for (const [count, figures] of samples) {
-        for (const write of inTurn(contenders, round))
-          figures[write === ours ? 'ours' : 'limit'].push(await write(count, runMs));
-        const [own, other] = [figures.ours.at(-1) ?? 0, figures.limit.at(-1) ?? 0];
+        for (const [name, write] of inTurn(contenders, round))
+          (figures[name] ??= []).push(await write(count, runMs));
+        const [own, other] = [figures['ours']?.at(-1) ?? 0, figures['limit']?.at(-1) ?? 0];
         say(
           `propose, ${count} in flight, round ${round + 1}: ${own.toFixed(0)}/s beside ${other.toFixed(0)}/s`,
         );
       }
     }
     const limitIs = beside === undefined ? 'the log alone' : 'before';
-    const rows = [...samples].map(([count, figures]) =>
+    const rows = [...samples].map(([count, { ours = [], limit = [], ...peers }]) =>
       pairedRow({
         case: `propose, ${count} in flight; limit: ${limitIs}`,
         unit: '/s',
         higherIsBetter: true,
-        ...figures,
+        ours,
+        limit,
+        peers,
         ...(beside === undefined ? {} : { interval: medianInterval }),
       }),
     );

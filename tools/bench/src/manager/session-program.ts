@@ -98,6 +98,7 @@ serveParent({
   startManager,
   startPlain,
   run,
+  memory: () => process.memoryUsage.rss(),
   serve: () => running(manager).sessions.serve(openCounter),
   waitForLeader: () => running(manager).leadership.waitForLeader({ timeoutMs }),
 });

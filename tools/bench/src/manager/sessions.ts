@@ -66,7 +66,6 @@ export function sessionRows(
     await serveSessions(apart.slice(1));
     const contenders: Readonly<Record<ContenderName, Contender>> = {
       requests: { nodes: await startPlain(['client', 'server'].map(start)), work: 'request' },
-      // Nodes that serve sessions follow their calls through all promises, which slows each of them.
       messages: {
         nodes: await startManagers(['from', 'to'].map(start), 'messages', place.folder),
         work: 'message',
@@ -172,6 +171,7 @@ export async function startManagers(
   nodes: readonly Remote[],
   clusterName: string,
   folder: string,
+  settings: Pick<ManagerOrder['options'], 'raft'> = {},
 ): Promise<readonly Remote[]> {
   const authority = await createAuthority();
   const gossipKeys = [Buffer.alloc(32, 7).toString('base64')];
@@ -181,7 +181,7 @@ export async function startManagers(
     const nodeId = node.name;
     const tls = await issueNodeCertificate(authority, { clusterName, nodeId });
     const dataDir = join(folder, nodeId);
-    const options = { nodeId, clusterName, gossipKeys, tls, voters, dataDir };
+    const options = { nodeId, clusterName, gossipKeys, tls, voters, dataDir, ...settings };
     const order: ManagerOrder = { options, seeds };
     seeds.push(await node.call<string>('startManager', order));
   }

@@ -53,6 +53,7 @@ export interface TransportBenchOptions {
 export const transportCases: readonly string[] = [
   ...loadCases.map(({ name }) => name),
   'cold',
+  'large-heap',
   'idle',
   'stopped-reader',
 ];
@@ -68,7 +69,7 @@ export const transportDefaults: TransportBenchOptions = {
   idleWatchMs: 9000,
   stoppedReader: { trials: 3, offeredBytes: 1024 * 1024 * 1024, stoppedMs: 5000 },
   cases: transportCases,
-  peers: ['ours-lent', 'net', 'http2', 'grpc-js', 'nats.js', 'yamux'],
+  peers: ['ours-lent', 'tls-fresh', 'net', 'http2', 'grpc-js', 'nats.js', 'yamux'],
 };
 
 /** Says whether it works, in seconds; its figures are worth little. */
@@ -82,7 +83,7 @@ export const transportQuick: TransportBenchOptions = {
   idleWatchMs: 100,
   stoppedReader: { trials: 1, offeredBytes: 96 * 1024 * 1024, stoppedMs: 500 },
   // To start processes again and again takes long.
-  cases: transportCases.filter((name) => name !== 'cold'),
+  cases: transportCases.filter((name) => name !== 'cold' && name !== 'large-heap'),
   peers: transportDefaults.peers,
 };
 
@@ -118,11 +119,11 @@ export function benchTransport(
       before === null ? options : inPairs(options),
       say,
     );
-    await bench.pairs();
+    await bench.loads();
     await bench.cold();
+    await bench.largeHeap();
     await bench.idle();
     await bench.stoppedReader();
-    await bench.peers();
     return bench.result();
   });
 }
@@ -143,6 +144,11 @@ interface Bundles {
 
 type Samples = Map<string, RunResult[][]>;
 
+/** A peer that is neither ours nor raw TLS. It gets fewer rounds. */
+const isForeign = (name: string): boolean => !/^(ours|tls)/.test(name);
+/** Ours, where V8 lets the heap grow further between two full collections. */
+const withRoom = 'ours-room';
+
 class TransportBench {
   readonly #place: Workplace;
   readonly #programs: Bundles;
@@ -153,8 +159,7 @@ class TransportBench {
   readonly #say: (line: string) => void;
   /** By contender, by case, by round. */
   readonly #samples: Samples = new Map();
-  /** By contender: messages a second in new processes. */
-  readonly #cold = new Map<string, number[]>();
+  readonly #furtherRows: BenchRow[] = [];
   readonly #idle = new Map<string, IdleCost[]>();
   readonly #stoppedRows: BenchRow[] = [];
   readonly #expectations: Expectation[] = [];
@@ -179,24 +184,49 @@ class TransportBench {
     this.#measuresIdle = options.cases.includes('idle');
   }
 
-  /** Ours and its rival in turns. */
-  async pairs(): Promise<void> {
-    const { rounds } = this.#options;
+  /** All contenders in turns, one case after the other. */
+  async loads(): Promise<void> {
     if (this.#cases.length === 0) return;
-    let pairs = await this.#connectedPairs(0);
-    for (let round = 0; round < rounds; round++) {
-      if (round > 0 && this.#rival === 'before') {
-        // Two processes of the same program may differ by more than two versions: each round has new ones.
-        await stopAll(pairs);
-        pairs = await this.#connectedPairs(round);
-      }
-      this.#say(`ours beside ${this.#rival}, round ${round + 1} of ${rounds}`);
-      for (const loadCase of this.#cases) {
-        for (const name of this.#order(round)) await this.#sample(name, pairs.get(name) as Pair, loadCase);
+    if (this.#rival === 'before') return this.#loadsBeside();
+    const { rounds, peerRounds, peers } = this.#options;
+    const pairs = await this.#connectedPairs(0);
+    const broker = peers.includes('nats.js') ? await this.#startBroker() : null;
+    for (const name of peers) {
+      this.#say(`peer ${name}`);
+      if (name === 'nats.js' && broker === null) this.#skip('nats.js', 'nats-server');
+      else pairs.set(name, await this.#connected(name, { env: { NATS_URL: broker?.url ?? '' } }));
+    }
+    for (const loadCase of this.#cases) {
+      this.#say(`${loadCase.name}, ${rounds} rounds`);
+      await this.#warmUp(pairs, loadCase);
+      for (let round = 0; round < rounds; round++) {
+        const names = [...pairs.keys()].filter((name) => round < peerRounds || !isForeign(name));
+        for (const name of inTurn(names, round)) await this.#sample(name, pairs.get(name) as Pair, loadCase);
       }
     }
     await this.#profile(pairs);
     await stopAll(pairs);
+    await broker?.process.kill('SIGKILL');
+  }
+
+  /** Two processes of the same program may differ by more than two versions: each round has new ones. */
+  async #loadsBeside(): Promise<void> {
+    const { rounds } = this.#options;
+    for (let round = 0; round < rounds; round++) {
+      this.#say(`ours beside before, round ${round + 1} of ${rounds}`);
+      const pairs = await this.#connectedPairs(round);
+      for (const loadCase of this.#cases) {
+        await this.#warmUp(pairs, loadCase);
+        for (const name of this.#order(round)) await this.#sample(name, pairs.get(name) as Pair, loadCase);
+      }
+      if (round === rounds - 1) await this.#profile(pairs);
+      await stopAll(pairs);
+    }
+  }
+
+  /** The compiler shares its core with the process, and takes about a second. */
+  async #warmUp(pairs: ReadonlyMap<string, Pair>, { load }: LoadCase): Promise<void> {
+    for (const pair of pairs.values()) await pair.run({ ...load, warmMs: 0, runMs: 2 * this.#options.runMs });
   }
 
   /** Who goes first alternates, in the start of processes, too: whoever waits for the others is slower afterwards. */
@@ -204,14 +234,9 @@ class TransportBench {
     return inTurn(['ours', this.#rival], round);
   }
 
-  async #connectedPairs(round: number): Promise<ReadonlyMap<string, Pair>> {
+  async #connectedPairs(round: number): Promise<Map<string, Pair>> {
     const pairs = new Map<string, Pair>();
     for (const name of this.#order(round)) pairs.set(name, await this.#connected(name));
-    if (this.#rival === 'before') {
-      for (const { load } of this.#cases) {
-        for (const pair of pairs.values()) await pair.run({ ...load, warmMs: 0, runMs: this.#options.runMs });
-      }
-    }
     return pairs;
   }
 
@@ -220,15 +245,54 @@ class TransportBench {
     const { cases, rounds, runMs } = this.#options;
     if (!cases.includes('cold')) return;
     this.#say(`new processes, ${rounds} times`);
+    const load = { kind: 'posts', payloadBytes: 256, inFlight: 0, warmMs: 0, runMs: 2 * runMs } as const;
+    const rates: Record<string, number[]> = {};
     for (let round = 0; round < rounds; round++) {
       for (const name of this.#order(round)) {
         const pair = await this.#connected(name);
-        const load = { kind: 'posts', payloadBytes: 256, inFlight: 0, warmMs: 0, runMs } as const;
-        const { perSecond } = await pair.run(load);
-        this.#cold.set(name, [...(this.#cold.get(name) ?? []), perSecond]);
+        (rates[name] ??= []).push((await pair.run(load)).perSecond);
         await pair.stop();
       }
     }
+    this.#addRow(`one-way 256 B, first ${load.runMs} ms of new processes`, 'messages/s', rates);
+  }
+
+  /** In such a process, fresh memory for messages makes V8 run full collections. How often, differs from process to process. */
+  async largeHeap(): Promise<void> {
+    const { cases, rounds, peers, runMs } = this.#options;
+    if (!cases.includes('large-heap')) return;
+    this.#say(`processes with a large heap, ${rounds} times`);
+    const names = ['ours', this.#rival, ...peers.filter((name) => !isForeign(name))];
+    if (this.#rival !== 'before') names.push(withRoom);
+    const sizes = { '64 KiB': 65_536, '1 MiB': 1_048_576 };
+    const rates: Record<string, Record<string, number[]>> = {};
+    for (let round = 0; round < rounds; round++) {
+      for (const name of inTurn(names, round)) {
+        const nodeFlags = ['--expose-gc', ...(name === withRoom ? ['--heap-growing-percent=200'] : [])];
+        const pair = await this.#connected(name === withRoom ? 'ours' : name, { nodeFlags });
+        await pair.fillHeaps();
+        for (const [size, payloadBytes] of Object.entries(sizes)) {
+          const { perSecond } = await pair.run({
+            kind: 'posts',
+            payloadBytes,
+            inFlight: 0,
+            warmMs: runMs,
+            runMs,
+          });
+          ((rates[size] ??= {})[name] ??= []).push((perSecond * payloadBytes) / 1e9);
+        }
+        await pair.stop();
+      }
+    }
+    for (const [size, ofSize] of Object.entries(rates))
+      this.#addRow(`bulk ${size}, 40 MB of live objects`, 'GB/s', ofSize);
+  }
+
+  #addRow(name: string, unit: string, rates: Readonly<Record<string, readonly number[]>>): void {
+    const { ours = [], [this.#rival]: limit = [], ...peers } = rates;
+    this.#furtherRows.push(
+      pairedRow({ case: name, unit, higherIsBetter: true, ours, limit, peers, interval: this.#interval }),
+    );
   }
 
   async idle(): Promise<void> {
@@ -259,26 +323,6 @@ class TransportBench {
     this.#expectations.push(...expectations);
   }
 
-  async peers(): Promise<void> {
-    if (this.#cases.length === 0) return;
-    for (const name of this.#options.peers) await this.#peer(name);
-  }
-
-  async #peer(name: string): Promise<void> {
-    const broker = name === 'nats.js' ? await this.#startBroker() : null;
-    if (name === 'nats.js' && broker === null) {
-      this.#skip('nats.js', 'nats-server');
-      return;
-    }
-    this.#say(`peer ${name}`);
-    const pair = await this.#connected(name, broker === null ? {} : { NATS_URL: broker.url });
-    for (let round = 0; round < this.#options.peerRounds; round++) {
-      for (const loadCase of this.#cases) await this.#sample(name, pair, loadCase);
-    }
-    await pair.stop();
-    await broker?.process.kill('SIGKILL');
-  }
-
   #skip(peer: string, program: string): void {
     const why = `${program} is not installed here`;
     if (process.env['CI'] !== undefined) throw new Error(`The peer ${peer} is missing: ${why}.`);
@@ -299,7 +343,7 @@ class TransportBench {
     } = this.#options;
     const rows = [
       ...this.#cases.flatMap((loadCase, i) => this.#rows(loadCase, i)),
-      ...this.#coldRows(),
+      ...this.#furtherRows,
       ...(this.#measuresIdle ? this.#idleRows() : []),
       ...this.#stoppedRows,
     ];
@@ -342,14 +386,6 @@ class TransportBench {
     });
   }
 
-  #coldRows(): BenchRow[] {
-    const { runMs } = this.#options;
-    const [ours, limit] = [this.#cold.get('ours'), this.#cold.get(this.#rival)];
-    if (ours === undefined || limit === undefined) return [];
-    const names = { case: `one-way 256 B, first ${runMs} ms of new processes`, unit: 'messages/s' };
-    return [pairedRow({ ...names, higherIsBetter: true, ours, limit, interval: this.#interval })];
-  }
-
   #idleRows(): BenchRow[] {
     const row = (name: string, unit: string, read: (cost: IdleCost) => number): BenchRow => {
       const of = (contender: string): number[] => (this.#idle.get(contender) ?? []).map(read);
@@ -381,7 +417,7 @@ class TransportBench {
     if (profile === undefined) return;
     await mkdir(profile, { recursive: true });
     for (const { name, load } of this.#cases) {
-      for (const [contender, pair] of pairs) {
+      for (const [contender, pair] of [...pairs].slice(0, 2)) {
         await pair.run(
           { ...load, warmMs, runMs: 4 * runMs },
           join(profile, `transport-${contender}-${name}`),
@@ -397,8 +433,8 @@ class TransportBench {
     return Pair.start(this.#place, programs, name, { identities: this.#identities, ...how });
   }
 
-  async #connected(name: string, env: Readonly<Record<string, string>> = {}): Promise<Pair> {
-    return await (await this.#start(name, { env })).connect(this.#identities);
+  async #connected(name: string, how: Omit<PairOptions, 'identities'> = {}): Promise<Pair> {
+    return await (await this.#start(name, how)).connect(this.#identities);
   }
 
   async #startBroker(): Promise<{ readonly url: string; readonly process: Foreign } | null> {

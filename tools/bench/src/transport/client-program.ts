@@ -1,5 +1,6 @@
 /** The loading process. One contender a process. */
 import type { Address } from '@cluster/core';
+import { fillHeap } from '../process/memory.ts';
 import { serveParent } from '../process/remote.ts';
 import { contender } from './contenders/index.ts';
 import type { Link, Place } from './contender.ts';
@@ -13,6 +14,7 @@ serveParent({
     const chosen = await contender(process.argv[2] ?? '');
     driver.use(await chosen.connect(place, server, driver.onAnswer), chosen.copies);
   },
+  fillHeap,
   run: (load: Load): Promise<LoadResult> => driver.run(load),
   /** Connections that are opened and then left alone. */
   idle: async ({ places, server }: { places: readonly Place[]; server: Address }): Promise<void> => {

@@ -99,6 +99,11 @@ export class Pair {
     return { ...result, cpuUs: ((await this.#cpuUs()) - before) / result.operations };
   }
 
+  /** Gives both processes the live objects of an application. */
+  async fillHeaps(): Promise<void> {
+    await Promise.all([this.#server.call('fillHeap'), this.#client.call('fillHeap')]);
+  }
+
   async #cpuUs(): Promise<number> {
     return (await this.#server.call<number>('cpuUs')) + (await this.#client.call<number>('cpuUs'));
   }

@@ -1,5 +1,5 @@
 /** The serving process: takes messages, counts them, answers requests. One contender a process. */
-import { settledBytes } from '../process/memory.ts';
+import { fillHeap, settledBytes } from '../process/memory.ts';
 import { serveParent } from '../process/remote.ts';
 import { contender } from './contenders/index.ts';
 import type { Listening, Place } from './contender.ts';
@@ -34,4 +34,5 @@ serveParent({
     return await chosen.listen(place, (bytes) => receive(bytes, chosen.copies));
   },
   memory: settledBytes,
+  fillHeap,
 });

@@ -108,7 +108,8 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .option('--cut <seconds>', 'swim: length of the partition (40); 0 for none', integer(0, 3600))
     .option(
       '--cases <list>',
-      'transport: only these of one-way, in-flight-64, in-flight-1, bulk-64KiB, bulk-1MiB, mixed, cold, idle, stopped-reader; ' +
+      'transport: only these of one-way, in-flight-64, in-flight-1, bulk-64KiB, bulk-1MiB, mixed, cold, large-heap, idle, stopped-reader; ' +
+        'manager: only these of calls, failover, idle, memory, proposals, replacement, transactions, watched; ' +
         'sql: only these of insert, read, query; ' +
         'sim: only these of pools, slow, deaths, deaf, mute, half-deaf, half-mute',
       words,

@@ -7,6 +7,7 @@ export const contenders: Readonly<Record<string, () => Promise<Contender>>> = {
   before: async () => (await import('./ours.ts')).ours,
   'ours-lent': async () => (await import('./ours.ts')).oursBorrowed,
   tls: async () => (await import('./raw.ts')).rawTls,
+  'tls-fresh': async () => (await import('./raw.ts')).freshTls,
   net: async () => (await import('./raw.ts')).rawNet,
   http2: async () => (await import('./http2.ts')).http2,
   'grpc-js': async () => (await import('./grpc.ts')).grpc,

@@ -29,18 +29,23 @@ const connected = (socket: Socket, event: string): Promise<Socket> =>
     socket.once('error', reject).once(event, () => resolve(socket));
   });
 
-export const rawTls: Contender = {
-  copies: true,
+const overTls = (reuses: boolean): Contender => ({
+  copies: reuses,
   listen: ({ tls }, receive) => {
     const options = { ...tlsOptions(tls), requestCert: true, rejectUnauthorized: true, noDelay: true };
-    return listening(createTls(options, (socket) => serveFrames(duplexStream(socket), receive, true)));
+    return listening(createTls(options, (socket) => serveFrames(duplexStream(socket), receive, reuses)));
   },
   connect: async ({ tls }, { host, port }, onAnswer) => {
     const socket = connectTls({ ...tlsOptions(tls), host, port });
     socket.setNoDelay(true);
-    return frameLink(duplexStream(await connected(socket, 'secureConnect')), onAnswer, true);
+    return frameLink(duplexStream(await connected(socket, 'secureConnect')), onAnswer, reuses);
   },
-};
+});
+
+export const rawTls = overTls(true);
+
+/** Each message is in memory of its own, at both ends, as in the first example of the transport. */
+export const freshTls = overTls(false);
 
 export const rawNet: Contender = {
   copies: true,
