@@ -270,6 +270,7 @@ class TransportBench {
       for (const name of inTurn(names, round)) {
         const nodeFlags = ['--expose-gc', ...(name === withRoom ? ['--heap-growing-percent=200'] : [])];
         const pair = await this.#connected(name === withRoom ? 'ours' : name, { nodeFlags });
+        await pair.run({ kind: 'posts', payloadBytes: 65_536, inFlight: 0, warmMs: 0, runMs: 2 * runMs });
         await pair.fillHeaps();
         for (const [size, payloadBytes] of Object.entries(sizes)) {
           const { perSecond } = await pair.run({
