@@ -250,6 +250,13 @@ const defineSchema = () =>
       ackDelayMs: ms(20, 0, 1000).describe(
         'How long an acknowledgement may wait for other data to travel with. In a manager: 100.',
       ),
+      youngCollections: z
+        .boolean()
+        .optional()
+        .describe(
+          'Asks V8 to collect young garbage early, once messages cause one full collection after the other. False turns that off for all transports of the thread.',
+        )
+        .meta({ leftOut: 'true' }),
       drainTimeoutMs: ms(2000, 0, 600_000).describe(
         'How long close() waits for handlers and acknowledgements.',
       ),

@@ -109,6 +109,8 @@ export type TransportConfigInput = {
   certificateWarnMs?: TransportConfigInputValues['certificateWarnMs'];
   /** How long an acknowledgement may wait for other data to travel with. In a manager: 100. Default `20` ms, 0 to 1000. */
   ackDelayMs?: TransportConfigInputValues['ackDelayMs'];
+  /** Asks V8 to collect young garbage early, once messages cause one full collection after the other. False turns that off for all transports of the thread. */
+  youngCollections?: TransportConfigInputValues['youngCollections'];
   /** How long close() waits for handlers and acknowledgements. Default `2000` ms, 0 to 600000. */
   drainTimeoutMs?: TransportConfigInputValues['drainTimeoutMs'];
 };

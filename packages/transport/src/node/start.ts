@@ -20,6 +20,7 @@ import { rehearseHandshake } from './rehearsal.ts';
 import { openRelayed, serveRelays } from './relay.ts';
 import { secureSetupWithServer } from './secure-context.ts';
 import { TlsStreams } from './tls-streams.ts';
+import { youngCollections } from './young-collections.ts';
 
 /** The settings of a transport on Node, including its certificates. */
 export interface StartOptions extends TransportConfigInput {
@@ -57,6 +58,7 @@ export async function startTransport(options: StartOptions, ports: StartPorts): 
   const read = inspectCredentials(tls, { nodeId, clusterName, listens: bind !== null }, wallClock);
   const setup = secureSetupWithServer(tls, read.chain, handshakeTimeoutMs);
   if (!isOrdinary(read)) await rehearseHandshake(setup.server, setup.context, bind !== null);
+  if (config.youngCollections === false) youngCollections.isAllowed = false;
   const streams = new TlsStreams(setup, { handshakeTimeoutMs, handshakesMax });
   const core = {
     clock: ports.clock ?? systemClock,

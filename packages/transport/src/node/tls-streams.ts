@@ -32,6 +32,7 @@ import { lendReads } from './borrowed-reads.ts';
 import { isCertified, readAuthorities, readChain, sansOf, type TlsCredentials } from './credentials.ts';
 import { inTurns } from './reading-in-turns.ts';
 import { connectSecurely, type SecureSetup, secureServer, secureSetupWithServer } from './secure-context.ts';
+import { youngCollections } from './young-collections.ts';
 
 /** How TLS connections are made. */
 export interface TlsStreamOptions {
@@ -266,6 +267,11 @@ interface DialPlan {
   readonly relay: string | undefined;
 }
 
+function moved({ length }: Uint8Array): void {
+  countMoved(length);
+  youngCollections.moved(length);
+}
+
 const remoteOf = (socket: Socket): string => `${socket.remoteAddress ?? ''} ${socket.remotePort ?? 0}`;
 
 const noHandlers: DuplexHandlers = {
@@ -307,7 +313,7 @@ class TlsStream implements SecureStream {
       // Only a TCP socket can read into a given buffer, and not a stream through a relay.
       if (socket.readableLength === 0 && ++this.#reads === lendAfterReads && relay === undefined)
         this.#lendsReads = lendReads(socket, (bytes) => {
-          countMoved(bytes.length);
+          moved(bytes);
           handle(bytes);
         });
     });
@@ -344,7 +350,7 @@ class TlsStream implements SecureStream {
   }
 
   write(bytes: Uint8Array): boolean {
-    countMoved(bytes.length);
+    moved(bytes);
     // Node returns false from 16 KiB on, which would cause a pause after every block.
     return this.#socket.write(bytes) || this.#socket.writableLength < pauseBytes;
   }
