@@ -6,9 +6,10 @@ const mebi = 1024 * 1024;
 
 /** A process in which buffers are freed only by the collections that are asked for. */
 function setUp() {
-  const heap = { bufferBytes: 0, young: 0, afterFull: (): void => undefined };
+  const heap = { bytes: 40 * mebi, bufferBytes: 0, young: 0, afterFull: (): void => undefined };
   const collections = new YoungCollections({
     afterFull: (run) => (heap.afterFull = run),
+    heapBytes: () => heap.bytes,
     bufferBytes: () => heap.bufferBytes,
     collectYoung: () => {
       heap.young++;
@@ -57,6 +58,14 @@ test.each([
   const { heap, move, fullCollections } = setUp();
   fullCollections(32);
   move(40, freshBytesEach);
+  expect(heap.young).toBe(0);
+});
+
+test('nothing is collected in a small heap', () => {
+  const { heap, move, fullCollections } = setUp();
+  heap.bytes = 8 * mebi;
+  fullCollections(32);
+  move(40);
   expect(heap.young).toBe(0);
 });
 

@@ -13,6 +13,8 @@ const mebi = 1024 * 1024;
 /** Full collections are due to messages when so many follow each other, with this much moved between each two. */
 const inRowMin = 3;
 const betweenBytes = { min: 4 * mebi, max: 128 * mebi } as const;
+/** With less, full collections are short, and the context that `findCollect` makes would cause more of them. */
+const heapBytesMin = 10 * mebi;
 const lookEveryBytes = mebi / 2;
 /** V8 counts freed buffers one collection late, so twice as much must be less than 8 MiB. */
 const freshBytesMax = 3 * mebi;
@@ -23,6 +25,7 @@ const hopelessBytes = 4 * mebi;
 export interface Collector {
   /** Calls back once, after the next full collection. */
   afterFull(run: () => void): void;
+  heapBytes(): number;
   /** The memory of all buffers, with those that are not freed yet. */
   bufferBytes(): number;
   collectYoung(): void;
@@ -59,7 +62,8 @@ export class YoungCollections {
 
   #sawFull(): void {
     const bytes = this.#sinceFull ?? 0;
-    this.#inRow = bytes >= betweenBytes.min && bytes <= betweenBytes.max ? this.#inRow + 1 : 0;
+    const isDue = bytes >= betweenBytes.min && bytes <= betweenBytes.max;
+    this.#inRow = isDue && this.#collector.heapBytes() >= heapBytesMin ? this.#inRow + 1 : 0;
     this.#sinceFull = null;
   }
 
@@ -91,6 +95,7 @@ function findCollect(): NonNullable<typeof collect> {
 
 export const v8Collector: Collector = {
   afterFull: (run) => collected.register({}, run),
+  heapBytes: () => process.memoryUsage().heapUsed,
   bufferBytes: () => (load('node:v8') as typeof v8).getHeapStatistics().external_memory,
   collectYoung: () => (collect ??= findCollect())({ type: 'minor' }),
 };
