@@ -35,6 +35,7 @@ export const sqlDefaults: SqlBenchOptions = { rounds: 5, runMs: 2000, cases: sql
 export const sqlQuick: SqlBenchOptions = { ...sqlDefaults, rounds: 1, runMs: 500 };
 
 const valueBytes = 256;
+const warmUpRuns = 10;
 const names: Readonly<Record<SqlWork, string>> = {
   insert: `INSERT of ${valueBytes} B`,
   read: 'read() of a row by its key, own replica',
@@ -77,6 +78,9 @@ export async function benchSql(
     const orders = sqlCases
       .filter((work) => cases.includes(work))
       .flatMap((work) => clientsOf[work].map((clients): SqlRunOrder => ({ work, clients, runMs })));
+    // What runs once for each entry of the log is compiled only after thousands of them, which one client would write in half a minute.
+    for (const name of ['ours', 'before'])
+      await contenders[name]?.({ work: 'insert', clients: 8, runMs: warmUpRuns * runMs });
     const rows: BenchRow[] = [];
     for (const order of orders) {
       const { work, clients } = order;
