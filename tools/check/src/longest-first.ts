@@ -1,7 +1,10 @@
-/** Vitest begins with the largest files. The tests of many seeds are small files that take long: at the end, they would keep one core busy alone. */
+/** Vitest begins with the largest files. Some small files take long: at the end, they would run alone. */
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-const takesLong = ({ moduleId }: TestSpecification): boolean => moduleId.endsWith('-seeds.test.ts');
+/** Many seeds, and whole clusters of processes. */
+const long =
+  /-seeds\.test|tools\/(nemesis|bench|demo)\/test\/.*\.node\.test|guides\.node\.test|lab\/test\/page/;
+const takesLong = ({ moduleId }: TestSpecification): boolean => long.test(moduleId);
 
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
