@@ -168,3 +168,35 @@ it('a simulated node that starts again finds the others by itself, and is a memb
   await world.pass(100);
   expect(again.state).toBe('running.member');
 });
+
+it('nodes whose logs rest send few messages, stay healthy, and replace a silent leader when they write', async () => {
+  const idle = async (config: ManagerConfigInput) => {
+    const made = await cluster(config);
+    const { world, managers } = made;
+    const sent = (): number =>
+      Number(/raft_messages_sent_total\{group="0"\} (\d+)/.exec(managers[0].prometheus())?.[1]);
+    await world.settle(managers[0].query('SET n 1'));
+    await world.pass(4000);
+    const before = sent();
+    await world.pass(5000);
+    return { ...made, messages: sent() - before };
+  };
+  const usual = await idle({});
+  const { world, managers, messages } = await idle({ raft: { rests: true } });
+  expect(messages).toBeLessThan(usual.messages / 5);
+
+  for (const manager of managers) {
+    expect(await world.settle(manager.healthCheck())).toMatchObject({ status: 'healthy' });
+    const { rows, nodeId } = await world.settle(manager.query('GET n', { consistency: 'stale' }));
+    expect([rows, voters.includes(nodeId)]).toEqual([[[1]], true]);
+  }
+  await world.pass(4000);
+  const leader = managers.find(({ leadership }) => leadership.isLeader) as Manager;
+  const [other, third] = managers.filter((manager) => manager !== leader) as [Manager, Manager];
+  world.partition([[leader.nodeId], [other.nodeId, third.nodeId]]);
+  const cutMs = world.nowMs;
+  await world.settle(other.query('ADD n 1'));
+  expect(world.nowMs - cutMs).toBeLessThan(800);
+  await world.pass(1500);
+  expect(leader.leadership.isLeader).toBe(false);
+});
