@@ -81,16 +81,22 @@ export class YoungCollections {
 // Few processes need these modules, which take memory.
 const load = createRequire(process.execPath);
 const collected = new FinalizationRegistry<() => void>((run) => run());
+const doNothing = (): void => undefined;
 let collect: NodeJS.GCFunction | (() => void) | undefined;
 
 /** Node has the function only in contexts that are made while a flag is set. The flag is taken back at once. */
 function findCollect(): NonNullable<typeof collect> {
   if (globalThis.gc !== undefined) return globalThis.gc;
-  const { setFlagsFromString } = load('node:v8') as typeof v8;
-  setFlagsFromString('--expose-gc');
-  const found = (load('node:vm') as typeof vm).runInNewContext('globalThis.gc') as typeof collect;
-  setFlagsFromString('--no-expose-gc');
-  return found ?? (() => undefined);
+  try {
+    const { setFlagsFromString } = load('node:v8') as typeof v8;
+    setFlagsFromString('--expose-gc');
+    const found = (load('node:vm') as typeof vm).runInNewContext('globalThis.gc') as typeof collect;
+    setFlagsFromString('--no-expose-gc');
+    return found ?? doNothing;
+  } catch {
+    // Another runtime may not have these calls. Then messages are only slower.
+    return doNothing;
+  }
 }
 
 export const v8Collector: Collector = {
