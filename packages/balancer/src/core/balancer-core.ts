@@ -110,6 +110,11 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return this.#strategy;
   }
 
+  /** How many routes have not ended. Released programs read it. */
+  get openRoutes(): number {
+    return this.#routes.size;
+  }
+
   /** Copies. */
   endpoints(): Iterable<Readonly<Endpoint>> {
     return Array.from(this.#table.places(), (place) => this.#table.endpoint(place));
