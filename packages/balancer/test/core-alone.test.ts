@@ -6,7 +6,7 @@ test('the core counts its open routes, also after a checkpoint', () => {
   const make = (): BalancerCore => new BalancerCore(parseBalancerConfig({ strategy: 'round-robin' }), 1);
   const [core, again] = [make(), make()];
   const out = { observer: null, emit: () => undefined };
-  core.handle({ type: 'SET_ENDPOINTS', endpoints: [{ id: 'a' }, { id: 'b' }] }, 0, out);
+  core.handle({ type: 'SET_ENDPOINTS', endpoints: [{ nodeId: 'a' }, { nodeId: 'b' }] }, 0, out);
   for (let picks = 0; picks < 3; picks++) core.handle({ type: 'PICK' }, 0, out);
   again.restore(core.checkpoint());
   expect([core.openRoutes, again.openRoutes]).toEqual([3, 3]);

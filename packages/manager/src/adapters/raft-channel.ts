@@ -16,10 +16,12 @@ export function raftChannel(
     send: (to, bytes) =>
       void transport.post(to, controlTypeIds.raft, bytes, { priority: 'High', compress: isFar?.(to) }),
     onMessage: (receive) =>
-      transport.handle(controlTypeIds.raft, (bytes, { from }) => receive(from, bytes), {
-        roles: ['node'],
-        lent: true,
-      }),
+      transport.handle(
+        controlTypeIds.raft,
+        // Raft keeps the commands in these bytes, so they are copied once, here, into memory of exactly their size.
+        (bytes, { from }) => receive(from, new Uint8Array(bytes)),
+        { roles: ['node'], lent: true },
+      ),
     onPeerLost: (lost) =>
       void transport.onEvent(({ type, peer }) => {
         if (type === 'down') lost(peer);
