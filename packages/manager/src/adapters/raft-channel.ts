@@ -18,7 +18,7 @@ export function raftChannel(
     onMessage: (receive) =>
       transport.handle(
         controlTypeIds.raft,
-        // Raft keeps the commands in these bytes, so they are copied once, here, into memory of exactly their size.
+        // The transport only lends these bytes, and whoever receives them may keep them.
         (bytes, { from }) => receive(from, new Uint8Array(bytes)),
         { roles: ['node'], lent: true },
       ),
