@@ -6,7 +6,7 @@
 import type { ProtocolCore, Sink, TimerEffect, TimerInput, Typed } from './core.ts';
 import type { Clock, TimerHandle } from './ports.ts';
 import type { MachineStep } from './stepper.ts';
-import type { CoreState, TraceCheckpoint, TraceTimer, TraceView } from './trace.ts';
+import type { CoreState, PackStep, TraceCheckpoint, TraceTimer, TraceView } from './trace.ts';
 import type { Tracer } from './tracer.ts';
 import { ViewDifference } from './view-difference.ts';
 
@@ -30,6 +30,8 @@ export interface DriverOptions<I extends Typed, E extends Typed> {
    * be told from them. Null asks for everything.
    */
   readonly view?: ((changed: readonly MachineStep[] | null) => TraceView) | undefined;
+  /** Packs steps that have many objects, for the ring of a live node. */
+  readonly pack?: PackStep<I | TimerInput, E | TimerEffect>;
   /** What a simulator needs to go on from this moment. Asked only while somebody watches the node. */
   readonly saved?: () => Pick<CoreState, 'settings' | 'state'>;
 }
@@ -163,7 +165,7 @@ export class Driver<I extends Typed, E extends Typed> {
   }
 
   #step(input: I | TimerInput, cause: number | null, message: number | null): void {
-    const { core, tracer, node, name, onBug } = this.#options;
+    const { core, tracer, node, name, onBug, pack } = this.#options;
     const nowMs = this.#now();
     try {
       if (!tracer) return core.handle(input, nowMs, this.#sink);
@@ -177,6 +179,7 @@ export class Driver<I extends Typed, E extends Typed> {
         tracer.step(
           { kind: 'step', seq, t: nowMs, node, core: name, input, cause, machines, effects },
           { message, view },
+          pack,
         );
         this.#machines = [];
         this.#effects = [];

@@ -51,6 +51,7 @@ export type { ClusterErrorCode } from './generated/error-codes.ts';
 export { failureOf, failureSchema } from './failure-wire.ts';
 export { type Coalescing, EventHub, type EventHubOptions, type EventsOverflow } from './events.ts';
 export { type Due, DueTimes } from './due-times.ts';
+export { NumberedTable } from './numbered-table.ts';
 export { FairQueue } from './fair-queue.ts';
 export { type InstanceCheckpoint, MachineInstance, type Perform } from './machine.ts';
 export { MachineCore, type MachineEffect } from './machine-core.ts';
@@ -135,6 +136,8 @@ export {
   networkCore,
   nodeCore,
   type CoreState,
+  type PackedStep,
+  type PackStep,
   type TraceBreak,
   type TraceCheckpoint,
   type TraceEvent,

@@ -1,8 +1,11 @@
 /** Recorders of traces: one keeps the latest records in bounded memory, the other keeps everything. */
-import type { TraceCheckpoint, TraceEvent, TraceHeader, TraceRecord, TraceSink } from './trace.ts';
+import type { PackedStep, PackStep, TraceCheckpoint, TraceEvent, TraceHeader, TraceRecord, TraceSink, TraceStep } from './trace.ts';
+
+const packedInput = { type: 'PACKED' };
 
 /**
- * Keeps the latest records of a live node in a ring. They become text only when somebody asks for them.
+ * Keeps the latest records of a live node in a ring. They become text only when somebody asks for them, and so
+ * are the steps unpacked that their cores have packed.
  *
  * When a checkpoint leaves the ring, it is kept beside it until a later step of its core leaves the ring, too. So each
  * checkpoint in a dump is followed by all later steps of its core, and the dump can be replayed. At most `capacity`
@@ -11,9 +14,10 @@ import type { TraceCheckpoint, TraceEvent, TraceHeader, TraceRecord, TraceSink }
 export class RingRecorder implements TraceSink {
   readonly #capacity: number;
   readonly #bytesMax: number;
-  /** The record with number n is at n modulo the capacity, and so are its bytes. */
+  /** The record with number n is at n modulo the capacity, and so are its bytes and what is packed of it. */
   readonly #ring: (TraceEvent | undefined)[] = [];
   readonly #bytesOf: number[] = [];
+  readonly #packed: (PackedStep | null)[] = [];
   /** By core: the checkpoint that has left the ring, and which later steps in the ring still need. */
   readonly #evictedCheckpoints = new Map<string, TraceCheckpoint>();
   #count = 0;
@@ -43,22 +47,35 @@ export class RingRecorder implements TraceSink {
   /** The records from this number on, as far as the ring still has them, the oldest first. */
   from(number: number): readonly TraceEvent[] {
     const records: TraceEvent[] = [];
-    for (let at = Math.max(number, this.#dropped); at < this.#count; at++)
-      records.push(this.#ring[at % this.#capacity] as TraceEvent);
+    for (let at = Math.max(number, this.#dropped); at < this.#count; at++) {
+      const record = this.#ring[at % this.#capacity] as TraceEvent;
+      const packed = this.#packed[at % this.#capacity];
+      records.push(packed == null ? record : { ...record, ...packed.unpack() });
+    }
     return records;
   }
 
   record(record: TraceEvent): void {
+    if (record.kind !== 'step') return this.#add(record, null, 0);
+    const { input, effects } = record;
     // An effect mostly carries the same bytes as the input, so they count once.
-    const bytes =
-      record.kind === 'step'
-        ? record.effects.reduce((most, effect) => Math.max(most, bytesIn(effect)), bytesIn(record.input))
-        : 0;
-    const isFull = (): boolean =>
-      this.#count - this.#dropped === this.#capacity || this.#bytes + bytes > this.#bytesMax;
-    while (this.#dropped < this.#count && isFull()) this.#dropOldest();
+    let bytes = bytesIn(input);
+    for (const effect of effects) bytes = Math.max(bytes, bytesIn(effect));
+    this.#add(record, null, bytes);
+  }
+
+  recordPacked(step: TraceStep, pack: PackStep): void {
+    const packed = pack(step.input as never, step.effects as never);
+    if (packed === null) this.record(step);
+    else this.#add({ ...step, input: packedInput, effects: [] }, packed, packed.bytes);
+  }
+
+  #add(record: TraceEvent, packed: PackedStep | null, bytes: number): void {
+    if (this.#count - this.#dropped === this.#capacity) this.#dropOldest();
+    while (this.#dropped < this.#count && this.#bytes + bytes > this.#bytesMax) this.#dropOldest();
     const at = this.#count++ % this.#capacity;
     this.#ring[at] = record;
+    this.#packed[at] = packed;
     this.#bytesOf[at] = bytes;
     this.#bytes += bytes;
   }
@@ -67,6 +84,7 @@ export class RingRecorder implements TraceSink {
     const at = this.#dropped++ % this.#capacity;
     const old = this.#ring[at] as TraceEvent;
     this.#ring[at] = undefined;
+    this.#packed[at] = null;
     this.#bytes -= this.#bytesOf[at] ?? 0;
     const checkpoints = this.#evictedCheckpoints;
     if (checkpoints.size === 0 && old.kind !== 'checkpoint') return;

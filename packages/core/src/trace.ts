@@ -172,7 +172,19 @@ export type TraceRecord = TraceHeader | TraceEvent;
 /** Takes records as they happen; the objects may be kept, and must not be changed. */
 export interface TraceSink {
   record(record: TraceEvent): void;
+  /** Is called instead of `record` with the steps of a core that can pack them. */
+  recordPacked?(step: TraceStep, pack: PackStep): void;
 }
+
+/** The input and the effects of a step, in a form that costs little to keep. */
+export interface PackedStep {
+  /** About how much memory it holds. */
+  readonly bytes: number;
+  unpack(): Pick<TraceStep, 'input' | 'effects'>;
+}
+
+/** Packs a step of a core. Null: it is best kept as it is. */
+export type PackStep<I = never, E = never> = (input: I, effects: readonly E[]) => PackedStep | null;
 
 /** One line of the file, with its line break; for writing a long trace piece by piece. */
 export function encodeTraceRecord(record: TraceRecord): string {

@@ -5,6 +5,7 @@
 import type { ProtocolCore, Typed } from './core.ts';
 import type {
   CoreState,
+  PackStep,
   TraceFate,
   TraceMessage,
   TraceSink,
@@ -100,13 +101,15 @@ export class Tracer {
   step(
     record: Omit<TraceStep, 'at' | 'message' | 'view'>,
     { message, view }: { readonly message: number | null; readonly view: TraceView | null },
+    pack?: PackStep,
   ): void {
     const whole: Writable<TraceStep> = record;
     const at = this.#sharedMs?.() ?? record.t;
     if (at !== record.t) whole.at = at;
     if (message !== null) whole.message = message;
     if (view !== null) whole.view = view;
-    this.#sink.record(whole);
+    if (pack === undefined || this.#sink.recordPacked === undefined) this.#sink.record(whole);
+    else this.#sink.recordPacked(whole, pack);
   }
 
   /** Records a message of a simulated network, or its fate. */

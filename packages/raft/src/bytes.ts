@@ -67,6 +67,11 @@ export class ByteWriter {
     this.#view.setUint32(at + 4, value / 0x1_0000_0000, true);
   }
 
+  f64(value: number): void {
+    const at = this.#advance(8);
+    this.#view.setFloat64(at, value, true);
+  }
+
   raw(bytes: Uint8Array): void {
     const at = this.#advance(bytes.length);
     this.#bytes.set(bytes, at);
@@ -189,6 +194,12 @@ export class ByteReader {
   }
 
   /** Reads a byte that has to be 0 or 1. */
+  f64(): number {
+    if (!this.#has(8)) return 0;
+    this.#at += 8;
+    return new DataView(this.#bytes.buffer, this.#bytes.byteOffset).getFloat64(this.#at - 8, true);
+  }
+
   flag(): boolean {
     const byte = this.u8();
     if (byte > 1) this.#failed = true;

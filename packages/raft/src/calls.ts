@@ -10,7 +10,7 @@
  * For the same reason, several proposals in one turn are taken as the beginning of a larger group, which reaches a busy
  * node in more than one piece. They wait a moment for the rest to arrive. A single proposal does not wait.
  */
-import type { Clock, ClusterError, Done, TimerHandle } from '@cluster/core';
+import { type Clock, type ClusterError, type Done, NumberedTable, type TimerHandle } from '@cluster/core';
 import type { RaftConfig } from './config.ts';
 import type { MemberChange } from './core/configuration-changes.ts';
 import type { ReadShortcuts, RaftInput, ReadCall } from './core/inputs-and-effects.ts';
@@ -58,7 +58,7 @@ const batchBytesMax = 4 * 1024 * 1024;
 
 export class Calls {
   readonly #options: CallsOptions;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new NumberedTable<Waiting>();
   // Calls without a result: leadership transfers and membership changes.
   readonly #leaderCalls = new Map<number, Done<void>>();
   readonly #snapshots = new Map<number, Done<number>>();
@@ -233,9 +233,8 @@ export class Calls {
   }
 
   respond(ref: number, answer: Answer): void {
-    const waiting = this.#waiting.get(ref);
+    const waiting = this.#waiting.take(ref);
     if (waiting === undefined) return;
-    this.#waiting.delete(ref);
     const { config, clock, metrics } = this.#options;
     const isRead = waiting.kind === 'read';
     if (answer.status === 'applied') {
@@ -263,7 +262,7 @@ export class Calls {
     this.#leaderCalls.clear();
     this.#snapshots.clear();
     for (const done of others) done({ ok: false, error: errors.stoppedMeanwhile(groupId, 'safe', cause) });
-    const waiting = [...this.#waiting];
+    const waiting = this.#waiting.entries();
     this.#waiting.clear();
     for (const [ref, { done, kind }] of waiting) {
       const retry = kind !== 'command' || queued.has(ref) ? 'safe' : 'unsafe';
@@ -272,8 +271,9 @@ export class Calls {
   }
 
   #abandon(ref: number): void {
-    if (!this.#waiting.has(ref)) return;
-    const queue = this.#waiting.get(ref)?.kind === 'read' ? this.#reads : this.#queue;
+    const waiting = this.#waiting.get(ref);
+    if (waiting === undefined) return;
+    const queue = waiting.kind === 'read' ? this.#reads : this.#queue;
     const queued = queue.findIndex((call) => call.ref === ref);
     if (queued === -1) return this.#options.dispatch({ type: 'ABANDON', ref });
     queue.splice(queued, 1);

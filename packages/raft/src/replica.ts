@@ -45,6 +45,7 @@ import * as errors from './errors.ts';
 import { eventBodyOf, logName, sizeOf } from './event-bodies.ts';
 import { Meter, raftMetrics, type RaftMetrics } from './metrics.ts';
 import { openStorage } from './opening.ts';
+import { packStep } from './packed-steps.ts';
 import type { ApplyBatch, RaftPorts, RecoveredLog, StoredSnapshot } from './ports.ts';
 import { type AppliedState, SnapshotExecutor } from './snapshots/executor.ts';
 import { StateMachineCaller } from './state-machine-caller.ts';
@@ -124,6 +125,7 @@ export class RaftReplica {
       onBug: (error) => this.#stopWith(errors.bugFound(this.config.groupId, error)),
       tracer: ports.tracer,
       view: raftView(this.core),
+      pack: packStep,
       saved: () => ({ settings: coreConfig, state: this.core.saved() }),
     });
   }

@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import { Prng, TokenBuckets } from '@cluster/core';
 import { Assembly } from '../src/peer/assembly.ts';
 import { CallTable } from '../src/peer/call-table.ts';
-import { RequestTable } from '../src/peer/call-table.ts';
 import { type Deadline, DeadlineWheel } from '../src/peer/deadlines.ts';
 import { Fifo } from '../src/fifo.ts';
 import type { OutgoingFrame, FrameListener } from '../src/peer/outgoing.ts';
@@ -292,7 +291,7 @@ describe('the table of calls', () => {
         } else {
           const streams = [...model.keys()];
           const stream = streams[Math.floor(streams.length * prng.float() ** 0.2)] ?? 5;
-          table.delete(stream);
+          table.take(stream);
           model.delete(stream);
           assert.equal(table.get(stream), undefined);
         }
@@ -303,7 +302,7 @@ describe('the table of calls', () => {
       expect(model.size).toBeGreaterThan(50);
       expect(table.get(0)).toBeUndefined();
       const size = table.size;
-      table.delete(0);
+      table.take(0);
       expect(table.size).toBe(size);
     },
   );
@@ -435,34 +434,5 @@ describe('the deadline wheel', () => {
     }
     wheel.advance(10_000_000);
     expect(expired).toBe(100);
-  });
-});
-
-describe('the table of requests', () => {
-  it.each([1, 64, 0x10_0000])('finds each by its number, however the peer counts (by %i)', (stride) => {
-    const prng = Prng.fromSeed(stride);
-    const table = new RequestTable<{ readonly stream: number }>();
-    const model = new Map<number, { readonly stream: number }>();
-    for (let step = 0; step < 3000; step++) {
-      const stream = ((step % 1000) * stride) >>> 0;
-      const known = model.get(stream);
-      expect(table.get(stream)).toBe(known);
-      if (known === undefined) {
-        const request = { stream };
-        table.add(request);
-        model.set(stream, request);
-      }
-      const first = model.values().next().value;
-      if (first !== undefined && prng.chance(0.9)) {
-        table.delete(first.stream);
-        table.delete(first.stream);
-        model.delete(first.stream);
-      }
-      assert.equal(table.size, model.size);
-    }
-    expect(model.size).toBeGreaterThan(10);
-    expect(new Set(table.all())).toEqual(new Set(model.values()));
-    table.clear();
-    expect([table.size, table.all()]).toEqual([0, []]);
   });
 });

@@ -48,7 +48,7 @@ export class OwnLogs implements OwnLogComponent {
 
   /** Wraps a log that was opened. */
   wrap(group: number, log: OpenLog): OpenLog {
-    const replaceable = new ReplaceableLog(log, (options) => this.#admit(options));
+    const replaceable = new ReplaceableLog(log, (options) => (this.#hasContent ? null : this.#admit(options)));
     this.#logs.set(group, replaceable);
     return replaceable.component;
   }
@@ -140,16 +140,17 @@ class ReplaceableLog {
   readonly #listeners: ((change: LogChange) => void)[] = [];
   #current: OpenLog | null = null;
 
-  /** @param admit resolves when something may be written. */
-  constructor(first: OpenLog, admit: (options: WriteOptions) => Promise<void>) {
+  /** @param admit resolves when something may be written; null: it may be now. */
+  constructor(first: OpenLog, admit: (options: WriteOptions) => Promise<void> | null) {
     const current = (): OpenLog => {
       if (this.#current !== null) return this.#current;
       throw managerError('MANAGER_NO_LEADER', 'The log of this node is being replaced.', { retry: 'safe' });
     };
     this.component = {
-      propose: async (command, options) => {
-        await admit(options);
-        return current().propose(command, options);
+      propose: (command, options) => {
+        const admitted = admit(options);
+        if (admitted === null && this.#current !== null) return this.#current.propose(command, options);
+        return Promise.resolve(admitted).then(() => current().propose(command, options));
       },
       openSession: async (options) => {
         await admit(options);

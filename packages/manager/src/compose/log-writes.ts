@@ -23,12 +23,10 @@ export class LogWrites {
     if (proposer === null) throw logMissing('propose', runtime.logFailure);
     const main = environment.shards?.find((shard) => shard.group === 0);
     if (mark !== undefined) await proposer.authorize(mark.session, mark.actor, deadline);
-    const committed = await runtime.own.write(() => {
-      if (main !== undefined) return main.propose({ proposer }, command, deadline, session);
-      return session === undefined
-        ? proposer.propose(command, deadline)
-        : proposer.proposeAs(command, session, deadline);
-    });
+    const before = runtime.own.index;
+    const committed = await (main?.propose({ proposer }, command, deadline, session) ??
+      (session === undefined ? proposer.propose(command, deadline) : proposer.proposeAs(command, session, deadline)));
+    runtime.own.written(committed, before);
     if (environment.database === null && !this.#isApplied(committed.index)) await this.#applied(deadline);
     return committed;
   }

@@ -7,7 +7,9 @@
 export class Sequencer {
   readonly clientId: number;
   readonly #window: number;
-  readonly #open = new Set<number>();
+  /** Whether a number is in doubt, at that number modulo the window. */
+  readonly #isOpen: Uint8Array;
+  inDoubt = 0;
   #next = 1;
   /** The lowest number in doubt; `#next` if there is none. */
   #oldest = 1;
@@ -16,23 +18,24 @@ export class Sequencer {
   constructor(clientId: number, window = 256) {
     this.clientId = clientId;
     this.#window = window;
+    this.#isOpen = new Uint8Array(window);
   }
 
   /** Null while the window is full. */
   take(): number | null {
     if (this.#next - this.#oldest >= this.#window) return null;
     const sequence = this.#next++;
-    this.#open.add(sequence);
+    this.#isOpen[sequence % this.#window] = 1;
+    this.inDoubt++;
     return sequence;
   }
 
   /** To be called when the result is known, or is not needed any more. */
   settle(sequence: number): void {
-    this.#open.delete(sequence);
-    while (this.#oldest < this.#next && !this.#open.has(this.#oldest)) this.#oldest++;
-  }
-
-  get inDoubt(): number {
-    return this.#open.size;
+    const window = this.#window;
+    if (sequence < this.#oldest || sequence >= this.#next || this.#isOpen[sequence % window] === 0) return;
+    this.#isOpen[sequence % window] = 0;
+    this.inDoubt--;
+    while (this.#oldest < this.#next && this.#isOpen[this.#oldest % window] === 0) this.#oldest++;
   }
 }

@@ -23,14 +23,22 @@ export class OwnWrites {
   /** Number of transactions that `#index` covers. */
   #covered = 0;
 
+  get index(): number {
+    return this.#index;
+  }
+
   /** Runs `work`, which writes, and remembers the index of the write. */
   async write<T extends WithIndex>(work: () => Promise<T>): Promise<T> {
     const before = this.#index;
     const result = await work();
-    const { index } = result;
+    this.written(result, before);
+    return result;
+  }
+
+  /** Remembers the index of a write. @param before what `index` was when the write began. */
+  written({ index }: WithIndex, before: number): void {
     // A later write with a lower index is in another log: the cluster was restored from a backup.
     if (index !== null) this.#index = index > before ? Math.max(this.#index, index) : index;
-    return result;
   }
 
   /** To be called when a transaction of this process has been committed, or may have been. */

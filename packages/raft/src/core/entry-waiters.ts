@@ -4,6 +4,7 @@
  * An entry is identified by index and term. After a change of leader the same index can get another entry before the
  * outcome of the first one is known.
  */
+import { NumberedTable } from '@cluster/core';
 
 /** A proposal that waits for its entry. `node` is null for a proposal that was made at this node. */
 export interface Waiter {
@@ -16,24 +17,21 @@ export interface Waiter {
 
 export class EntryWaiters {
   // Waiting proposals by term, then by index.
-  readonly #waiters = new Map<number, Map<number, Waiter>>();
+  readonly #waiters = new Map<number, NumberedTable<Waiter>>();
 
   add(waiter: Waiter): void {
     let ofTerm = this.#waiters.get(waiter.term);
-    if (ofTerm === undefined) this.#waiters.set(waiter.term, (ofTerm = new Map<number, Waiter>()));
+    if (ofTerm === undefined) this.#waiters.set(waiter.term, (ofTerm = new NumberedTable<Waiter>()));
     ofTerm.set(waiter.index, waiter);
   }
 
   has(index: number, term: number): boolean {
-    return this.#waiters.get(term)?.has(index) === true;
+    return this.#waiters.get(term)?.get(index) !== undefined;
   }
 
   /** Removes and returns the proposal that waits for this entry. */
   take(index: number, term: number): Waiter | undefined {
-    const ofTerm = this.#waiters.get(term);
-    const waiter = ofTerm?.get(index);
-    ofTerm?.delete(index);
-    return waiter;
+    return this.#waiters.get(term)?.take(index);
   }
 
   /**
@@ -57,9 +55,9 @@ export class EntryWaiters {
   takeUpTo(index: number): readonly Waiter[] {
     const passed: Waiter[] = [];
     for (const ofTerm of this.#waiters.values()) {
-      for (const [at, waiter] of ofTerm) {
+      for (const [at, waiter] of ofTerm.entries()) {
         if (at > index) continue;
-        ofTerm.delete(at);
+        ofTerm.take(at);
         passed.push(waiter);
       }
     }
@@ -67,7 +65,7 @@ export class EntryWaiters {
   }
 
   checkpoint(): readonly Waiter[] {
-    return [...this.#waiters.values()].flatMap((ofTerm) => [...ofTerm.values()]);
+    return [...this.#waiters.values()].flatMap((ofTerm) => ofTerm.values());
   }
 
   restore(waiters: readonly Waiter[]): void {

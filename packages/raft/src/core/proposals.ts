@@ -6,7 +6,7 @@
  * that it has already appended. After a change of leader, only proposals that are safe to repeat (a command of a
  * session, a barrier, the opening of a session) are proposed again automatically.
  */
-import { Prng, type Sink } from '@cluster/core';
+import { NumberedTable, Prng, type Sink } from '@cluster/core';
 import { draftBatches } from './forwarding.ts';
 import { entryBytes } from './log.ts';
 import { ForwardedProposals, type ForwardedProposalsCheckpoint } from './forwarded-proposals.ts';
@@ -48,7 +48,7 @@ const bootIds = 2 ** 32;
 export class Proposals {
   readonly #shared: Shared;
   readonly #append: (entries: readonly Entry[], out: Out) => void;
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new NumberedTable<Pending>();
   readonly #waiters = new EntryWaiters();
   // Barriers whose index is known, but not applied here yet.
   readonly #agreed = new Set<Pending>();
@@ -169,7 +169,7 @@ export class Proposals {
     this.#heldDrafts = 0;
     for (const { from, message } of held) this.forwarded(from, message, out);
     this.#submit(
-      [...this.#pending.values()].filter(({ at }) => at === 'waiting'),
+      this.#pending.values().filter(({ at }) => at === 'waiting'),
       nowMs,
       out,
     );
@@ -366,7 +366,7 @@ export class Proposals {
   }
 
   #answer(pending: Pending, answer: Answer, out: Out): void {
-    this.#pending.delete(pending.ref);
+    this.#pending.take(pending.ref);
     if (pending.at === 'agreed') this.#agreed.delete(pending);
     out.emit({ type: 'respond', ref: pending.ref, answer });
   }
@@ -384,7 +384,7 @@ export class Proposals {
   checkpoint(): ProposalsCheckpoint & { readonly sweeping: boolean } {
     return {
       boot: this.#boot,
-      pending: [...this.#pending.values()].map((pending) => ({ ...pending })),
+      pending: this.#pending.values().map((pending) => ({ ...pending })),
       waiters: this.#waiters.checkpoint(),
       appliedTerm: this.#appliedTerm,
       origins: this.#forwarded.checkpoint(),

@@ -9,7 +9,7 @@
  * everything that was acknowledged before the request. So only this node's clock matters, not the clocks of others or
  * the time that messages take.
  */
-import { Prng } from '@cluster/core';
+import { NumberedTable, Prng } from '@cluster/core';
 import type { ReadKey } from './read-rounds.ts';
 import type { Shared } from './state.ts';
 import type { RaftOut, ReadCall } from './inputs-and-effects.ts';
@@ -57,7 +57,7 @@ export class Reads {
   readonly #leaseHolds: (nowMs: number) => boolean;
   // Deadlines by ref of all reads that are not answered yet. The lists below may still contain refs of answered reads,
   // which are ignored.
-  readonly #deadlines = new Map<number, number>();
+  readonly #deadlines = new NumberedTable<number>();
   #waiting: number[] = [];
   #asked: SentRequest | null = null;
   // Reads whose index is known, but not applied here yet.
@@ -169,10 +169,10 @@ export class Reads {
   fire(timer: string, nowMs: number, out: RaftOut): boolean {
     if (timer !== sweepTimer) return false;
     this.#isSweepSet = false;
-    for (const [ref, deadlineMs] of this.#deadlines) {
+    for (const [ref, deadlineMs] of this.#deadlines.entries()) {
       if (deadlineMs <= nowMs) this.#answer(ref, { status: 'timeout', submitted: false }, out);
     }
-    const isOpen = (ref: number): boolean => this.#deadlines.has(ref);
+    const isOpen = (ref: number): boolean => this.#deadlines.get(ref) !== undefined;
     this.#waiting = this.#waiting.filter(isOpen);
     this.#answered = this.#answered.filter(({ refs }) => refs.some(isOpen));
     if (this.#asked !== null && !this.#asked.refs.some(isOpen)) this.#asked = null;
@@ -198,7 +198,7 @@ export class Reads {
   }
 
   #answer(ref: number, answer: Answer, out: RaftOut): void {
-    if (this.#deadlines.delete(ref)) out.emit({ type: 'respond', ref, answer });
+    if (this.#deadlines.take(ref) !== undefined) out.emit({ type: 'respond', ref, answer });
   }
 
   #setSweepTimer(out: RaftOut): void {
@@ -211,7 +211,7 @@ export class Reads {
     return {
       boot: this.#boot,
       requests: this.#requests,
-      deadlines: [...this.#deadlines],
+      deadlines: this.#deadlines.entries(),
       waiting: [...this.#waiting],
       asked: this.#asked && { ...this.#asked },
       agreed: [...this.#answered],

@@ -6,6 +6,7 @@
  * highest sequences. The least recently used session is found by log index. A duplicate does not count as a use,
  * because the state machine never sees it, and the state machine returns the table after a restart.
  */
+import { NumberedTable } from '@cluster/core';
 import type { SessionKey, SessionRecord } from './types.ts';
 
 /** An opening may name an owner. Bytes after this limit are ignored. */
@@ -25,7 +26,7 @@ interface Session {
   readonly owner: string;
   lastIndex: number;
   highest: number;
-  readonly slots: Map<number, Slot>;
+  readonly slots: NumberedTable<Slot>;
 }
 
 export type Judgement =
@@ -59,7 +60,7 @@ export class Sessions {
 
   /** Opens the session with this index as its id. @returns the id of the session that was closed to make room, if any. */
   open(index: number, owner = ''): number | null {
-    this.#sessions.set(index, { owner, lastIndex: index, highest: 0, slots: new Map() });
+    this.#sessions.set(index, { owner, lastIndex: index, highest: 0, slots: new NumberedTable() });
     if (this.#sessions.size <= this.#sessionsMax) return null;
     const [oldest] = this.#sessions.keys();
     if (oldest === undefined) return null;
@@ -92,13 +93,13 @@ export class Sessions {
       this.#sessions.set(clientId, session);
     }
     session.lastIndex = index;
-    session.slots.set(sequence, slot);
     if (sequence > session.highest) {
       const floor = sequence - this.#resultsMax;
-      if (sequence === session.highest + 1) session.slots.delete(floor);
-      else for (const old of session.slots.keys()) if (old <= floor) session.slots.delete(old);
+      if (sequence === session.highest + 1) session.slots.take(floor);
+      else for (const [old] of session.slots.entries()) if (old <= floor) session.slots.take(old);
       session.highest = sequence;
     }
+    session.slots.set(sequence, slot);
     return slot;
   }
 
@@ -113,7 +114,7 @@ export class Sessions {
     )) {
       const highest = results.reduce((most, { sequence }) => Math.max(most, sequence), 0);
       const kept = results.filter(({ sequence }) => sequence > highest - this.#resultsMax);
-      const slots = new Map(kept.map(({ sequence, result }) => [sequence, { result, position: -1 }]));
+      const slots = new NumberedTable<Slot>(kept.map(({ sequence, result }) => [sequence, { result, position: -1 }]));
       this.#sessions.set(clientId, { owner, lastIndex, highest, slots });
     }
   }
@@ -124,7 +125,7 @@ export class Sessions {
       clientId,
       lastIndex,
       owner,
-      results: [...slots]
+      results: slots.entries()
         .filter(([sequence]) => sequence > highest - this.#resultsMax)
         .map(([sequence, { result }]) => ({ sequence, result: result ?? new Uint8Array(0) })),
     }));
@@ -136,14 +137,14 @@ export class Sessions {
       owner,
       lastIndex,
       highest,
-      slots: [...slots].map(([sequence, slot]) => [sequence, { ...slot }] as const),
+      slots: slots.entries().map(([sequence, slot]) => [sequence, { ...slot }] as const),
     }));
   }
 
   restore(from: SessionsCheckpoint): void {
     this.#sessions.clear();
     for (const { clientId, owner, lastIndex, highest, slots } of from) {
-      const copies = new Map(slots.map(([sequence, slot]) => [sequence, { ...slot }]));
+      const copies = new NumberedTable<Slot>(slots.map(([sequence, slot]) => [sequence, { ...slot }]));
       this.#sessions.set(clientId, { owner, lastIndex, highest, slots: copies });
     }
   }

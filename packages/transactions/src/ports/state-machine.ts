@@ -3,8 +3,9 @@ import type { StateMachine } from './database.ts';
 
 /** Volatile, so only for a log that is replayed from its beginning. */
 export function volatileStateMachine(): StateMachine {
+  const nothing = new Uint8Array(0);
   return {
     restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
-    apply: ({ entries }, done) => done({ ok: true, value: entries.map(() => new Uint8Array(0)) }),
+    apply: ({ entries }, done) => done({ ok: true, value: entries.map(() => nothing) }),
   };
 }

@@ -170,7 +170,7 @@ export class Call implements FrameListener, Deadline {
     if (done === null) return null;
     if (this.#isArmed) this.#local.deadlines.remove(this);
     this.#isArmed = false;
-    this.#calls.delete(this.stream);
+    this.#calls.take(this.stream);
     this.#countAnswers(-1);
     if (this.frame?.listener === this) this.frame.listener = null;
     return done;

@@ -1,12 +1,11 @@
 /** Passes messages and requests of one peer to their handlers, and tracks them until the handlers have finished. */
-import { type ClusterError, describeError, type Done, type Outcome } from '@cluster/core';
+import { type ClusterError, describeError, type Done, NumberedTable, type Outcome } from '@cluster/core';
 import { handlerError } from '../errors.ts';
 import { type EngineContext, type InboundRequest, overloaded, type Unhandled } from '../handlers.ts';
 import type { LocalNode } from '../local-node.ts';
 import { flagBits, frameTypes, type IncomingFrame } from '../wire/frame.ts';
 import { encodeRemoteError } from '../wire/messages.ts';
 import { readTrace, traceBytes } from '../wire/trace-context.ts';
-import { RequestTable } from './call-table.ts';
 import { messageOverheadBytes, type ReceiveCredit } from './flow-control.ts';
 import type { HandlerLoad } from './handler-load.ts';
 import type { Line, PeerRole } from './lifecycle/identity.ts';
@@ -84,7 +83,7 @@ export class InboundMessages {
   readonly #session: PeerSession;
   readonly #load: HandlerLoad;
   /** Requests that are being handled, by the number that the peer has given them. */
-  readonly #requests = new RequestTable<InboundRequest>();
+  readonly #requests = new NumberedTable<InboundRequest>();
   /** The context of the last one-way message, which may be reused for the next. */
   #lastOneWay: InboundMessage | null = null;
 
@@ -153,7 +152,7 @@ export class InboundMessages {
   #isAtWork(message: InboundMessage): void {
     message.isAtWork = true;
     this.#load.begin(message.cost, message.request !== null);
-    if (message.live) this.#requests.add(message);
+    if (message.live) this.#requests.set(message.stream, message);
     // Its object must not be reused for other messages.
     else if (message.request === null) this.#lastOneWay = null;
   }
@@ -170,7 +169,7 @@ export class InboundMessages {
 
   /** The session is over: nobody waits for answers. */
   cancelAll(): void {
-    for (const request of this.#requests.all()) {
+    for (const request of this.#requests.values()) {
       request.live = false;
       request.onCancel?.();
     }
@@ -211,7 +210,7 @@ export class InboundMessages {
     if (request === null) return;
     if (outcome.ok) this.counts.succeeded++;
     else this.counts.failed++;
-    if (this.#requests.get(stream) === request) this.#requests.delete(stream);
+    if (this.#requests.get(stream) === request) this.#requests.take(stream);
     if (message.live) {
       message.live = false;
       if (outcome.ok) session.reply(frameTypes.response, flags, stream, outcome.value ?? empty);

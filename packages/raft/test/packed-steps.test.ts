@@ -1,0 +1,69 @@
+import { ListRecorder, RingRecorder, Tracer } from '@cluster/core';
+import { describe, expect, it } from 'vitest';
+import type { RaftEffect } from '../src/core/inputs-and-effects.ts';
+import { packStep } from '../src/packed-steps.ts';
+import { TestGroup } from './support/group.ts';
+
+/** Bursts of writes and reads at all nodes, with a change of leader between them. */
+function busyRun(sink: ListRecorder | RingRecorder): void {
+  const turn: (() => void)[] = [];
+  const group = new TestGroup(['a', 'b', 'c'], {
+    tracer: new Tracer({ sink }),
+    afterTurn: (run) => void turn.push(run),
+  });
+  const advance = (ms: number): void => {
+    for (const run of turn.splice(0)) run();
+    group.clock.advance(ms);
+  };
+  const leader = group.electLeader();
+  let clientId = 0;
+  leader.replica.openSession((outcome) => (clientId = outcome.ok ? outcome.value : 0));
+  advance(20);
+  let sequence = 0;
+  for (const name of ['a', 'b', 'c', 'a', 'b', 'c']) {
+    for (let at = 0; at < 20; at++) {
+      const session = at % 2 === 0 ? { session: { clientId, sequence: ++sequence } } : {};
+      group.propose(name, 'x'.repeat(at * 10), { ...session, timeoutMs: 400.5 + at });
+      group.nodes.get(name)?.replica.read(() => undefined);
+    }
+    if (sequence === 40) group.network.cut(leader.name);
+    advance(700);
+  }
+}
+
+const answer = (ref: number, result: Uint8Array): RaftEffect => ({
+  type: 'respond',
+  ref,
+  answer: { status: 'applied', index: 2 ** 40 + ref, term: 3, result },
+});
+
+describe('the steps of a busy replica', () => {
+  it('come out of a ring as they were', () => {
+    const [ring, list] = [new RingRecorder(100_000), new ListRecorder()];
+    busyRun(ring);
+    busyRun(list);
+    const packed = list.records.filter(
+      (record) => record.kind === 'step' && packStep(record.input as never, record.effects as never) !== null,
+    );
+    const inputs = new Set(packed.map((record) => record.kind === 'step' && record.input.type));
+    expect([...inputs]).toEqual(expect.arrayContaining(['PROPOSE', 'APPLIED', 'MESSAGE', 'READ']));
+    expect(ring.from(0)).toEqual(list.records);
+  });
+
+  it('keep results of every size, and those that are left out', () => {
+    const results = [0, 1, 64, 65, 100_000, 0, 3].map((length) => new Uint8Array(length).fill(length));
+    const input = { type: 'APPLIED', results: [...results, undefined as never] } as const;
+    const effects = results.map((result, ref) => answer(ref, result));
+    const packed = packStep(input, effects);
+    expect(packed?.unpack()).toEqual({ input, effects });
+    expect(packed?.bytes).toBeGreaterThan(100_000);
+  });
+
+  it('count for the bound of the ring with their commands, and also without any', () => {
+    const command = new Uint8Array(1000);
+    const proposals = Array.from({ length: 10 }, (_, ref) => ({ ref, timeoutMs: 1, kind: 'command' as const, session: null, command }));
+    expect(packStep({ type: 'PROPOSE', proposals }, [])?.bytes).toBeGreaterThan(10_000);
+    const reads = Array.from({ length: 1000 }, (_, ref) => ({ ref, timeoutMs: 1 }));
+    expect(packStep({ type: 'READ', reads }, [])?.bytes).toBeGreaterThan(50_000);
+  });
+});
