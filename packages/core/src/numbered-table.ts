@@ -9,7 +9,8 @@ const placesMin = 8;
 /** An empty table gives back an array with more places than this. */
 const keptPlacesMax = 4096;
 
-export class NumberedTable<T extends NonNullable<unknown>> {
+/** Values by rising numbers, without the garbage of a Map. A value must not be undefined or null. */
+export class NumberedTable<T> {
   #size = 0;
   #numbers: number[] = [];
   #values: (T | undefined)[] = [];
@@ -34,7 +35,8 @@ export class NumberedTable<T extends NonNullable<unknown>> {
     const place = this.#placeOf(number);
     if (this.get(number) === undefined) this.#size++;
     const isFree = this.#values[place] === undefined || this.#numbers[place] === number;
-    if (!isFree || this.#others?.has(number) === true) return void (this.#others ??= new Map()).set(number, value);
+    if (!isFree || this.#others?.has(number) === true)
+      return void (this.#others ??= new Map()).set(number, value);
     this.#numbers[place] = number;
     this.#values[place] = value;
   }

@@ -1,5 +1,14 @@
 /** Recorders of traces: one keeps the latest records in bounded memory, the other keeps everything. */
-import type { PackedStep, PackStep, TraceCheckpoint, TraceEvent, TraceHeader, TraceRecord, TraceSink, TraceStep } from './trace.ts';
+import type {
+  PackedStep,
+  PackStep,
+  TraceCheckpoint,
+  TraceEvent,
+  TraceHeader,
+  TraceRecord,
+  TraceSink,
+  TraceStep,
+} from './trace.ts';
 
 const packedInput = { type: 'PACKED' };
 

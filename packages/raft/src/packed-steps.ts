@@ -25,7 +25,9 @@ const writer = new ByteWriter();
 /** Null: the step is small. */
 export function packStep(input: Input, effects: readonly Effect[]): PackedStep | null {
   const isLong = (part: Input | Effect): boolean => listIn(part).length >= longList;
-  return effects.length >= longList || isLong(input) || effects.some(isLong) ? new Packed(input, effects) : null;
+  return effects.length >= longList || isLong(input) || effects.some(isLong)
+    ? new Packed(input, effects)
+    : null;
 }
 
 /** The list of proposals, reads, entries or results in an input or an effect. */
@@ -43,7 +45,8 @@ function listIn(part: Input | Effect): readonly object[] {
 function bytesIn(part: Input | Effect): number {
   const holder = part.type === 'MESSAGE' || part.type === 'send' ? part.message : part;
   if ('bytes' in holder && holder.bytes instanceof Uint8Array) return holder.bytes.length;
-  if (holder.type === 'proposed') return holder.verdict.status === 'applied' ? holder.verdict.result.length : 0;
+  if (holder.type === 'proposed')
+    return holder.verdict.status === 'applied' ? holder.verdict.result.length : 0;
   let bytes = 0;
   if (part.type !== 'APPLIED')
     for (const { command } of listIn(part) as readonly { readonly command?: Uint8Array }[])
@@ -140,7 +143,12 @@ class Packed implements PackedStep {
         case tags.results:
           return { type: 'APPLIED', results: list(result) };
         case tags.applied: {
-          const entries = list(() => ({ index: reader.f64(), term: reader.f64(), command: command(), session: session() }));
+          const entries = list(() => ({
+            index: reader.f64(),
+            term: reader.f64(),
+            command: command(),
+            session: session(),
+          }));
           return { type: 'apply', entries, sessions: next() as [], lastIndex: next() as number };
         }
         default:

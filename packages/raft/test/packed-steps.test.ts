@@ -61,7 +61,13 @@ describe('the steps of a busy replica', () => {
 
   it('count for the bound of the ring with their commands, and also without any', () => {
     const command = new Uint8Array(1000);
-    const proposals = Array.from({ length: 10 }, (_, ref) => ({ ref, timeoutMs: 1, kind: 'command' as const, session: null, command }));
+    const proposals = Array.from({ length: 10 }, (_, ref) => ({
+      ref,
+      timeoutMs: 1,
+      kind: 'command' as const,
+      session: null,
+      command,
+    }));
     expect(packStep({ type: 'PROPOSE', proposals }, [])?.bytes).toBeGreaterThan(10_000);
     const reads = Array.from({ length: 1000 }, (_, ref) => ({ ref, timeoutMs: 1 }));
     expect(packStep({ type: 'READ', reads }, [])?.bytes).toBeGreaterThan(50_000);

@@ -48,7 +48,9 @@ export class OwnLogs implements OwnLogComponent {
 
   /** Wraps a log that was opened. */
   wrap(group: number, log: OpenLog): OpenLog {
-    const replaceable = new ReplaceableLog(log, (options) => (this.#hasContent ? null : this.#admit(options)));
+    const replaceable = new ReplaceableLog(log, (options) =>
+      this.#hasContent ? null : this.#admit(options),
+    );
     this.#logs.set(group, replaceable);
     return replaceable.component;
   }

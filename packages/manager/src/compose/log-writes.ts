@@ -25,7 +25,9 @@ export class LogWrites {
     if (mark !== undefined) await proposer.authorize(mark.session, mark.actor, deadline);
     const before = runtime.own.index;
     const committed = await (main?.propose({ proposer }, command, deadline, session) ??
-      (session === undefined ? proposer.propose(command, deadline) : proposer.proposeAs(command, session, deadline)));
+      (session === undefined
+        ? proposer.propose(command, deadline)
+        : proposer.proposeAs(command, session, deadline)));
     runtime.own.written(committed, before);
     if (environment.database === null && !this.#isApplied(committed.index)) await this.#applied(deadline);
     return committed;

@@ -114,7 +114,9 @@ export class Sessions {
     )) {
       const highest = results.reduce((most, { sequence }) => Math.max(most, sequence), 0);
       const kept = results.filter(({ sequence }) => sequence > highest - this.#resultsMax);
-      const slots = new NumberedTable<Slot>(kept.map(({ sequence, result }) => [sequence, { result, position: -1 }]));
+      const slots = new NumberedTable<Slot>(
+        kept.map(({ sequence, result }) => [sequence, { result, position: -1 }]),
+      );
       this.#sessions.set(clientId, { owner, lastIndex, highest, slots });
     }
   }
@@ -125,7 +127,8 @@ export class Sessions {
       clientId,
       lastIndex,
       owner,
-      results: slots.entries()
+      results: slots
+        .entries()
         .filter(([sequence]) => sequence > highest - this.#resultsMax)
         .map(([sequence, { result }]) => ({ sequence, result: result ?? new Uint8Array(0) })),
     }));
