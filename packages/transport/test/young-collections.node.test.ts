@@ -1,19 +1,19 @@
 import { runInNewContext } from 'node:vm';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { v8Collector, YoungCollections } from '../src/node/young-collections.ts';
 
 const mebi = 1024 * 1024;
 
 /** A process in which buffers are freed only by the collections that are asked for. */
 function setUp() {
-  const heap = { bytes: 40 * mebi, bufferBytes: 0, young: 0, afterFull: (): void => undefined };
+  const heap = { bytes: 40 * mebi, bufferBytes: 0, liveBytes: 0, young: 0, afterFull: (): void => undefined };
   const collections = new YoungCollections({
     afterFull: (run) => (heap.afterFull = run),
     heapBytes: () => heap.bytes,
     bufferBytes: () => heap.bufferBytes,
     collectYoung: () => {
       heap.young++;
-      heap.bufferBytes = 0;
+      heap.bufferBytes = heap.liveBytes;
     },
   });
   const move = (mebibytes: number, freshBytesEach = mebi): void => {
@@ -51,22 +51,33 @@ test.each([
   expect(heap.young).toBe(0);
 });
 
-test.each([
-  ['messages take no fresh memory', 0],
-  ['each buffer is too large for that to help', 5 * mebi],
-])('nothing is collected while %s', (_why, freshBytesEach) => {
+test('nothing is collected while messages take no fresh memory', () => {
   const { heap, move, fullCollections } = setUp();
   fullCollections(32);
-  move(40, freshBytesEach);
+  move(40, 0);
   expect(heap.young).toBe(0);
 });
 
-test('nothing is collected in a small heap', () => {
+test('large buffers cause one collection each, so that none of them grows old', () => {
+  const { heap, move, fullCollections } = setUp();
+  fullCollections(32);
+  move(1, 0);
+  heap.bufferBytes += 5 * mebi;
+  heap.liveBytes = 5 * mebi;
+  move(4, 0);
+  expect(heap.young).toBe(1);
+});
+
+test('in a small heap, young garbage is collected only after full collections that were close together', () => {
   const { heap, move, fullCollections } = setUp();
   heap.bytes = 8 * mebi;
   fullCollections(32);
   move(40);
   expect(heap.young).toBe(0);
+  heap.afterFull();
+  fullCollections(12);
+  move(40);
+  expect(heap.young).toBeGreaterThanOrEqual(9);
 });
 
 test('nothing is collected where the program has forbidden it', () => {
@@ -77,15 +88,13 @@ test('nothing is collected where the program has forbidden it', () => {
   expect(heap.young).toBe(0);
 });
 
-test('V8 frees young buffers when it is asked, and its flag is as it was', async () => {
+test('V8 frees young buffers at once when it is asked, and its flag is as it was', () => {
   const hadFlag = runInNewContext('typeof gc') as string;
   for (let i = 0; i < 3; i++) v8Collector.collectYoung();
   const wasteOf = (): number => Array.from({ length: 4 }, () => new Uint8Array(mebi)).length;
   wasteOf();
   const withWaste = v8Collector.bufferBytes();
-  await vi.waitFor(() => {
-    v8Collector.collectYoung();
-    expect(v8Collector.bufferBytes()).toBeLessThan(withWaste - 3 * mebi);
-  });
+  v8Collector.collectYoung();
+  expect(v8Collector.bufferBytes()).toBeLessThan(withWaste - 3 * mebi);
   expect(runInNewContext('typeof gc')).toBe(hadFlag);
 });

@@ -13,13 +13,11 @@ const mebi = 1024 * 1024;
 /** Full collections are due to messages when so many follow each other, with this much moved between each two. */
 const inRowMin = 3;
 const betweenBytes = { min: 4 * mebi, max: 128 * mebi } as const;
-/** With less, full collections are short, and the context that `findCollect` makes would cause more of them. */
-const heapBytesMin = 10 * mebi;
+/** Full collections of a smaller heap are short. They count only when they follow each other more closely. */
+const small = { heapBytes: 10 * mebi, betweenBytesMax: 24 * mebi } as const;
 const lookEveryBytes = mebi / 2;
-/** V8 counts freed buffers one collection late, so twice as much must be less than 8 MiB. */
+/** Well below the 8 MiB, because the next buffer may be large. */
 const freshBytesMax = 3 * mebi;
-/** Buffers of this size cause full collections all the same. To collect them early would only make them old. */
-const hopelessBytes = 4 * mebi;
 
 /** What V8 offers. */
 export interface Collector {
@@ -40,7 +38,6 @@ export class YoungCollections {
   #inRow = 0;
   /** The least that buffers have taken since the last collection. */
   #leastBytes = Infinity;
-  #lastBytes = 0;
 
   constructor(collector: Collector) {
     this.#collector = collector;
@@ -62,48 +59,68 @@ export class YoungCollections {
 
   #sawFull(): void {
     const bytes = this.#sinceFull ?? 0;
-    const isDue = bytes >= betweenBytes.min && bytes <= betweenBytes.max;
-    this.#inRow = isDue && this.#collector.heapBytes() >= heapBytesMin ? this.#inRow + 1 : 0;
+    const isDue =
+      bytes >= betweenBytes.min &&
+      bytes <= betweenBytes.max &&
+      (bytes <= small.betweenBytesMax || this.#collector.heapBytes() >= small.heapBytes);
+    this.#inRow = isDue ? this.#inRow + 1 : 0;
     this.#sinceFull = null;
   }
 
   #collectIfDue(): void {
     const bytes = this.#collector.bufferBytes();
-    const isHopeless = bytes - this.#lastBytes >= hopelessBytes;
-    this.#lastBytes = bytes;
-    this.#leastBytes = isHopeless ? bytes : Math.min(this.#leastBytes, bytes);
+    this.#leastBytes = Math.min(this.#leastBytes, bytes);
     if (bytes - this.#leastBytes < freshBytesMax) return;
-    this.#leastBytes = bytes;
     this.#collector.collectYoung();
+    this.#leastBytes = this.#collector.bufferBytes();
   }
 }
 
 // Few processes need these modules, which take memory.
 const load = createRequire(process.execPath);
 const collected = new FinalizationRegistry<() => void>((run) => run());
-const doNothing = (): void => undefined;
-let collect: NodeJS.GCFunction | (() => void) | undefined;
+let collect: NodeJS.GCFunction | null | undefined;
 
-/** Node has the function only in contexts that are made while a flag is set. The flag is taken back at once. */
-function findCollect(): NonNullable<typeof collect> {
-  if (globalThis.gc !== undefined) return globalThis.gc;
+/** Runs the work while a flag of V8 is changed. Null: the runtime lacks the calls. Then messages are only slower. */
+function withFlag<T>([changed, usual]: readonly [string, string], work: () => T): T | null {
   try {
     const { setFlagsFromString } = load('node:v8') as typeof v8;
-    setFlagsFromString('--expose-gc');
-    const found = (load('node:vm') as typeof vm).runInNewContext('globalThis.gc') as typeof collect;
-    setFlagsFromString('--no-expose-gc');
-    return found ?? doNothing;
+    setFlagsFromString(changed);
+    try {
+      return work();
+    } finally {
+      setFlagsFromString(usual);
+    }
   } catch {
-    // Another runtime may not have these calls. Then messages are only slower.
-    return doNothing;
+    return null;
   }
+}
+
+/** Node has the function only in contexts that are made while this flag is set. */
+const findCollect = (): NodeJS.GCFunction | null =>
+  globalThis.gc ??
+  withFlag(
+    ['--expose-gc', '--no-expose-gc'],
+    () => (load('node:vm') as typeof vm).runInNewContext('globalThis.gc') as typeof collect,
+  ) ??
+  null;
+
+/** Otherwise another thread frees the buffers. Where that has to wait for a core, they count too long, and a full collection begins. */
+const freesAtOnce = ['--no-concurrent-array-buffer-sweeping', '--concurrent-array-buffer-sweeping'] as const;
+const hasOwnFlags = process.execArgv.some((flag) => /single.threaded|array.buffer.sweeping/.test(flag));
+
+function collectYoung(): void {
+  if (collect === undefined) collect = findCollect();
+  const run = (): unknown => collect?.({ type: 'minor' });
+  if (hasOwnFlags) run();
+  else if (collect !== null) withFlag(freesAtOnce, run);
 }
 
 export const v8Collector: Collector = {
   afterFull: (run) => collected.register({}, run),
   heapBytes: () => process.memoryUsage().heapUsed,
   bufferBytes: () => (load('node:v8') as typeof v8).getHeapStatistics().external_memory,
-  collectYoung: () => (collect ??= findCollect())({ type: 'minor' }),
+  collectYoung,
 };
 
 /** All transports of a thread share its heap. */
