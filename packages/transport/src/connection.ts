@@ -33,6 +33,7 @@ export const socketBytesMax = 131_072;
 const inPlaceBytesMin = 32_768;
 /** What one TLS record holds at most (RFC 8446, 5.1). */
 const recordBytes = 16_384;
+const calmBytesMax = 1024;
 /** ACK, and CREDIT for each priority. */
 const ackBytesMax = 5 * headerBytes;
 
@@ -91,9 +92,9 @@ export class Connection implements FrameSink {
    * When a new connection is to replace this one, because of new certificates or a better path; null: it need not be replaced.
    */
   renewAtMs: number | null = null;
-  /** Set by the scheduler: frames wait for the end of the turn; and nothing has been written early in this turn. */
+  /** Set by the scheduler: frames wait for the end of the turn; and what was unacknowledged after the last write. */
   isScheduled = false;
-  mayWriteEarly = false;
+  onItsWayBytes = 0;
   readonly #local: LocalNode;
   readonly #greeted: (connection: Connection, frame: IncomingFrame) => boolean;
   readonly #frame: IncomingFrame = {
@@ -118,7 +119,7 @@ export class Connection implements FrameSink {
   #unsentBytes = 0;
   #firstUnacknowledged = 0;
   /** When the connection was last in use, and the value of `activity` at that time. */
-  #usedMs: number;
+  usedMs: number;
   #activity = 0;
   /** Frames that do not belong to the session, and wait to be written. */
   readonly #control: Uint8Array[] = [];
@@ -129,6 +130,8 @@ export class Connection implements FrameSink {
   /** Bytes given to the stream, now and when `releaseUnused` was called last. */
   #written = 0;
   #writtenBefore = 0;
+  /** Bytes in both directions at that time. */
+  #trafficBefore = 0;
   readonly #pool: BlockPool;
   /** The block in which small frames are copied together. */
   #gathering: Block | null = null;
@@ -150,7 +153,7 @@ export class Connection implements FrameSink {
     this.openedMs = nowMs;
     this.lastHeardMs = nowMs;
     this.#progressMs = nowMs;
-    this.#usedMs = nowMs;
+    this.usedMs = nowMs;
   }
 
   get session(): PeerSession | null {
@@ -317,15 +320,22 @@ export class Connection implements FrameSink {
    * @param activity a number that changes with each use.
    */
   unusedMs(nowMs: number, activity: number, isBusy: boolean): number {
-    if (isBusy || activity !== this.#activity) this.#usedMs = nowMs;
+    if (isBusy || activity !== this.#activity) this.usedMs = nowMs;
     this.#activity = activity;
-    return nowMs - this.#usedMs;
+    return nowMs - this.usedMs;
+  }
+
+  /** No more than a few heartbeats have passed since the last check, and nothing waits in the socket. */
+  get isCalm(): boolean {
+    const { bytesSent, bytesReceived } = this.traffic;
+    return this.isEmpty && !this.isPinged && bytesSent + bytesReceived - this.#trafficBefore < calmBytesMax;
   }
 
   /** Frees memory that was not needed since the last check, and all of it when nothing was written. */
   releaseUnused(): void {
     const isIdle = this.#written === this.#writtenBefore;
     this.#writtenBefore = this.#written;
+    this.#trafficBefore = this.traffic.bytesSent + this.traffic.bytesReceived;
     this.session?.releaseUnused(isIdle);
     this.#pool.releaseUnused(isIdle);
     if (isIdle && this.#remainder === null) this.#gathering = null;

@@ -31,6 +31,8 @@ export class Connections {
   readonly #open = new Map<number, Connection>();
   readonly #watchEveryMs: number;
   #watchTimer: TimerHandle | null = null;
+  /** The timer leaves out checks, because all connections were calm. */
+  #isWatchLate = false;
   #accepted = -1;
   readonly #handshakes: Handshakes<Connection>;
   #admitted = 0;
@@ -112,7 +114,8 @@ export class Connections {
       connection.renewAtMs = clock.nowMs() + config.backoffMaxMs;
     log.peerReached(peer.key);
     connection.parser.payloadBytesMax = wholeBytesMax;
-    this.#watchTimer ??= clock.setTimer(this.#watchEveryMs, this.#watch);
+    if (this.#isWatchLate) this.#watchTimer?.cancel();
+    if (this.#isWatchLate || this.#watchTimer === null) this.#watchAfter(1);
   }
 
   /**
@@ -329,20 +332,51 @@ export class Connections {
 
   readonly #watch = (): void => {
     this.#watchTimer = null;
-    const { clock } = this.#local;
-    const nowMs = clock.nowMs();
-    let isNeeded = false;
+    const nowMs = this.#local.clock.nowMs();
+    let dueMs = Infinity;
     for (const connection of this.#open.values()) {
       const { peer } = connection;
       if (peer === null || connection.isRefused) continue;
-      isNeeded = true;
+      const isCalm = connection.isCalm && !peer.isBusy;
       connection.releaseUnused();
       const type = this.#judge(connection, peer, nowMs);
+      dueMs = Math.min(dueMs, isCalm && type === null ? this.#calmUntilMs(connection) : nowMs);
       if (type !== null) this.#local.dispatch({ type, connection: connection.id });
     }
     this.#watched();
-    if (isNeeded) this.#watchTimer ??= clock.setTimer(this.#watchEveryMs, this.#watch);
+    if (dueMs === Infinity) return;
+    // In whole steps, so that connections whose times are close together share a check.
+    const steps = Math.max(1, Math.ceil((dueMs - nowMs) / this.#watchEveryMs));
+    if (this.#watchTimer === null) this.#watchAfter(steps);
   };
+
+  #watchAfter(steps: number): void {
+    this.#isWatchLate = steps > 1;
+    this.#watchTimer = this.#local.clock.setTimer(steps * this.#watchEveryMs, this.#watch);
+  }
+
+  /** When a connection on which next to nothing happens needs its next check. */
+  #calmUntilMs(connection: Connection): number {
+    const { idleCloseMs, writeTimeoutMs } = this.#local.config;
+    const { lastHeardMs, renewAtMs, usedMs } = connection;
+    const unusedAtMs = idleCloseMs > 0 && this.#isBetweenNodes(connection) ? usedMs + idleCloseMs : Infinity;
+    // A stall that begins meanwhile is noticed about a quarter later at most.
+    const silentMs = Math.min(this.#silentMsMax(connection), writeTimeoutMs / 4);
+    return Math.min(lastHeardMs + silentMs, unusedAtMs, renewAtMs ?? Infinity);
+  }
+
+  /** Connections of clients stay open: a client cannot be dialled, and may wait for messages. */
+  #isBetweenNodes({ session }: Connection): boolean {
+    return this.#local.config.bind !== null && session?.role === 'node';
+  }
+
+  /**
+   * The accepting side pings one check earlier, so that only one side does. It has the most connections, and to ping all of
+   * them in one turn costs less than to answer each ping in a turn of its own.
+   */
+  #silentMsMax({ dialled }: Connection): number {
+    return this.#local.config.keepaliveIdleMs - (dialled === null ? this.#watchEveryMs : 0);
+  }
 
   /** Why the core has to act on a connection: it is silent, stalled, unused, or due for replacement; null: it is fine. */
   #judge(
@@ -350,22 +384,16 @@ export class Connections {
     peer: ConnectedPeer,
     nowMs: number,
   ): 'STALLED' | 'UNUSED' | 'AGED' | 'EXHAUSTED' | 'QUIET' | null {
-    const { bind, keepaliveIdleMs, writeTimeoutMs, idleCloseMs, renewAfterRecords, backoffMaxMs } =
-      this.#local.config;
+    const { writeTimeoutMs, idleCloseMs, renewAfterRecords, backoffMaxMs } = this.#local.config;
     // At most 2^24 records and a quarter more: RFC 8446 (5.5) allows 2^24.5 for AES-GCM. The dialling side has had time
     // to renew the connection by then.
     if (connection.records >= 256 + Math.floor(renewAfterRecords * 1.25)) return 'EXHAUSTED';
     if (connection.stalledMs(nowMs) >= writeTimeoutMs) return 'STALLED';
     if (connection.isPinged) return null;
     const unusedMs = connection.unusedMs(nowMs, peer.activity, peer.isBusy);
-    // Connections of clients stay open: a client cannot be dialled, and may wait for messages.
-    const isBetweenNodes = bind !== null && peer.session.role === 'node';
-    if (isBetweenNodes && idleCloseMs > 0 && unusedMs >= idleCloseMs) return 'UNUSED';
-    // The accepting side pings one check earlier, so that only one side does. It has the most connections, and to ping all of
-    // them in one turn costs less than to answer each ping in a turn of its own.
-    const silentMsMax = keepaliveIdleMs - (connection.dialled === null ? this.#watchEveryMs : 0);
+    if (this.#isBetweenNodes(connection) && idleCloseMs > 0 && unusedMs >= idleCloseMs) return 'UNUSED';
     // Checked before the age: if no new connection can be made, the peer may be dead.
-    if (nowMs - connection.lastHeardMs >= silentMsMax) return 'QUIET';
+    if (nowMs - connection.lastHeardMs >= this.#silentMsMax(connection)) return 'QUIET';
     if (connection.dialled !== null && connection.records >= renewAfterRecords) return 'AGED';
     const { renewAtMs } = connection;
     if (renewAtMs === null || nowMs < renewAtMs) return null;

@@ -164,7 +164,12 @@ export class TransportEngine {
     const flags = flagsOf(lane, traced !== null, compress);
     const processes = this.#clients.all(to);
     if (processes === undefined) return this.#post(this.#bulk.keyOf(to, lane), typeId, flags, body);
-    return [...processes].filter(({ key }) => this.#post(key, typeId, flags, body)).length > 0;
+    return this.#postToAll(processes, typeId, flags, body);
+  }
+
+  /** A method of its own: its closure would make each `post` allocate memory. */
+  #postToAll(peers: Iterable<Peer>, typeId: number, flags: number, body: Uint8Array): boolean {
+    return [...peers].filter(({ key }) => this.#post(key, typeId, flags, body)).length > 0;
   }
 
   #post(key: string, typeId: number, flags: number, body: Uint8Array): boolean {

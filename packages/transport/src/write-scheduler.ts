@@ -9,13 +9,18 @@
  * - Critical messages are written at the end of the callback that sent them, because one turn may go on to read
  *   megabytes of bulk data.
  */
-import type { Connection } from './connection.ts';
+import { type Connection, socketBytesMax } from './connection.ts';
 import type { LocalNode } from './local-node.ts';
 import { resentTooOften } from './peer/lifecycle/refusal.ts';
 import type { PeerSession } from './peer/session.ts';
 
-/** When a turn has queued this much for an empty socket, a first part is written. It is about a dozen small messages. */
-const earlyBytes = 4096;
+/** A first part is written when a turn has queued this much at least, which is about a dozen small messages. */
+const earlyBytesMin = 4096;
+/**
+ * And this share of what was on its way after the last write. Requests and answers then travel in two groups, one at each
+ * end. More groups would only cost more writes.
+ */
+const earlyShare = 0.55;
 
 export class WriteScheduler {
   #scheduled: Connection[] = [];
@@ -39,14 +44,16 @@ export class WriteScheduler {
 
   /** Something waits to be written to the connection, which carries a session. */
   schedule(connection: Connection): void {
-    const { queue } = connection.session as PeerSession;
+    const session = connection.session as PeerSession;
+    const { queue } = session;
     if (!connection.isScheduled) {
       connection.isScheduled = true;
-      connection.mayWriteEarly = true;
+      const shareBytes = earlyShare * connection.onItsWayBytes;
+      session.earlyBytes = Math.min(Math.max(shareBytes, earlyBytesMin), socketBytesMax);
       this.#scheduled.push(connection);
-    } else if (connection.mayWriteEarly && queue.bytes >= earlyBytes && !this.#isFlushing) {
+    } else if (queue.bytes >= session.earlyBytes && !this.#isFlushing) {
       // Once a turn.
-      connection.mayWriteEarly = false;
+      session.earlyBytes = Infinity;
       if (connection.isEmpty) this.#write(connection);
     }
     if (!this.#isUrgentDue && this.#soon !== null && queue.isUrgent) {
@@ -113,7 +120,10 @@ export class WriteScheduler {
       session.traffic.sent(framesSent + framesResent, bytes, nowMs);
       connection.traffic.sent(framesSent + framesResent, bytes, nowMs);
     }
-    if (framesSent > 0) metrics.messagesSent.add(framesSent);
+    if (framesSent > 0) {
+      metrics.messagesSent.add(framesSent);
+      connection.onItsWayBytes = session.unacknowledged.bytes;
+    }
     if (framesResent === 0) return;
     metrics.resends.add(framesResent);
     const { givenUpPosts: messages } = session.unacknowledged;

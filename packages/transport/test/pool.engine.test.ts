@@ -1,5 +1,5 @@
 /** Connections as a pool has them: made when needed, closed when unused or stuck, and a breaker before peers that are dead. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Outcome } from '@cluster/core';
 import { encodeFrame, frameTypes } from '@cluster/transport/internal';
 import { type Booted, type BootOptions, EngineWorld, number, toNumber } from './engine-world.ts';
@@ -32,7 +32,42 @@ function pair(options: BootOptions = {}): { world: EngineWorld; a: Booted; b: Bo
   return { world, a, b };
 }
 
+describe('a turn with many requests', () => {
+  it('is written in two halves, once their number is known', () => {
+    const { world, a } = pair();
+    const writtenAfter = (): number[] => {
+      const counts: number[] = [];
+      for (let count = 1; count <= 64; count++) {
+        const before = a.metrics.value('bytes_sent');
+        a.engine.call('b', type, new Uint8Array(280), {}, () => undefined);
+        if (a.metrics.value('bytes_sent') > before) counts.push(count);
+      }
+      world.run(100);
+      return counts;
+    };
+    expect([writtenAfter(), writtenAfter(), writtenAfter()]).toEqual([[14], [36], [36]]);
+  });
+});
+
 describe('a connection that nobody uses', () => {
+  it('sets a few timers for each ping, and no others', () => {
+    const { world, b } = pair();
+    const setTimer = vi.spyOn(world.clock, 'setTimer');
+    world.run(60_000);
+    const checks = setTimer.mock.calls.filter(([ms]) => ms >= 500 && ms % 500 === 0);
+    expect(b.engine.channels()[0]?.connection?.keepalivesSent).toBeGreaterThanOrEqual(19);
+    // Checks twice a second at both ends would be 240 alone.
+    expect(checks.length).toBeLessThan(130);
+  });
+
+  it.each([0, 700, 1400, 2100, 2800])('is closed in time when its peer falls silent (after %i ms)', (ms) => {
+    const { world, b } = pair();
+    world.run(10_000 + ms);
+    world.network.swallowAll();
+    world.run(5000);
+    expect(reasons(b)[1]).toMatch(/^down /);
+  });
+
   it('is closed after a while by whoever notices first, and made again for the next message', () => {
     const { world, a, b } = pair({ idleCloseMs: 20_000 });
     world.run(19_000);

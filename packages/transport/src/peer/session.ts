@@ -78,6 +78,8 @@ export class PeerSession {
   hasLostFrames = false;
   /** The peer understands frames with several messages. */
   takesBatches = false;
+  /** Set by the scheduler: with so much in the queue, it does not wait for the end of the turn. */
+  earlyBytes = Infinity;
   /** How many messages have come in. */
   arrived = 0;
   /** The connection that frames are written to. */
@@ -186,16 +188,43 @@ export class PeerSession {
     payload: Uint8Array,
     listener: FrameListener | null = null,
   ): OutgoingFrame {
+    return (
+      this.#join(type, flags, typeId, stream, payload, listener) ??
+      this.#queueFrame(type, flags, typeId, stream, payload, listener)
+    );
+  }
+
+  /** Adds a small message to the last frame of its priority, if that still waits; null: it cannot. */
+  #join(
+    type: FrameType,
+    flags: number,
+    typeId: number,
+    stream: number,
+    payload: Uint8Array,
+    listener: FrameListener | null,
+  ): OutgoingFrame | null {
+    const last = this.#joinable[flags & flagBits.priority] ?? null;
+    if (last === null || !isBatchable(type, flags, payload.length)) return null;
+    const grownBy = join(last, type, flags, typeId, stream, payload, listener);
+    if (grownBy === 0) return null;
+    this.#buffers.grown(last.block as Block, headerBytes + payload.length);
+    this.queue.joined(grownBy);
+    // With a connection, that frame is already due to leave.
+    if (this.target === null || this.queue.bytes >= this.earlyBytes)
+      this.events.queued(flags & flagBits.priority);
+    return last;
+  }
+
+  #queueFrame(
+    type: FrameType,
+    flags: number,
+    typeId: number,
+    stream: number,
+    payload: Uint8Array,
+    listener: FrameListener | null,
+  ): OutgoingFrame {
     const priority = flags & flagBits.priority;
     const isSmall = this.takesBatches && isBatchable(type, flags, payload.length);
-    const last = this.#joinable[priority] ?? null;
-    const grownBy = isSmall && last !== null ? join(last, type, flags, typeId, stream, payload, listener) : 0;
-    if (last !== null && grownBy > 0) {
-      this.#buffers.grown(last.block as Block, headerBytes + payload.length);
-      this.queue.joined(grownBy);
-      this.events.queued(priority);
-      return last;
-    }
     const frame = newFrame(type, flags, typeId, stream, listener);
     if (isSmall || payload.length > 0)
       this.#buffers.store(frame, payload, priority, isSmall ? headerBytes : 0);
