@@ -1,6 +1,7 @@
 import { ManualClock } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
 import { type KnownPeer, LogChoice } from '../src/beginning/log-choice.ts';
+import type { LogClaim } from '../src/beginning/log-claim.ts';
 
 it('cannot tell two logs apart before both have a name', () => {
   const peer = (log: string | null): KnownPeer => ({
@@ -48,4 +49,27 @@ it('does not begin a log when it wakes up after a pause, in which it could hear 
   expect(begun).toEqual([]);
   await clock.advance(3000);
   expect(begun).toEqual(['alone']);
+});
+
+it('seldom looks while it keeps a log with a name, and often again when that ends', async () => {
+  const clock = new ManualClock();
+  let claim: LogClaim = { type: 'kept', log: '1', isStored: true };
+  let looks = 0;
+  const choice = new LogChoice({
+    nodeId: 'a',
+    clock,
+    peers: () => [],
+    claim: () => claim,
+    announce: () => undefined,
+    restart: () => undefined,
+    mayBeginAlone: () => false,
+  });
+  choice.start();
+  choice.onLook(() => looks++);
+  await clock.advance(35_000);
+  expect(looks).toBe(3);
+  claim = { type: 'waiting' };
+  choice.look();
+  await clock.advance(3500);
+  expect(looks).toBe(3 + 1 + 3);
 });

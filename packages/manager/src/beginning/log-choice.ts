@@ -42,6 +42,8 @@ export class LogChoice {
   readonly #listeners = new Set<() => void>();
   #verdict: Verdict | null = null;
   #isRestarting = false;
+  /** This node keeps a log that has its name. That changes only with news of the members or of the log, so it seldom looks. */
+  #isSettled = false;
   /** Since when this node would begin a log, and the members at that time. */
   #beginning: { readonly sinceMs: number; readonly members: string; lookedMs: number } | null = null;
   #announced = '';
@@ -54,12 +56,15 @@ export class LogChoice {
   }
 
   start(): void {
-    const { clock } = this.#ports;
-    const tick = (): void => {
-      this.look();
-      if (!this.#isStopped) this.#timer = clock.setTimer(this.#settleMs / looksPerSettling, tick);
-    };
-    tick();
+    this.look();
+    this.#lookLater();
+  }
+
+  #lookLater(): void {
+    this.#timer?.cancel();
+    if (this.#isStopped) return;
+    const delayMs = this.#isSettled ? 2 * this.#settleMs : this.#settleMs / looksPerSettling;
+    this.#timer = this.#ports.clock.setTimer(delayMs, () => this.start());
   }
 
   stop(): void {
@@ -117,8 +122,12 @@ export class LogChoice {
   /** Call it when the members or the log of this node have changed. */
   look(): void {
     if (this.#isStopped || this.#isRestarting) return;
-    this.#announce();
+    const claim = this.#ports.claim();
+    this.#announce(claim);
     this.#verdict = this.#judge();
+    const wasSettled = this.#isSettled;
+    this.#isSettled = this.#verdict?.type === 'keep' && claim.type === 'kept' && claim.log !== null;
+    if (wasSettled && !this.#isSettled && this.#timer !== null) this.#lookLater();
     if (this.#verdict?.type === 'giveUp') this.#restart('waiting');
     else if (this.#verdict?.type === 'begin' && this.#hasSettled()) this.#restart('alone');
     for (const listener of this.#listeners) listener();
@@ -139,8 +148,7 @@ export class LogChoice {
       .flatMap((peer) => (peer.claim === null ? [] : [{ ...peer, claim: peer.claim }]));
   }
 
-  #announce(): void {
-    const claim = this.#ports.claim();
+  #announce(claim: LogClaim): void {
     const text = JSON.stringify(claim);
     if (text === this.#announced) return;
     this.#announced = text;

@@ -69,7 +69,10 @@ export class CommandRules {
   }
 
   readonly #tick = (): void => {
-    this.#timer = this.#options.clock.setTimer(againMs, this.#tick);
+    const { clock, databases } = this.#options;
+    const isBehind = databases.some(({ database: { rules } }) => rules && rules.current() < rules.newest);
+    // Only a snapshot from another node can take the rules back, and older rules do no harm for a while.
+    this.#timer = clock.setTimer(isBehind ? againMs : 10 * againMs, this.#tick);
     this.#askAll();
   };
 

@@ -527,6 +527,7 @@ export class Runtime {
       // Its data becomes outdated from now on: the node becomes a gateway to the other voters.
       this.#retireLog();
     }
+    this.#choice?.look();
     // Where nodes have leases, the ends of those are counted as failovers instead.
     this.#nodeEvents.logChanged(change, this.coordination?.isInUse !== true);
   }
