@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { bundle } from '@cluster/programs';
 import type { Remote } from '../process/remote.ts';
 import { Workplace } from '../process/workplace.ts';
+import { issueServers, serverNames } from '../raft/clusters.ts';
 import { type BenchRow, pairedRow } from '../result.ts';
 import { type SessionsBenchOptions, startManagers } from './sessions.ts';
 
@@ -16,20 +17,37 @@ export function idleRows(
   say: (line: string) => void,
 ): Promise<{ readonly rows: readonly BenchRow[]; readonly expectations: readonly [] }> {
   return Workplace.use(async (place) => {
-    const programs = { node: join(import.meta.dirname, 'session-program.ts') };
-    const { node } = await bundle({ programs, outdir: join(place.folder, 'programs') });
-    const start = async (name: string, rests: boolean): Promise<readonly Remote[]> => {
-      const nodes = ['n1', 'n2', 'n3'].map((id) => place.start(id, node, [], { core: null }));
-      await mkdir(join(place.folder, name));
-      return startManagers(nodes, name, join(place.folder, name), rests ? { raft: { rests } } : {});
+    const source = (name: string): string => join(import.meta.dirname, name);
+    const outdir = (name: string): string => join(place.folder, name);
+    // Apart, so that the limit loads nothing of ours.
+    const { node } = await bundle({
+      programs: { node: source('session-program.ts') },
+      outdir: outdir('programs'),
+    });
+    const { bare } = await bundle({
+      programs: { bare: source('heartbeat-program.ts') },
+      outdir: outdir('limit'),
+    });
+    const three = (program: string): Remote[] =>
+      serverNames.map((id) => place.start(id, program, [], { core: null }));
+    const managers = async (name: string, rests: boolean): Promise<readonly Remote[]> => {
+      await mkdir(outdir(name));
+      return startManagers(three(node), name, outdir(name), rests ? { raft: { rests } } : {});
+    };
+    const identities = await issueServers();
+    const heartbeats = async (everyMs: number): Promise<readonly Remote[]> => {
+      const [first, ...others] = three(bare) as [Remote, ...Remote[]];
+      const leader = await first.call('lead', { place: identities[first.name], everyMs });
+      for (const other of others) await other.call('follow', { place: identities[other.name], leader });
+      return [first, ...others];
     };
     const clusters = {
-      'idle node': await start('usual', false),
-      'idle node, rests': await start('rests', true),
-    };
+      'idle node': [await managers('usual', false), await heartbeats(50)],
+      'idle node, rests': [await managers('rests', true), await heartbeats(1000)],
+    } as const;
     say(`idle nodes, ${((settlingRuns + rounds) * runMs) / 1000} s`);
     await sleep(settlingRuns * runMs);
-    const rows = Object.entries(clusters).map(async ([name, nodes]) => {
+    const watch = async (nodes: readonly Remote[]): Promise<Record<'shares' | 'mebibytes', number[]>> => {
       const [shares, mebibytes]: [number[], number[]] = [[], []];
       for (let round = 0; round < rounds; round++) {
         const beforeUs = await meanOf(nodes, 'cpuUs');
@@ -38,11 +56,19 @@ export function idleRows(
         shares.push(((await meanOf(nodes, 'cpuUs')) - beforeUs) / (performance.now() - startMs) / 10);
         mebibytes.push((await meanOf(nodes, 'memory')) / 2 ** 20);
       }
-      const alone = { higherIsBetter: false, limit: [] };
-      return [
-        pairedRow({ case: `${name}: processor`, unit: '% of a core', ours: shares, ...alone }),
-        pairedRow({ case: `${name}: memory`, unit: 'MiB', ours: mebibytes, ...alone }),
-      ];
+      return { shares, mebibytes };
+    };
+    const rows = Object.entries(clusters).map(async ([name, nodes]) => {
+      const [ours, limit] = await Promise.all([watch(nodes[0]), watch(nodes[1])]);
+      const row = (what: string, unit: string, figure: keyof typeof ours): BenchRow =>
+        pairedRow({
+          case: `${name}: ${what}; limit: its heartbeats alone`,
+          unit,
+          higherIsBetter: false,
+          ours: ours[figure],
+          limit: limit[figure],
+        });
+      return [row('processor', '% of a core', 'shares'), row('memory', 'MiB', 'mebibytes')];
     });
     return { rows: (await Promise.all(rows)).flat(), expectations: [] };
   }, folder);

@@ -148,6 +148,8 @@ type Samples = Map<string, RunResult[][]>;
 const isForeign = (name: string): boolean => !/^(ours|tls)/.test(name);
 /** Ours, where V8 lets the heap grow further between two full collections. */
 const withRoom = 'ours-room';
+/** Raw TLS that notices a silent peer as soon as ours does. */
+const pinged = 'tls-ping';
 
 class TransportBench {
   readonly #place: Workplace;
@@ -301,7 +303,7 @@ class TransportBench {
     if (!this.#measuresIdle) return;
     this.#say(`idle connections, ${idleTrials} times ${idleConnections} of each`);
     for (let trial = 0; trial < idleTrials; trial++) {
-      for (const name of this.#order(trial)) {
+      for (const name of [...this.#order(trial), ...(this.#rival === 'tls' ? [pinged] : [])]) {
         const pair = await this.#start(name, { nodeFlags: ['--expose-gc'] });
         const cost = await pair.idle(this.#identities, idleWatchMs);
         this.#idle.set(name, [...(this.#idle.get(name) ?? []), cost]);
@@ -391,7 +393,16 @@ class TransportBench {
     const row = (name: string, unit: string, read: (cost: IdleCost) => number): BenchRow => {
       const of = (contender: string): number[] => (this.#idle.get(contender) ?? []).map(read);
       const [ours, limit] = [of('ours'), of(this.#rival)];
-      return pairedRow({ case: name, unit, higherIsBetter: false, ours, limit, interval: this.#interval });
+      const peers = this.#idle.has(pinged) ? { [pinged]: of(pinged) } : {};
+      return pairedRow({
+        case: name,
+        unit,
+        higherIsBetter: false,
+        ours,
+        limit,
+        peers,
+        interval: this.#interval,
+      });
     };
     return [
       row('memory of an idle connection, server', 'KiB', ({ serverBytes }) => serverBytes / 1024),

@@ -8,6 +8,8 @@ export const contenders: Readonly<Record<string, () => Promise<Contender>>> = {
   'ours-lent': async () => (await import('./ours.ts')).oursBorrowed,
   tls: async () => (await import('./raw.ts')).rawTls,
   'tls-fresh': async () => (await import('./raw.ts')).freshTls,
+  /** For idle connections alone: pinged as often as ours. */
+  'tls-ping': async () => (await import('./raw-server.ts')).pinging(2500),
   net: async () => (await import('./raw.ts')).rawNet,
   http2: async () => (await import('./http2.ts')).http2,
   'grpc-js': async () => (await import('./grpc.ts')).grpc,

@@ -1,9 +1,9 @@
 /** A listener for frames over TLS that may speak without being asked. */
 import { createServer } from 'node:tls';
 import type { Address } from '@cluster/core';
-import type { Place } from '../contender.ts';
+import type { Contender, Link, Place } from '../contender.ts';
 import { duplexStream, frameReader, FrameWriter } from './framing.ts';
-import { listening, tlsOptions } from './raw.ts';
+import { listening, rawTls, tlsOptions } from './raw.ts';
 
 export interface Frames {
   readonly address: Address;
@@ -30,3 +30,19 @@ export async function framesOver({ tls }: Place): Promise<Frames> {
   };
   return frames;
 }
+
+const ping = new Uint8Array(12);
+
+/** Carries nothing but pings from the listener, to all in one turn, and their answers: the least that shows a silent peer. */
+export const pinging = (everyMs: number): Contender => ({
+  copies: true,
+  listen: async (place) => {
+    const frames = await framesOver(place);
+    setInterval(() => frames.broadcast(ping), everyMs);
+    return { address: frames.address };
+  },
+  connect: async (place, server) => {
+    const link: Link = await rawTls.connect(place, server, () => link.ask(ping));
+    return link;
+  },
+});
