@@ -156,7 +156,7 @@ export class Balancer {
     this.#hedging = new Hedging(this.config.hedging, {
       hangsOften: (nodeId) => this.#core.hangsOften(nodeId, this.#nowMs()),
       observe: (nodeId, tookMs, isLate) => {
-        if (this.#isDirect) this.#core.observeLateness(nodeId, tookMs, isLate, this.#nowMs());
+        if (this.#isDirect()) this.#core.observeLateness(nodeId, tookMs, isLate, this.#nowMs());
         else if (this.#bug === null) this.#dispatch({ type: 'LATENESS', nodeId, tookMs, isLate });
       },
     });
@@ -377,7 +377,7 @@ export class Balancer {
   }
 
   /** Whether the core may be called without the driver. */
-  get #isDirect(): boolean {
+  #isDirect(): boolean {
     return this.#tracer === undefined && !this.#isStopped && this.#bug === null;
   }
 
@@ -421,7 +421,7 @@ export class Balancer {
   #route(nowMs: number): Route | null {
     const core = this.#core;
     const restrictions = this.#restrictions;
-    if (!this.#isDirect || !core.routesFreely)
+    if (!this.#isDirect() || !core.routesFreely)
       return this.#dispatch({ type: 'PICK', ...recorded(restrictions) });
     const route = core.pick(restrictions, nowMs);
     if (route === -1) {
@@ -512,7 +512,7 @@ export class Balancer {
     // Every value but true and false means that the outcome is unknown.
     const ok = outcome.ok === true || (outcome.ok === false ? false : null);
     const core = this.#core;
-    const place = this.#isDirect && ok === true ? core.placeOf(route, uses) : -1;
+    const place = this.#isDirect() && ok === true ? core.placeOf(route, uses) : -1;
     if (place !== -1 && core.isOrdinary(route, place)) {
       const isUsable = core.succeed(route, place, latencyMs, load, this.#nowMs());
       this.#metrics?.setInFlight(core.nameAt(place), core.inFlightAt(place));

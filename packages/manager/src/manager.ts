@@ -390,9 +390,13 @@ export class PortableManager implements AsyncDisposable {
       calls.check('sendMessage', { nodeId, message }, options);
       const services = this.#node.services('sendMessage');
       throwIfAborted(options.signal);
+      const { dispatcher, underWay } = this.#runtime;
       return this.#traced(
         () => callSpan(message.kind === 'Custom' ? message.topic : message.kind, nodeId),
-        () => this.#runtime.underWay.during(() => services.sendMessage(nodeId, message, options)),
+        () =>
+          message.kind === 'Query'
+            ? underWay.during(() => services.sendQuery(nodeId, message, options))
+            : dispatcher.send(nodeId, message, options, true),
       );
     });
   }

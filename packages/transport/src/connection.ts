@@ -170,9 +170,9 @@ export class Connection implements FrameSink {
   }
   /** Nothing that was written waits in the socket. */
   get isEmpty(): boolean {
-    return this.#isWritable && (this.stream?.unsentBytes ?? 0) === 0;
+    return this.#isWritable() && (this.stream?.unsentBytes ?? 0) === 0;
   }
-  get #isWritable(): boolean {
+  #isWritable(): boolean {
     return this.stream !== null && !this.isClosed && !this.#isBlocked;
   }
   /** How many TLS records its keys have protected, in the direction that has more of them. */
@@ -246,17 +246,17 @@ export class Connection implements FrameSink {
 
   /** Queues a frame that answers the peer. A peer that does not read its answers is disconnected. */
   answer(...frame: Parameters<typeof encodeFrame>): void {
-    if (this.#isFlooded) this.flooded('control_flood', controlFlood);
+    if (this.#isFlooded()) this.flooded('control_flood', controlFlood);
     else this.writeControl(encodeFrame(...frame));
   }
 
   /** Sends a ping. @param token is returned in the PONG; 0: nobody waits for that. */
   ping(token: number): void {
     // With too many frames waiting the ping is left out. The call that waits for its answer then times out.
-    if (!this.#isFlooded) this.writeControl(encodeFrame(frameTypes.ping, undefined, token));
+    if (!this.#isFlooded()) this.writeControl(encodeFrame(frameTypes.ping, undefined, token));
   }
 
-  get #isFlooded(): boolean {
+  #isFlooded(): boolean {
     return this.#control.length >= this.#local.config.controlFramesMax;
   }
 
@@ -348,7 +348,7 @@ export class Connection implements FrameSink {
     const { stream } = this;
     let written = 0;
     if (stream === null) return 0;
-    while (this.#isWritable) {
+    while (this.#isWritable()) {
       const room = socketBytesMax - (stream.unsentBytes ?? 0);
       const control = this.#remainder === null ? this.#control.shift() : undefined;
       const bytes = control ?? this.#cut(this.#nextSpan(room, nowMs), room);

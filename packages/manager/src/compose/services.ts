@@ -255,13 +255,12 @@ export class Services {
     }
   }
 
-  /** Sends a message of the application. */
-  sendMessage(
+  /** Sends a query that the application has made as a message. */
+  sendQuery(
     to: string,
-    message: ClusterMessageInput,
+    message: Extract<ClusterMessageInput, { kind: 'Query' }>,
     options: SendMessageOptions,
   ): Promise<ClusterMessage | undefined> {
-    if (message.kind !== 'Query') return this.#dispatcher.send(to, message, options);
     const { clock, config } = this.#environment;
     const deadline = new Deadline(clock, options.timeoutMs ?? config.queryTimeoutMs, options.signal);
     return this.#sentQueries.send(to, message, options, deadline);

@@ -17,10 +17,15 @@ export class CallsUnderWay {
   /** Not `async`, which would create further promises for each of many short calls. */
   during<T>(work: () => Promise<T>): Promise<T> {
     const call = work();
-    const group = this.#group;
-    group.count++;
-    call.then(group.callEnded, group.callEnded);
+    const end = this.begin();
+    call.then(end, end);
     return call;
+  }
+
+  /** For callers that wait for the call anyway, and so need no further promise. @returns what to call once at its end. */
+  begin(): () => void {
+    this.#group.count++;
+    return this.#group.callEnded;
   }
 
   /** Resolves when the calls that have begun by now have ended, or when the time is up. There may be new ones all the time. */

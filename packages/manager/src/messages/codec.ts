@@ -106,12 +106,13 @@ export class MessageCodec {
   }
 
   /** @throws ClusterError `MANAGER_MESSAGE_REFUSED` for anything but a well-formed message of that kind. */
-  decode<K extends MessageKind>(kind: K, bytes: Uint8Array): MessageOf<K> {
-    if (kind !== 'Custom' || bytes.length > this.#bytesMax) return this.#decode(kind, bytes);
-    const known = this.#custom.decode(bytes);
+  decode<K extends MessageKind>(kind: K, whole: Uint8Array, from = 0): MessageOf<K> {
+    const isCustom = kind === 'Custom' && whole.length - from <= this.#bytesMax;
+    const known = isCustom ? this.#custom.decode(whole, from) : null;
     if (known !== null) return known as MessageOf<K>;
+    const bytes = from === 0 ? whole : whole.subarray(from);
     const message = this.#decode(kind, bytes);
-    this.#custom.learn(bytes, message as MessageOf<'Custom'>, true);
+    if (isCustom) this.#custom.learn(bytes, message as MessageOf<'Custom'>, true);
     return message;
   }
 

@@ -51,13 +51,13 @@ export class CustomCodec {
     return block.subarray(from, this.#used);
   }
 
-  /** Null: it has to be decoded and checked. */
-  decode(bytes: Uint8Array): MessageOf<'Custom'> | null {
-    const head = this.#known[slotOf(bytes)];
+  /** Null: it has to be decoded and checked. @param start where the message begins. */
+  decode(bytes: Uint8Array, start: number): MessageOf<'Custom'> | null {
+    const head = this.#known[slotOf(bytes, start)];
     if (head === undefined) return null;
     const { length } = head.bytes;
-    for (let at = 0; at < length; at++) if (bytes[at] !== head.bytes[at]) return null;
-    const from = bodyAt(bytes, length);
+    for (let at = 0; at < length; at++) if (bytes[start + at] !== head.bytes[at]) return null;
+    const from = bodyAt(bytes, start + length);
     return from === null ? null : { kind: 'Custom', topic: head.topic, body: bytes.slice(from) };
   }
 
@@ -67,7 +67,7 @@ export class CustomCodec {
     const length = bytes.length - body.length - headerBytes;
     if (body.length > bodyBytesMax || length > lengthAt + 32 || bodyAt(bytes, length) === null) return;
     const head = bytes.slice(0, length);
-    if (isReceived) this.#known[slotOf(bytes)] = { topic, bytes: head };
+    if (isReceived) this.#known[slotOf(bytes, 0)] = { topic, bytes: head };
     else if (this.#heads.size < topicsMax) this.#heads.set(topic, head);
   }
 }
@@ -81,7 +81,7 @@ function bodyAt(bytes: Uint8Array, at: number): number | null {
   return from + (length as number) === bytes.length ? from : null;
 }
 
-const slotOf = (bytes: Uint8Array): number => {
-  const length = (bytes[lengthAt] as number) & 31;
-  return (length * 7 + (bytes[lengthAt + length] as number)) % topicsMax;
+const slotOf = (bytes: Uint8Array, start: number): number => {
+  const length = (bytes[start + lengthAt] as number) & 31;
+  return (length * 7 + (bytes[start + lengthAt + length] as number)) % topicsMax;
 };

@@ -153,16 +153,18 @@ export class Dispatcher {
     }
   }
 
-  /** Resolves to what the remote handler returned, if anything. */
+  /** Resolves to what the remote handler returned, if anything. @param isCounted the node finishes this call before it goes. */
   async send(
     to: string,
     message: ClusterMessageInput,
     options: SendMessageOptions = {},
+    isCounted = false,
   ): Promise<ClusterMessage | undefined> {
     if (this.#messenger === null) throw managerError('MANAGER_NOT_RUNNING', 'There is no transport.');
     const bytes = this.#codec.pack(message);
     // A request for changes is answered only when there are some, so its time says nothing about the peer.
     const end = message.kind === 'ReplicationLog' ? undefined : this.#beginCall?.(to);
+    const ended = isCounted ? this.#underWay.begin() : undefined;
     try {
       const answer = this.decodeAnswer(
         await sendBytes(this.#messenger, to, messageTypeIds[message.kind], bytes, options),
@@ -172,6 +174,8 @@ export class Dispatcher {
     } catch (error) {
       end?.(asClusterError(error).fault === 'caller' ? null : false);
       throw error;
+    } finally {
+      ended?.();
     }
   }
 
@@ -221,7 +225,7 @@ export class Dispatcher {
     if (bytes === undefined || bytes.length === 0) return undefined;
     const kind = kindsById.get(bytes[0]);
     if (kind === undefined) throw managerError('MANAGER_MESSAGE_REFUSED', 'An answer is of no known kind.');
-    return this.#codec.decode(kind, bytes.subarray(1));
+    return this.#codec.decode(kind, bytes, 1);
   }
 
   /** No promise is created for a handler that needs none. */
@@ -244,9 +248,18 @@ export class Dispatcher {
       own === undefined,
     );
     if (!isPromise(answer)) return this.#respond(answer);
-    const later = answer.then((message) => this.#respond(message));
     // Whoever asks for changes waits until there are some, and can go on elsewhere.
-    return kind === 'ReplicationLog' ? later : this.#underWay.during(() => later);
+    const end = kind === 'ReplicationLog' ? undefined : this.#underWay.begin();
+    return answer.then(
+      (message) => {
+        end?.();
+        return this.#respond(message);
+      },
+      (error: unknown) => {
+        end?.();
+        throw error;
+      },
+    );
   }
 
   #respond(answer: ClusterMessageInput | void): Uint8Array | undefined {

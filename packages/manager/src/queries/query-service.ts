@@ -150,7 +150,7 @@ export class QueryService {
     this.#options = options;
     this.#self = identityOf('node', options.nodeId);
     this.#pending = new Shares(options.maxPending);
-    this.#applying = new AppliedWatch(options.clock, applyPollMs, () => this.#appliedIndex ?? Infinity);
+    this.#applying = new AppliedWatch(options.clock, applyPollMs, () => this.#appliedIndex() ?? Infinity);
     this.#writes = options.log && new WriteLine(options.clock, options.log);
     this.#choice = new ReplicaChoice({ ...options, hasDatabase: options.database !== null });
   }
@@ -233,7 +233,7 @@ export class QueryService {
           : this.#gateway(message, actor, deadline);
       const result = await (context.role === 'client' ? this.#ofClient(actor, execute) : execute());
       // Other nodes choose replicas by their applied index.
-      const appliedIndex = context.role === 'node' ? this.#appliedIndex : null;
+      const appliedIndex = context.role === 'node' ? this.#appliedIndex() : null;
       return {
         ...result,
         index: result.index ?? appliedIndex,
@@ -284,7 +284,7 @@ export class QueryService {
   }
 
   /** Null without a log. */
-  get #appliedIndex(): number | null {
+  #appliedIndex(): number | null {
     const { log } = this.#options;
     return (log?.position?.() ?? log?.status())?.appliedIndex ?? null;
   }
@@ -388,7 +388,7 @@ export class QueryService {
     if (database?.readNow === undefined || !isFree || !seekQuickest.has(balancer.strategy)) return null;
     const isOfOwn = consistency === undefined || consistency === 'read-your-writes';
     const needs = (isOfOwn ? own?.needs(minIndex) : undefined) ?? { consistency, minIndex };
-    const appliedIndex = this.#appliedIndex ?? -1;
+    const appliedIndex = this.#appliedIndex() ?? -1;
     if (needs.consistency === 'linearizable' || appliedIndex < needs.minIndex || !isFresh()) return null;
     const result = await database.readNow(sql, params);
     if (result === null) return null;
@@ -563,7 +563,7 @@ export class QueryService {
       // A transaction may be acknowledged while its changes are not applied here before its outcome is known.
       await this.#options.decided?.(deadline);
       // Includes the changes of that transaction.
-      index = Math.max(index, this.#appliedIndex ?? 0);
+      index = Math.max(index, this.#appliedIndex() ?? 0);
     } else if (request.minIndex > 0) {
       index = await this.#applied(request.minIndex, deadline);
     }
@@ -584,7 +584,7 @@ export class QueryService {
     const giveUpMs = startMs + attemptTimeoutMs / 2;
     let hasWaited = false;
     for (;;) {
-      const applied = this.#appliedIndex ?? 0;
+      const applied = this.#appliedIndex() ?? 0;
       if (applied >= minIndex) {
         if (hasWaited) this.#waits.note(clock.nowMs() - startMs, clock.nowMs());
         return applied;

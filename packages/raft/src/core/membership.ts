@@ -58,7 +58,7 @@ export class Membership {
     this.#self = self;
     this.#rules = rules;
     this.#placed = [{ index: 0, configuration: votersOnly(voters) }];
-    this.#inForce = this.#first;
+    this.#inForce = this.#first();
     this.#updateDerived();
   }
 
@@ -106,7 +106,7 @@ export class Membership {
 
   /** The configuration in effect at an index that is in the log or at its base. */
   at(index: number): Configuration {
-    return (this.#placed.findLast((placed) => placed.index <= index) ?? this.#first).configuration;
+    return (this.#placed.findLast((placed) => placed.index <= index) ?? this.#first()).configuration;
   }
 
   /**
@@ -119,12 +119,12 @@ export class Membership {
       if (placed.index > index) break;
       since = hasVote(placed.configuration, id) ? (since ?? placed.index) : null;
     }
-    return since === this.#first.index ? 0 : since;
+    return since === this.#first().index ? 0 : since;
   }
 
   /** The log names the voters that it began with. They are the members until a configuration changes them. */
   begin(voters: readonly string[]): void {
-    const { index, configuration } = this.#first;
+    const { index, configuration } = this.#first();
     const isSame = membersOf(configuration).toSorted().join() === voters.toSorted().join();
     if (index > 0 || isSame) return;
     this.#placed = [{ index, configuration: votersOnly(voters) }, ...this.#placed.slice(1)];
@@ -153,7 +153,7 @@ export class Membership {
   rebase(index: number, configuration: Configuration, keepsLater: boolean): void {
     const kept = keepsLater ? this.#placed.filter((placed) => placed.index > index) : [];
     this.#placed = [{ index, configuration }, ...kept];
-    this.#changed(this.#chosen);
+    this.#changed(this.#chosen());
   }
 
   /** The log is committed up to `commitIndex`. @returns whether this commits the configuration in effect. */
@@ -166,17 +166,17 @@ export class Membership {
     return true;
   }
 
-  get #first(): Placed {
+  #first(): Placed {
     return this.#placed[0] as Placed;
   }
 
-  get #chosen(): Placed {
-    return this.#rules.inForce(this.#placed, this.#commitIndex) ?? this.#first;
+  #chosen(): Placed {
+    return this.#rules.inForce(this.#placed, this.#commitIndex) ?? this.#first();
   }
 
   /** Looks up the configuration in effect, which may have changed. */
   #updateInForce(): void {
-    const chosen = this.#chosen;
+    const chosen = this.#chosen();
     if (chosen !== this.#inForce) this.#changed(chosen);
   }
 
@@ -215,7 +215,7 @@ export class Membership {
     this.#leftOutUpTo = leftOutUpTo;
     this.#placed = placed;
     this.#commitIndex = commitIndex;
-    this.#inForce = this.#chosen;
+    this.#inForce = this.#chosen();
     this.version = version;
     this.#isCommitted = isCommitted;
     this.#updateDerived();

@@ -146,12 +146,12 @@ export class Recognition {
 
   /** The log's number and its members' storages, as the log has them; null while the log has no number. */
   get storages(): Storages | null {
-    return this.#latest.storages;
+    return this.#latest().storages;
   }
 
   /** Index of the entry that holds `storages`. */
   get index(): number {
-    return this.#latest.index;
+    return this.#latest().index;
   }
 
   /** The log's number once it is committed; 0 before. */
@@ -190,7 +190,7 @@ export class Recognition {
     this.#founders = foundersNumber(own.voters);
     this.#agreedLog = own.log;
     // A storage that keeps no record of its own is identified by the start that the log holds for it.
-    if (own.starts.length === 0) this.#own = withStart(own, this.#boundStart ?? this.#drawStart(0));
+    if (own.starts.length === 0) this.#own = withStart(own, this.#boundStart() ?? this.#drawStart(0));
     this.#checkOwnStart();
   }
 
@@ -216,7 +216,7 @@ export class Recognition {
   }
 
   truncatedAfter(index: number): void {
-    if (this.#latest.index <= index) return;
+    if (this.#latest().index <= index) return;
     this.#placed = this.#placed.filter((placed) => placed.index <= index);
     this.#checkOwnStart();
   }
@@ -252,7 +252,7 @@ export class Recognition {
    * then, and nothing relied on that one.
    */
   knownStart(id: string): number | undefined {
-    const { storages, index } = this.#latest;
+    const { storages, index } = this.#latest();
     const { version } = this.#membership;
     if (this.#binding.of !== storages || this.#binding.version !== version) {
       const starts = [...(storages?.starts ?? [])].filter(([voter]) => this.#binds(voter, index));
@@ -296,7 +296,7 @@ export class Recognition {
   }
 
   #wouldBeginAnother({ log }: Label): boolean {
-    return this.#founders !== 0 && this.#isFresh && isOfFounders(log) && log !== this.#founders;
+    return this.#founders !== 0 && this.#isFresh() && isOfFounders(log) && log !== this.#founders;
   }
 
   /**
@@ -320,7 +320,7 @@ export class Recognition {
     if (this.#agreedLog === 0 && heard === null && !isCertain) return undefined;
     const calledAs = heard?.knownAs ?? noMember;
     // While this node has no log, its label also depends on the time, so it cannot be reused.
-    if (this.#isFresh) return this.#makeLabel(to, calledAs);
+    if (this.#isFresh()) return this.#makeLabel(to, calledAs);
     const placed = this.#placed;
     const { peers } = this.#membership;
     const cached = this.#labels.get(to);
@@ -338,7 +338,7 @@ export class Recognition {
 
   #makeLabel(to: string, calledAs: number): Label {
     return {
-      log: this.storages?.log ?? (this.#isFresh ? this.#founders : this.#agreedLog),
+      log: this.storages?.log ?? (this.#isFresh() ? this.#founders : this.#agreedLog),
       isAgreed: this.#agreedLog !== 0,
       start: this.start,
       knownAs: this.#knownAsOf(to),
@@ -372,22 +372,22 @@ export class Recognition {
    */
   get mayStand(): boolean {
     if (this.#own === null || this.#membership.electorate.length === 0) return true;
-    return this.#isFresh ? !this.#isOutvotedByOtherLog : this.#isComplete;
+    return this.#isFresh() ? !this.#isOutvotedByOtherLog() : this.#isComplete();
   }
 
   /** A voter without a log must not stand yet, because there may be a log that it does not know of. */
   get mustWait(): boolean {
-    if (this.#own === null || !this.#isFresh) return false;
+    if (this.#own === null || !this.#isFresh()) return false;
     const { electorate } = this.#membership;
     if (electorate.length === 0) return false;
-    return !this.#hasHeardAll || !this.#isComplete || this.#isRecent(this.#expectedMs);
+    return !this.#hasHeardAll() || !this.#isComplete() || this.#isRecent(this.#expectedMs);
   }
 
   /**
    * Whether a majority of the voters has another log that does not include this node. This node has no log, so its
    * requests for votes would be in vain forever.
    */
-  get #isOutvotedByOtherLog(): boolean {
+  #isOutvotedByOtherLog(): boolean {
     const { electorate } = this.#membership;
     const elsewhere = electorate.filter((id) => {
       const label = this.#heard.get(id)?.label;
@@ -398,12 +398,12 @@ export class Recognition {
 
   /** Whether others rely on data that this node's storage has lost, and have not added the node again since. */
   get hasLostStorage(): boolean {
-    return this.#own !== null && !this.#isComplete;
+    return this.#own !== null && !this.#isComplete();
   }
 
   /** Whether this node waits for the others to add it, either as a new member or again. */
   get isWaiting(): boolean {
-    return !this.mayStand || (this.#isFresh && (!this.#isComplete || this.#isRecent(this.#expectedMs)));
+    return !this.mayStand || (this.#isFresh() && (!this.#isComplete() || this.#isRecent(this.#expectedMs)));
   }
 
   /**
@@ -430,11 +430,11 @@ export class Recognition {
     return ids.every((id) => (this.#heard.get(id)?.nameless ?? 0) === 0);
   }
 
-  get #latest(): Placed {
+  #latest(): Placed {
     return this.#placed.at(-1) as Placed;
   }
 
-  get #boundStart(): number | undefined {
+  #boundStart(): number | undefined {
     return this.knownStart(this.#config.nodeId);
   }
 
@@ -447,7 +447,7 @@ export class Recognition {
    * it was committed that the previous one has no vote. So a storage that holds this start holds everything that others
    * relied on.
    */
-  get #lastRecordedStart(): number | undefined {
+  #lastRecordedStart(): number | undefined {
     const { nodeId } = this.#config;
     return this.#placed
       .findLast(({ storages }) => storages?.starts.has(nodeId))
@@ -464,19 +464,19 @@ export class Recognition {
   }
 
   /** Nothing has ever been in this node's log. */
-  get #isFresh(): boolean {
+  #isFresh(): boolean {
     return this.#log.lastIndex === 0;
   }
 
-  get #waitMs(): number {
+  #waitMs(): number {
     return waitTimeouts * this.#config.electionTimeoutMaxMs;
   }
 
   #isRecent(atMs: number | null): boolean {
-    return atMs !== null && this.#nowMs - atMs < this.#waitMs;
+    return atMs !== null && this.#nowMs - atMs < this.#waitMs();
   }
 
-  get #hasHeardAll(): boolean {
+  #hasHeardAll(): boolean {
     return !this.#isRecent(this.#startedMs) || this.#membership.electorate.every((id) => this.#heard.has(id));
   }
 
@@ -484,12 +484,12 @@ export class Recognition {
    * Whether this node's storage holds everything that others rely on, because it lost nothing or the node has been
    * added again since.
    */
-  get #isComplete(): boolean {
+  #isComplete(): boolean {
     const own = this.#own;
     if (own === null) return true;
     // The voters that relied on this storage may be gone for good, together with their log. So the node waits for a
     // limited time only.
-    if (this.#isFresh) return own.missing === 0 || !this.#isRecent(this.#missedMs);
+    if (this.#isFresh()) return own.missing === 0 || !this.#isRecent(this.#missedMs);
     const last = this.#completeness;
     const placed = this.#placed;
     const { version } = this.#membership;
@@ -500,11 +500,11 @@ export class Recognition {
   }
 
   #holdsAllStarts(own: StorageRecord): boolean {
-    const bound = this.#boundStart;
+    const bound = this.#boundStart();
     if (bound !== undefined && !holdsStart(own, bound)) return false;
-    const missing = this.#missing;
+    const missing = this.#missing();
     if (missing === 0) return true;
-    const registered = bound ?? this.#lastRecordedStart ?? 0;
+    const registered = bound ?? this.#lastRecordedStart() ?? 0;
     return registered > missing && holdsStart(own, registered);
   }
 
@@ -513,10 +513,10 @@ export class Recognition {
    * that the others have agreed on this storage since. The numbers alone do not show it: the first start on an empty
    * storage may have a lower number than the starts before it.
    */
-  get #missing(): number {
+  #missing(): number {
     const missing = this.#own?.missing ?? 0;
     if (this.#own === null || missing === 0) return 0;
-    const bound = this.#boundStart;
+    const bound = this.#boundStart();
     if (bound === undefined || !holdsStart(this.#own, bound)) return missing;
     const { nodeId } = this.#config;
     return this.#placed.some(({ storages }) => storages?.starts.get(nodeId) === missing) ? 0 : missing;
@@ -525,10 +525,10 @@ export class Recognition {
   #isWhole(knownAs: number): boolean {
     const own = this.#own as StorageRecord;
     if (knownAs > unknownStorage)
-      return knownAs > this.#missing && (knownAs === lastStart(own) || holdsStart(own, knownAs));
-    if (!this.#isComplete) return false;
-    if (!this.#isFresh) return true;
-    return this.#hasHeardAll && (knownAs === unknownStorage || !this.#isRecent(this.#expectedMs));
+      return knownAs > this.#missing() && (knownAs === lastStart(own) || holdsStart(own, knownAs));
+    if (!this.#isComplete()) return false;
+    if (!this.#isFresh()) return true;
+    return this.#hasHeardAll() && (knownAs === unknownStorage || !this.#isRecent(this.#expectedMs));
   }
 
   #knownAsOf(id: string): number {
@@ -540,7 +540,7 @@ export class Recognition {
     const before = this.#heard.get(from);
     const nameless = (before?.nameless ?? 0) + 1;
     // If the sender has used a label recently, it sent this message before it knew that this node understands labels.
-    const label = this.#nowMs - (before?.atMs ?? -Infinity) < this.#waitMs ? (before?.label ?? null) : null;
+    const label = this.#nowMs - (before?.atMs ?? -Infinity) < this.#waitMs() ? (before?.label ?? null) : null;
     this.#record(from, label === null ? this.#nowMs : (before?.atMs ?? 0), label, nameless);
     if (this.#agreedLog === 0) return null;
     if (nameless > namelessMax) this.#reportForeignMember(from, { log: 0, knownAs: noMember }, out);
@@ -577,8 +577,8 @@ export class Recognition {
   #noteKnownAs({ log, isAgreed, knownAs }: Label): void {
     if (knownAs === noMember) return;
     // If the other node has another log, its claim that this node is a member matters only to a node without a log.
-    if (!this.#isFresh && log !== this.storages?.log) return;
-    if (this.#isFresh && isAgreed) this.#expectedMs = this.#nowMs;
+    if (!this.#isFresh() && log !== this.storages?.log) return;
+    if (this.#isFresh() && isAgreed) this.#expectedMs = this.#nowMs;
     if (knownAs > unknownStorage) this.#noteMissing(knownAs);
   }
 
@@ -588,7 +588,7 @@ export class Recognition {
    */
   #noteMissing(start: number): void {
     const own = this.#own;
-    if (own === null || holdsStart(own, start) || start < (this.#boundStart ?? 0)) return;
+    if (own === null || holdsStart(own, start) || start < (this.#boundStart() ?? 0)) return;
     this.#missedMs = this.#nowMs;
     if (start <= own.missing) return;
     this.#own = { ...own, missing: start };
@@ -614,11 +614,11 @@ export class Recognition {
    * later entries may say that the others have agreed on the present one. `#isComplete` looks at the log itself.
    */
   #checkOwnStart(): void {
-    const registered = this.#boundStart;
+    const registered = this.#boundStart();
     if (this.#own !== null && registered !== undefined && !holdsStart(this.#own, registered))
       this.#outnumber(registered);
     const { log } = this.storages ?? { log: 0 };
-    if (this.#latest.index <= this.#log.base.index && log !== 0 && this.#own !== null)
+    if (this.#latest().index <= this.#log.base.index && log !== 0 && this.#own !== null)
       this.#setAgreedLog(log);
   }
 

@@ -3,7 +3,7 @@
  * followers over the same mutual TLS, all three append to a preallocated file and share a flush among what has come in
  * meanwhile, and the client is answered when two of three have it on their disk.
  */
-import { fdatasync, openSync, write, writeSync } from 'node:fs';
+import { constants, openSync, write, writeFileSync } from 'node:fs';
 import type { Address } from '@cluster/core';
 import { serveParent } from '../process/remote.ts';
 import { rawTls } from '../transport/contenders/raw.ts';
@@ -29,11 +29,10 @@ class GroupFile {
   #busy = false;
 
   constructor(path: string, durable: (records: number) => void) {
-    this.#file = openSync(path, 'w');
+    writeFileSync(path, Buffer.alloc(preallocatedBytes), { flush: true });
+    // A write returns when it is on the disk, which saves a second call.
+    this.#file = openSync(path, constants.O_WRONLY | constants.O_DSYNC);
     this.#durable = durable;
-    const zeros = Buffer.alloc(4 * 1024 * 1024);
-    for (let at = 0; at < preallocatedBytes; at += zeros.length)
-      writeSync(this.#file, zeros, 0, zeros.length, at);
   }
 
   append(record: Uint8Array): void {
@@ -49,18 +48,13 @@ class GroupFile {
     this.#pending = [];
     const records = this.#records;
     if (this.#offset + block.length > preallocatedBytes) this.#offset = 0;
-    const failed = (error: Error): never => {
-      throw error;
+    const written = (error: Error | null): void => {
+      if (error !== null) throw error;
+      this.#busy = false;
+      this.#durable(records);
+      this.#flush();
     };
-    write(this.#file, block, 0, block.length, this.#offset, (writeError) => {
-      if (writeError !== null) failed(writeError);
-      fdatasync(this.#file, (syncError) => {
-        if (syncError !== null) failed(syncError);
-        this.#busy = false;
-        this.#durable(records);
-        this.#flush();
-      });
-    });
+    write(this.#file, block, 0, block.length, this.#offset, written);
     this.#offset += block.length;
   }
 }
