@@ -1,5 +1,6 @@
 /** From a proposal to its answer, whoever leads and whatever gets lost or comes twice. */
 import { describe, expect, it } from 'vitest';
+import { ForwardedProposals } from '../src/core/forwarded-proposals.ts';
 import type { RaftMessage } from '../src/index.ts';
 import { Bench, BenchCluster } from './support/bench.ts';
 
@@ -406,4 +407,19 @@ describe('6.3: a retried command', () => {
       expect(results.length).toBeGreaterThan(3);
     }
   });
+});
+
+it('a leader forgets the oldest verdicts first, also after it has dropped large results', () => {
+  const forwarded = new ForwardedProposals({ verdictsMax: 4, resultBytesMax: 100 });
+  const add = (from: number, to: number): void => {
+    for (let ref = from; ref <= to; ref++) expect(forwarded.add('b', 1, ref)).toBe('fresh');
+  };
+  const known = (): unknown => forwarded.checkpoint().origins[0]?.verdicts.map(([ref]) => ref);
+  add(1, 100);
+  expect(known()).toEqual([97, 98, 99, 100]);
+  for (const ref of [98, 99])
+    forwarded.setVerdict('b', 1, ref, { status: 'applied', index: ref, term: 1, result: new Uint8Array(80) });
+  add(101, 102);
+  expect(known()).toEqual([99, 100, 101, 102]);
+  expect(forwarded.add('b', 1, 97)).toEqual({ status: 'unknown' });
 });

@@ -13,6 +13,11 @@ interface Sender {
   floor: number;
   /** Verdicts by ref, oldest first; null while the proposal has none. */
   readonly verdicts: Map<number, Verdict | null>;
+  /**
+   * Goes on to the oldest ref, while `verdicts` is full. A new iterator would first walk over the places of all that
+   * were dropped. One that is not used would hold the Map's former tables in memory.
+   */
+  oldest: Iterator<number, undefined> | null;
   /** Size of all results in `verdicts`. */
   resultBytes: number;
 }
@@ -77,7 +82,7 @@ export class ForwardedProposals {
   add(node: string, boot: number, ref: number): 'fresh' | Verdict | null {
     let sender = this.#senders.get(node);
     if (sender?.boot !== boot) {
-      sender = { boot, floor: 0, verdicts: new Map(), resultBytes: 0 };
+      sender = { boot, floor: 0, verdicts: new Map(), oldest: null, resultBytes: 0 };
       this.#senders.set(node, sender);
     }
     const known = sender.verdicts.get(ref);
@@ -85,7 +90,7 @@ export class ForwardedProposals {
     if (ref <= sender.floor) return { status: 'unknown' };
     sender.verdicts.set(ref, null);
     if (sender.verdicts.size > this.#limits.verdictsMax) {
-      const [oldest] = sender.verdicts.keys();
+      const oldest = (sender.oldest ??= sender.verdicts.keys()).next().value;
       if (oldest !== undefined) forget(sender, oldest);
     }
     return 'fresh';
@@ -97,6 +102,7 @@ export class ForwardedProposals {
     sender.resultBytes += sizeOf(verdict) - sizeOf(sender.verdicts.get(ref));
     sender.verdicts.set(ref, verdict);
     if (sender.resultBytes <= this.#limits.resultBytesMax) return;
+    sender.oldest = null;
     // The new verdict stays, however large it is, because its message may be lost.
     for (const [old, known] of sender.verdicts) {
       if (old !== ref && sizeOf(known) > 0) forget(sender, old);
@@ -120,7 +126,7 @@ export class ForwardedProposals {
     this.#senders.clear();
     for (const { node, boot, floor, verdicts } of origins) {
       const resultBytes = verdicts.reduce((sum, [, verdict]) => sum + sizeOf(verdict), 0);
-      this.#senders.set(node, { boot, floor, verdicts: new Map(verdicts), resultBytes });
+      this.#senders.set(node, { boot, floor, verdicts: new Map(verdicts), oldest: null, resultBytes });
     }
   }
 }

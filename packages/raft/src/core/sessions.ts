@@ -94,9 +94,8 @@ export class Sessions {
     }
     session.lastIndex = index;
     if (sequence > session.highest) {
-      const floor = sequence - this.#resultsMax;
-      if (sequence === session.highest + 1) session.slots.take(floor);
-      else for (const [old] of session.slots.entries()) if (old <= floor) session.slots.take(old);
+      const floor = Math.min(sequence - this.#resultsMax, session.highest);
+      for (let old = session.highest - this.#resultsMax + 1; old <= floor; old++) session.slots.take(old);
       session.highest = sequence;
     }
     session.slots.set(sequence, slot);
