@@ -80,13 +80,13 @@ export class MessageCodec {
    * @throws ClusterError as `encode`.
    */
   pack(message: ClusterMessageInput, headBytes = 0): Uint8Array {
+    const known = message.kind === 'Custom' ? this.#custom.encode(message, headBytes) : null;
+    if (known !== null && known.length <= this.#bytesMax) return known;
     const kind = kinds.get(message.kind);
     if (kind === undefined)
       throw managerError('MANAGER_MESSAGE_INVALID', `There is no kind ${message.kind}.`);
     const isComplete = kind.isComplete(message);
     const custom = isComplete && message.kind === 'Custom' ? (message as MessageOf<'Custom'>) : null;
-    const known = custom === null ? null : this.#custom.encode(custom, headBytes);
-    if (known !== null && known.length <= this.#bytesMax) return known;
     // Checked before the message is copied: a copy of one that is far too large would take seconds and all memory.
     if (isOver(message, this.#bytesMax))
       throw tooLarge(`it takes more than ${this.#bytesMax} bytes, and ${this.#bytesMax} are allowed`);

@@ -2,7 +2,7 @@
  * A short way for `Custom` messages, which are most of what an application sends. All bytes before the body are the same for each message of a topic. So
  * `MessageCodec` encodes and checks them once for a topic. After that, they are only copied and compared.
  */
-import type { MessageOf } from './messages.ts';
+import type { ClusterMessageInput, MessageOf } from './messages.ts';
 
 interface Head {
   readonly topic: string;
@@ -25,11 +25,16 @@ export class CustomCodec {
   #block = new Uint8Array(0);
   #used = 0;
 
-  /** Null: the topic is new, or the message is large. @param headBytes so many bytes before the message are for the caller to fill. */
-  encode({ topic, body }: MessageOf<'Custom'>, headBytes: number): Uint8Array | null {
+  /**
+   * Null: the topic is new, or the message is large or has to be checked.
+   * @param headBytes so many bytes before the message are for the caller to fill.
+   */
+  encode(message: Extract<ClusterMessageInput, { kind: 'Custom' }>, headBytes: number): Uint8Array | null {
+    const { topic, body } = message;
     const head = this.#heads.get(topic);
+    if (head === undefined || !(body instanceof Uint8Array) || body.length > bodyBytesMax) return null;
+    for (const field in message) if (field !== 'kind' && field !== 'topic' && field !== 'body') return null;
     const { length } = body;
-    if (head === undefined || length > bodyBytesMax) return null;
     const size = headBytes + head.length + 3 + length;
     if (this.#used + size > this.#block.length) {
       this.#block = new Uint8Array(blockBytes);

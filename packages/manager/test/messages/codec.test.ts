@@ -120,6 +120,15 @@ describe('the message codec', () => {
     expect([...bytes]).toEqual([0x48, 0xa6, ...new TextEncoder().encode('Custom'), 0xa1, 0x74, 0xc4, 0]);
   });
 
+  it('refuses as much under a topic that it knows', () => {
+    const known = { kind: 'Custom', topic: 'known', body: Uint8Array.of(1) } as const;
+    const bytes = codec.encode(known);
+    expect(codec.encode(known)).toEqual(bytes);
+    for (const wrong of [{ more: 1 }, { body: 'text' }, { body: [1] }, { body: null }])
+      expect(() => codec.encode({ ...known, ...wrong } as never)).toThrow(/This is no Custom/);
+    expect(codec.decode('Custom', codec.encode({ kind: 'Custom', topic: 'known' })).body).toHaveLength(0);
+  });
+
   it('keeps no memory of what it decoded from', () => {
     const bytes = codec.encode(examples.Custom);
     const { body } = codec.decode('Custom', bytes);
