@@ -6,7 +6,7 @@ import { serveParent } from '../process/remote.ts';
 import { countIn, openCounter, stateBytes } from './counter-session.ts';
 
 /** What the node does again and again: calls a session, sends a message or a request over the bare transport, or writes to the log. */
-export type Work = 'session' | 'message' | 'request' | 'proposal';
+export type Work = 'session' | 'message' | 'request' | 'copiedRequest' | 'proposal';
 
 export interface ManagerOrder {
   readonly options: CreateOptions;
@@ -36,6 +36,7 @@ export interface RunFigures {
 }
 
 const requestType = 64;
+const copiedType = 65;
 const timeoutMs = 30_000;
 let manager: ClusterNetworkManager | null = null;
 let transport: NodeTransport | null = null;
@@ -53,7 +54,8 @@ async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
 
 async function startPlain({ options, server }: TransportOrder): Promise<Address> {
   transport = await startTransport(options, { directory: { lookup: () => server ?? undefined } });
-  if (server === null) transport.handle(requestType, (body) => new Uint8Array(body), { lent: true });
+  transport.handle(requestType, (body) => new Uint8Array(body), { lent: true });
+  transport.handle(copiedType, async (body) => new Uint8Array(body), { lent: true });
   return transport.local;
 }
 
@@ -75,6 +77,10 @@ const works: Readonly<Record<Work, (client: number, to: string) => Promise<void>
   },
   request: async (_, to) => {
     await running(transport).request(to, requestType, new Uint8Array(stateBytes));
+  },
+  // What `sendMessage` gives besides: a handler that may wait, and an answer in a buffer of its own.
+  copiedRequest: async (_, to) => {
+    (await running(transport).request(to, copiedType, new Uint8Array(stateBytes))).slice();
   },
   proposal: async () => {
     await running(manager).propose(new Uint8Array(stateBytes), { timeoutMs });

@@ -47,7 +47,7 @@ interface Contender {
   readonly work: Work;
 }
 
-const contenderNames = ['requests', 'messages', 'calls', 'callsFromOutside'] as const;
+const contenderNames = ['requests', 'messages', 'calls', 'callsFromOutside', 'copied'] as const;
 type ContenderName = (typeof contenderNames)[number];
 
 export function sessionRows(
@@ -66,6 +66,7 @@ export function sessionRows(
     await serveSessions(apart.slice(1));
     const contenders: Readonly<Record<ContenderName, Contender>> = {
       requests: { nodes: await startPlain(['client', 'server'].map(start)), work: 'request' },
+      copied: { nodes: await startPlain(['client', 'server'].map(start)), work: 'copiedRequest' },
       messages: {
         nodes: await startManagers(['from', 'to'].map(start), 'messages', place.folder),
         work: 'message',
@@ -93,6 +94,7 @@ export function sessionRows(
     if (profile !== undefined) await writeProfiles(profile, contenders, run);
     const samples: Readonly<Record<ContenderName, Sample[]>> = {
       requests: [],
+      copied: [],
       messages: [],
       calls: [],
       callsFromOutside: [],
@@ -123,7 +125,7 @@ export function sessionRows(
           higherIsBetter,
           ours: median,
           limit: summarize(limit).median,
-          peers: {},
+          peers: name === 'messages' ? { copied: summarize(samples.copied.map(read)).median } : {},
           ratioToLimit: ratio.median,
           ratioInterval: ratio.interval,
           spread,

@@ -244,13 +244,13 @@ class TransportBench {
 
   /** The first moments of new processes, in which the compiler has yet to learn what they do. */
   async cold(): Promise<void> {
-    const { cases, rounds, runMs } = this.#options;
+    const { cases, rounds, peers, runMs } = this.#options;
     if (!cases.includes('cold')) return;
     this.#say(`new processes, ${rounds} times`);
     const load = { kind: 'posts', payloadBytes: 256, inFlight: 0, warmMs: 0, runMs: 2 * runMs } as const;
     const rates: Record<string, number[]> = {};
     for (let round = 0; round < rounds; round++) {
-      for (const name of this.#order(round)) {
+      for (const name of inTurn(['ours', this.#rival, ...peers.filter((peer) => !isForeign(peer))], round)) {
         const pair = await this.#connected(name);
         (rates[name] ??= []).push((await pair.run(load)).perSecond);
         await pair.stop();

@@ -44,8 +44,25 @@ const overTls = (reuses: boolean): Contender => ({
 
 export const rawTls = overTls(true);
 
-/** Each message is in memory of its own, at both ends, as in the first example of the transport. */
-export const freshTls = overTls(false);
+const fresh = overTls(false);
+
+/**
+ * What the first example of the transport asks for, and no more: each message is in memory of its own, at both ends, and
+ * each request has a promise and a time at which it would fail.
+ */
+export const freshTls: Contender = {
+  ...fresh,
+  connect: async (place, server, onAnswer) => {
+    const waiting: { readonly resolve: (bytes: Uint8Array) => void; readonly dueMs: number }[] = [];
+    const link = await fresh.connect(place, server, (bytes) => waiting.shift()?.resolve(bytes));
+    const ask = (bytes: Uint8Array): void => {
+      const dueMs = performance.now() + 5000;
+      void new Promise<Uint8Array>((resolve) => void waiting.push({ resolve, dueMs })).then(onAnswer);
+      link.ask(bytes);
+    };
+    return { ...link, ask };
+  },
+};
 
 export const rawNet: Contender = {
   copies: true,
