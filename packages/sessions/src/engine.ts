@@ -301,6 +301,7 @@ export class SessionEngine {
     this.slots.stop();
     this.#batched.stop();
     this.caller.stop(error);
+    this.#running.stop();
   }
 
   #sweep(): void {

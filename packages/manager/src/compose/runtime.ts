@@ -426,6 +426,7 @@ export class Runtime {
     const failure = failures.find((error) => error !== null);
     if (failure)
       this.#environment.logger.log('warn', 'a component did not close cleanly', { error: failure });
+    this.callers.stop();
     this.leadership.close();
   }
 

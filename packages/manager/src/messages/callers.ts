@@ -38,6 +38,11 @@ export class Callers {
     return this.#context === undefined ? work() : this.#context.run(caller, work);
   }
 
+  /** Call it when the node takes no more calls. Otherwise the context would slow down every promise for as long as the process runs. */
+  stop(): void {
+    this.#context?.disable?.();
+  }
+
   readonly serve: Serve = (message, context, handle, isBuiltIn) => {
     const refusal = this.#guard.refusalOf(message, context);
     if (message.kind !== 'Query') {

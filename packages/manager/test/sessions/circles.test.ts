@@ -1,6 +1,7 @@
 // Sessions whose handlers call other sessions.
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { decode, encode, failure } from '@cluster/sim/testing';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { controlTypeIds } from '../../src/messages/messages.ts';
 import { ManagerCluster } from '../manager-cluster.ts';
 
@@ -89,6 +90,18 @@ test('a reentrant session answers inside of its request, however long it has cal
   await serve(true);
   for (let i = 0; i < 21; i++) await Promise.all(Array.from({ length: 50 }, () => call('v')));
   expect(decode((await call('v w v')).value).replaceAll('+', '')).toBe('v w v ');
+});
+
+test('a node that has stopped follows no promises any more', async () => {
+  const run = vi.spyOn(AsyncLocalStorage.prototype, 'run');
+  await serve(true);
+  await call('x y z');
+  const used = new Set(run.mock.contexts);
+  const disable = vi.spyOn(AsyncLocalStorage.prototype, 'disable');
+  await Promise.all([...cluster.nodes.values()].map(({ manager }) => manager.stop()));
+  const left = [...used].filter((context) => !disable.mock.contexts.includes(context));
+  vi.restoreAllMocks();
+  expect([used.size > 0, left]).toEqual([true, []]);
 });
 
 test('a node of an older release gets calls of sessions in the form that it knows, and cannot end sessions', async () => {

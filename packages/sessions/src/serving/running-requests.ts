@@ -45,6 +45,11 @@ export class RunningRequests {
     return request;
   }
 
+  /** Otherwise the context would slow down every promise for as long as the process runs. */
+  stop(): void {
+    this.#context?.disable?.();
+  }
+
   /** Handlers may call sessions. */
   carryAll(): void {
     this.#left = Infinity;
