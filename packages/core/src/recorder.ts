@@ -13,8 +13,8 @@ import type {
 const packedInput = { type: 'PACKED' };
 
 /**
- * Keeps the latest records of a live node in a ring. They become text only when somebody asks for them, and so
- * are the steps unpacked that their cores have packed.
+ * Keeps the latest records of a live node in a ring. They are unpacked and become text only when somebody asks for
+ * them.
  *
  * When a checkpoint leaves the ring, it is kept beside it until a later step of its core leaves the ring, too. So each
  * checkpoint in a dump is followed by all later steps of its core, and the dump can be replayed. At most `capacity`

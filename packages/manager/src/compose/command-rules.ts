@@ -69,10 +69,7 @@ export class CommandRules {
   }
 
   readonly #tick = (): void => {
-    const { clock, databases } = this.#options;
-    const isBehind = databases.some(({ database: { rules } }) => rules && rules.current() < rules.newest);
-    // Only a snapshot from another node can take the rules back, and older rules do no harm for a while.
-    this.#timer = clock.setTimer(isBehind ? againMs : 10 * againMs, this.#tick);
+    this.#timer = this.#options.clock.setTimer(againMs, this.#tick);
     this.#askAll();
   };
 
