@@ -274,6 +274,8 @@ class TransportBench {
         const pair = await this.#connected(name === withRoom ? 'ours' : name, { nodeFlags });
         await pair.run({ kind: 'posts', payloadBytes: 65_536, inFlight: 0, warmMs: 0, runMs: 2 * runMs });
         await pair.fillHeaps();
+        // Ours needs some full collections to see what is going on.
+        await pair.run({ kind: 'posts', payloadBytes: 65_536, inFlight: 0, warmMs: 0, runMs: 4 * runMs });
         for (const [size, payloadBytes] of Object.entries(sizes)) {
           const { perSecond } = await pair.run({
             kind: 'posts',
