@@ -116,7 +116,7 @@ export class Connection implements FrameSink {
   #isBlocked = false;
   /** When the peer last made progress, and what was unsent and unacknowledged at that time. */
   #progressMs: number;
-  #unsentBytes = 0;
+  #unsentBytes = Infinity;
   #firstUnacknowledged = 0;
   /** When the connection was last in use, and the value of `activity` at that time. */
   usedMs: number;

@@ -46,8 +46,11 @@ export interface TlsStreamOptions {
  * `socketBytesMax` of `connection.ts`.
  */
 const pauseBytes = 114_688;
-/** After this many reads a connection gets a buffer of its own to read into. An idle connection needs none. */
-const lendAfterReads = 64;
+/**
+ * After this many reads, or one of this size, a connection gets a buffer of its own to read into. An idle connection needs none. A busy one
+ * gets it before V8 has compiled the other way.
+ */
+const lendAfter = { reads: 64, bytes: 4096 } as const;
 
 /** Streams of bytes over TLS 1.3. */
 export class TlsStreams implements SecureStreamPort {
@@ -289,7 +292,8 @@ class TlsStream implements SecureStream {
   onRevoked: ((refusal: Refusal) => void) | undefined;
   readonly #socket: TLSSocket;
   readonly #certificate: X509Certificate | undefined;
-  #reads = 0;
+  /** Until it gets a buffer of its own. */
+  #readsLeft: number = lendAfter.reads;
   #lendsReads = false;
 
   constructor(
@@ -311,7 +315,9 @@ class TlsStream implements SecureStream {
       // As a plain array: methods of Buffer differ from it in what they copy.
       handle(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
       // Only a TCP socket can read into a given buffer, and not a stream through a relay.
-      if (socket.readableLength === 0 && ++this.#reads === lendAfterReads && relay === undefined)
+      if (this.#readsLeft === 0 || relay !== undefined || socket.readableLength > 0) return;
+      this.#readsLeft = chunk.length >= lendAfter.bytes ? 0 : this.#readsLeft - 1;
+      if (this.#readsLeft === 0)
         this.#lendsReads = lendReads(socket, (bytes) => {
           moved(bytes);
           handle(bytes);

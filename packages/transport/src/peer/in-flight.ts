@@ -28,27 +28,29 @@ const roundsRemembered = 4;
 const roundTripValidMs = 10_000;
 /** The shortest time that clocks can measure. */
 const elapsedMsMin = 0.05;
+/** Zero, for fields that will hold fractions. When a field of integers gets its first fraction, V8 compiles all that sends again. */
+const fractional = -0;
 
 export class InFlight {
   readonly #limits: InFlightLimits;
   /** A frame that begins below it may end beyond it. */
   boundBytes: number;
   /** Bytes a millisecond: the highest rate of these rounds, and of the `roundsRemembered` before them. */
-  #rate = 0;
-  #rateBefore = 0;
+  #rate = fractional;
+  #rateBefore = fractional;
   #rounds = 0;
   #roundTripMs = Infinity;
-  #roundTripAtMs = 0;
+  #roundTripAtMs = fractional;
   /** The shortest round trip is too old: the bound is at its minimum until a new one has been measured. */
   #isStale = false;
   /** The bound has held something back since the frame was marked. */
   #hasHeldBack = false;
-  #acknowledgedMs = 0;
+  #acknowledgedMs = fractional;
   #isMarked = false;
   #marked = 0;
-  #markedMs = 0;
+  #markedMs = fractional;
   #acknowledgedAtMark = 0;
-  #acknowledgedAtMarkMs = 0;
+  #acknowledgedAtMarkMs = fractional;
 
   constructor(limits: InFlightLimits) {
     this.#limits = limits;
