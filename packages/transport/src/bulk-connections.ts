@@ -74,6 +74,11 @@ export class BulkConnections {
     return priority >= priorityIndex.Normal && this.#inUse.size > 0 ? (this.#inUse.get(node) ?? node) : node;
   }
 
+  /** All messages take the first connection to their node. */
+  get isUnused(): boolean {
+    return this.#inUse.size === 0;
+  }
+
   /** A frame waits for the peer. */
   queued(peer: Peer, priority: number): void {
     if (this.#local.bulkUse === 'never') return;

@@ -158,9 +158,11 @@ export class TransportEngine {
     traceparent?: string,
     compress = false,
   ): boolean {
+    const lane = priorityIndex[priority];
+    const same = traceparent === undefined && !compress ? this.#samePeer(to) : null;
+    if (same !== null && same.session.join(frameTypes.message, lane, typeId, 0, bytes, null) !== null) return true;
     const traced = traceparent === undefined ? null : withTrace(traceparent, bytes);
     const body = traced ?? bytes;
-    const lane = priorityIndex[priority];
     const flags = flagsOf(lane, traced !== null, compress);
     const processes = this.#clients.all(to);
     if (processes === undefined) return this.#post(this.#bulk.keyOf(to, lane), typeId, flags, body);
@@ -219,7 +221,7 @@ export class TransportEngine {
   }
 
   #begin(to: string, bytes: number, plan: CallPlan, done: Done<Uint8Array>): Call | null {
-    const peer = this.#find(to, plan.priority);
+    const peer = this.#samePeer(to) ?? this.#find(to, plan.priority);
     const error = peer instanceof Peer ? peer.refuses(bytes) : peer;
     if (error === null) return (peer as Peer).call(plan, done);
     this.#local.countFailure(error);
@@ -234,7 +236,7 @@ export class TransportEngine {
 
   /** Whether little waits for this peer, which is reachable or is being connected. */
   isReady(to: string): boolean {
-    return this.#leastReady(to)?.session.isReady ?? false;
+    return (this.#samePeer(to) ?? this.#leastReady(to))?.session.isReady ?? false;
   }
 
   /**
@@ -314,6 +316,13 @@ export class TransportEngine {
     this.#clients.add(peer);
     this.#last = peer;
     return peer;
+  }
+
+  /** A short way to the peer that was looked up last. Null: the message may have to take another way. */
+  #samePeer(to: string): Peer | null {
+    const last = this.#last;
+    if (last === undefined || last.key !== to || last.connection === null || last.isLeaving) return null;
+    return this.#local.phase === 'running' && this.#bulk.isUnused ? last : null;
   }
 
   /** The connection that a message goes to. Of the processes of a client, the newest gets it. */

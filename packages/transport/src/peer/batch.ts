@@ -49,42 +49,70 @@ class Listeners implements FrameListener {
 }
 
 /**
- * Adds a message to a frame that still waits, if it fits. There are `headerBytes` free before the header of that frame.
- * @returns by how many bytes the frame has grown; 0: the message needs a frame of its own.
+ * The last frame of a queue, while more messages may join it. How many fit is worked out once for the frame, with all bounds of the
+ * queue. So a message that joins needs no other check.
  */
-export function join(
-  frame: OutgoingFrame,
-  type: FrameType,
-  flags: number,
-  typeId: number,
-  stream: number,
-  payload: Uint8Array,
-  listener: FrameListener | null,
-): number {
-  const { block, from, length, attempts, messages } = frame;
-  const end = from + length;
-  const size = headerBytes + payload.length;
-  if (block === null || attempts > 0 || block.used !== end || block.room < size) return 0;
-  if (messages === messagesMax || length + size + headerBytes > batchBytesMax) return 0;
-  const isBatch = frame.type === frameTypes.batch;
-  if (type !== (isBatch ? batchedTypes[frame.typeId] : frame.type)) return 0;
-  const { bytes } = block;
-  if (!isBatch) {
-    writeHeader(bytes, from - headerBytes, length, type, frame.flags, frame.typeId, frame.stream, 0);
-    frame.from -= headerBytes;
-    frame.length += headerBytes;
-    frame.type = frameTypes.batch;
-    frame.flags &= flagBits.priority;
-    frame.typeId = batchedTypes.indexOf(type);
-    frame.stream = 0;
-    if (type === frameTypes.request) frame.listener = new Listeners(frame.listener);
+export class OpenBatch {
+  #frame: OutgoingFrame | null = null;
+  #type: FrameType = frameTypes.message;
+  #priority = 0;
+  #bytesLeft = 0;
+  #messagesLeft = 0;
+
+  /**
+   * @param frame holds one small message. It is the last in its block, and has `headerBytes` free before its header.
+   * @param bytesLeft how much the queue still takes.
+   */
+  open(frame: OutgoingFrame, bytesLeft: number, messagesLeft: number): void {
+    const { type, flags, length, block } = frame;
+    this.#frame = frame;
+    this.#type = type;
+    this.#priority = flags & flagBits.priority;
+    this.#bytesLeft = Math.min(Math.min(bytesLeft, batchBytesMax - length) - headerBytes, block?.room ?? 0);
+    this.#messagesLeft = Math.min(messagesLeft, messagesMax - 1);
   }
-  writeHeader(bytes, end, payload.length, type, flags, typeId, stream, 0);
-  bytes.set(payload, end + headerBytes);
-  frame.length += size;
-  frame.messages++;
-  if (type === frameTypes.request) (frame.listener as Listeners).all.push(listener);
-  return frame.length - length;
+
+  close(): void {
+    this.#frame = null;
+  }
+
+  /** Adds a message, if it fits and the frame still waits. @returns the frame; null: the message needs one of its own. */
+  add(
+    type: FrameType,
+    flags: number,
+    typeId: number,
+    stream: number,
+    payload: Uint8Array,
+    listener: FrameListener | null,
+  ): OutgoingFrame | null {
+    const frame = this.#frame;
+    const { length } = payload;
+    if (frame === null || frame.attempts > 0 || frame.block === null) return null;
+    if (type !== this.#type || (flags & ~flagBits.traced) !== this.#priority) return null;
+    if (length > messageBytesMax || headerBytes + length > this.#bytesLeft || this.#messagesLeft <= 0) return null;
+    if (frame.messages++ === 1) turnIntoBatch(frame);
+    const end = frame.from + frame.length;
+    writeHeader(frame.bytes, end, length, type, flags, typeId, stream, 0);
+    frame.bytes.set(payload, end + headerBytes);
+    frame.length += headerBytes + length;
+    this.#bytesLeft -= headerBytes + length;
+    this.#messagesLeft--;
+    if (type === frameTypes.request) (frame.listener as Listeners).all.push(listener);
+    return frame;
+  }
+}
+
+/** The frame of one message becomes a batch that holds it. */
+function turnIntoBatch(frame: OutgoingFrame): void {
+  const { type, bytes, from, length } = frame;
+  writeHeader(bytes, from - headerBytes, length, type, frame.flags, frame.typeId, frame.stream, 0);
+  frame.from -= headerBytes;
+  frame.length += headerBytes;
+  frame.type = frameTypes.batch;
+  frame.flags &= flagBits.priority;
+  frame.typeId = batchedTypes.indexOf(type);
+  frame.stream = 0;
+  if (type === frameTypes.request) frame.listener = new Listeners(frame.listener);
 }
 
 /** Calls `visit` with each message: where its header is, and its place in the row. */

@@ -59,6 +59,7 @@ const asItIs = (payload: Uint8Array): Uint8Array => payload;
 const isAnswerType = (type: FrameType): boolean => type === frameTypes.response || type === frameTypes.error;
 
 export class Peer implements ConnectedPeer {
+  readonly key: string;
   readonly session: PeerSession;
   /** The calls of this side that wait for an answer. */
   readonly calls = new CallTable<Call>();
@@ -98,6 +99,7 @@ export class Peer implements ConnectedPeer {
 
   constructor(key: string, load: HandlerLoad, parts: PeerParts) {
     const { local } = parts;
+    this.key = key;
     this.#parts = parts;
     this.#local = local;
     this.load = load;
@@ -117,9 +119,6 @@ export class Peer implements ConnectedPeer {
     this.#assembly = new Assembly(local.payloads);
   }
 
-  get key(): string {
-    return this.session.key;
-  }
   /** Something waits, or is not finished. */
   get isBusy(): boolean {
     return !this.isDrained || this.calls.size + this.#waiting.size > 0;

@@ -23,7 +23,7 @@ import {
   writeHeader,
 } from '../wire/frame.ts';
 import { AckTracker } from './ack-tracker.ts';
-import { isBatchable, join, withdraw } from './batch.ts';
+import { isBatchable, OpenBatch, withdraw } from './batch.ts';
 import { ReceiveCredit, SendCredit } from './flow-control.ts';
 import { InFlight } from './in-flight.ts';
 import { encodeRemoteError, type PeerLimits } from '../wire/messages.ts';
@@ -96,8 +96,7 @@ export class PeerSession {
   #acks = new AckTracker();
   /** The bound of what is in flight holds something back. */
   #isHeldBack = false;
-  /** By priority: the last frame in the queue, if the next message may join it. */
-  readonly #joinable: (OutgoingFrame | null)[] = [null, null, null, null];
+  readonly #batch = new OpenBatch();
 
   constructor(key: string, local: LocalNode, events: SessionEvents) {
     const { config, ports } = local;
@@ -148,13 +147,11 @@ export class PeerSession {
 
   /** There is room for a message of that size. */
   hasRoomFor(bytes: number): boolean {
-    const { queueMessagesMax, queueBytesMax } = this.#local.config;
-    const size = headerBytes + bytes;
-    return (
-      this.frames < queueMessagesMax &&
-      this.bytes + size <= queueBytesMax &&
-      this.#buffers.heldBytes + size <= queueBytesMax + sharedBytesMax
-    );
+    return this.frames < this.#local.config.queueMessagesMax && headerBytes + bytes <= this.#bytesLeft;
+  }
+
+  get #bytesLeft(): number {
+    return this.#local.config.queueBytesMax - Math.max(this.bytes, this.#buffers.heldBytes - sharedBytesMax);
   }
 
   /** Why a message cannot be sent; null: it can. @param bytes its length. */
@@ -189,13 +186,13 @@ export class PeerSession {
     listener: FrameListener | null = null,
   ): OutgoingFrame {
     return (
-      this.#join(type, flags, typeId, stream, payload, listener) ??
+      this.join(type, flags, typeId, stream, payload, listener) ??
       this.#queueFrame(type, flags, typeId, stream, payload, listener)
     );
   }
 
-  /** Adds a small message to the last frame of its priority, if that still waits; null: it cannot. */
-  #join(
+  /** As `send`, but only for a small message that can join the last frame, within all bounds. Null: it cannot. */
+  join(
     type: FrameType,
     flags: number,
     typeId: number,
@@ -203,16 +200,16 @@ export class PeerSession {
     payload: Uint8Array,
     listener: FrameListener | null,
   ): OutgoingFrame | null {
-    const last = this.#joinable[flags & flagBits.priority] ?? null;
-    if (last === null || !isBatchable(type, flags, payload.length)) return null;
-    const grownBy = join(last, type, flags, typeId, stream, payload, listener);
-    if (grownBy === 0) return null;
-    this.#buffers.grown(last.block as Block, headerBytes + payload.length);
-    this.queue.joined(grownBy);
+    const batch = this.#batch.add(type, flags, typeId, stream, payload, listener);
+    if (batch === null) return null;
+    const { queue } = this;
+    const size = headerBytes + payload.length;
+    this.#buffers.grown(batch.block as Block, size);
+    // With its second message, the frame has got a header of its own.
+    queue.joined(batch.messages === 2 ? headerBytes + size : size);
     // With a connection, that frame is already due to leave.
-    if (this.target === null || this.queue.bytes >= this.earlyBytes)
-      this.events.queued(flags & flagBits.priority);
-    return last;
+    if (this.target === null || queue.bytes >= this.earlyBytes) this.events.queued(flags & flagBits.priority);
+    return batch;
   }
 
   #queueFrame(
@@ -229,7 +226,10 @@ export class PeerSession {
     if (isSmall || payload.length > 0)
       this.#buffers.store(frame, payload, priority, isSmall ? headerBytes : 0);
     this.queue.push(frame);
-    this.#joinable[priority] = isSmall ? frame : null;
+    if (isSmall) {
+      const messagesLeft = this.#local.config.queueMessagesMax - this.frames;
+      this.#batch.open(frame, Math.min(this.#bytesLeft, this.messageBytesMax), messagesLeft);
+    } else this.#batch.close();
     this.events.queued(priority);
     return frame;
   }
@@ -244,9 +244,10 @@ export class PeerSession {
    * read its answers, and is disconnected.
    */
   reply(type: FrameType, flags: number, stream: number, bytes: Uint8Array): void {
+    if (this.join(type, flags, 0, stream, bytes, null) !== null) return;
     const problem = this.refuses(bytes.length);
     if (problem === null) {
-      this.send(type, flags, 0, stream, bytes);
+      this.#queueFrame(type, flags, 0, stream, bytes, null);
       return;
     }
     const body = encodeRemoteError(problem);
@@ -386,7 +387,7 @@ export class PeerSession {
     this.sendCredit = new SendCredit(this.peerLimits);
     this.queue.restart(this.sendCredit);
     if (!this.takesBatches) this.queue.separateBatches();
-    this.#joinable.fill(null);
+    this.#batch.close();
     this.receiveCredit = new ReceiveCredit(config);
     this.refusal = null;
   }
