@@ -187,19 +187,23 @@ export class ByteReader {
   u64(): number {
     if (!this.#has(8)) return 0;
     this.#at += 8;
-    const value = u32At(this.#bytes, this.#at - 4) * 0x1_0000_0000 + u32At(this.#bytes, this.#at - 8);
+    const high = u32At(this.#bytes, this.#at - 4);
+    const low = u32At(this.#bytes, this.#at - 8);
+    // V8 would take the sum for a fraction, and keep each index and term of the log in an object of its own.
+    if (high === 0) return low;
+    const value = high * 0x1_0000_0000 + low;
     if (value <= integerMax) return value;
     this.#failed = true;
     return 0;
   }
 
-  /** Reads a byte that has to be 0 or 1. */
   f64(): number {
     if (!this.#has(8)) return 0;
     this.#at += 8;
     return new DataView(this.#bytes.buffer, this.#bytes.byteOffset).getFloat64(this.#at - 8, true);
   }
 
+  /** Reads a byte that has to be 0 or 1. */
   flag(): boolean {
     const byte = this.u8();
     if (byte > 1) this.#failed = true;

@@ -35,8 +35,12 @@ export function writeNumber(bytes: Uint8Array, at: number, value: number): void 
 }
 
 /** An integer from 0 to 2^53, in eight bytes. */
-export const readNumber = (bytes: Uint8Array, at: number): number =>
-  readU32(bytes, at) * two32 + readU32(bytes, at + 4);
+export function readNumber(bytes: Uint8Array, at: number): number {
+  const high = readU32(bytes, at);
+  const low = readU32(bytes, at + 4);
+  // V8 would take the sum for a fraction, which needs an object of its own.
+  return high === 0 ? low : high * two32 + low;
+}
 
 /**
  * Short ASCII texts that were read lately, two for each hash. Most messages name the same sessions and leases again. To create a string costs more
