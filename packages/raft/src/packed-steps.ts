@@ -38,6 +38,7 @@ function listIn(part: Input | Effect): readonly object[] {
   if (part.type === 'persist' || part.type === 'apply' || part.type === 'START') return part.entries;
   if (part.type !== 'MESSAGE' && part.type !== 'send') return none;
   const { message } = part;
+  if (message.type === 'proposedAll') return message.applied;
   return message.type === 'append' ? message.entries : message.type === 'propose' ? message.drafts : none;
 }
 
@@ -47,6 +48,8 @@ function bytesIn(part: Input | Effect): number {
   if ('bytes' in holder && holder.bytes instanceof Uint8Array) return holder.bytes.length;
   if (holder.type === 'proposed')
     return holder.verdict.status === 'applied' ? holder.verdict.result.length : 0;
+  if (holder.type === 'proposedAll')
+    return holder.applied.reduce((sum, { verdict }) => sum + objectBytes + verdict.result.length, 0);
   let bytes = 0;
   if (part.type !== 'APPLIED')
     for (const { command } of listIn(part) as readonly { readonly command?: Uint8Array }[])

@@ -105,7 +105,7 @@ export class RaftReplica {
     this.#clockWatch = wallClock === undefined ? null : new ClockWatch(clock, wallClock, spanMs);
     const { preVote, leaseReads, rests: mayRest = false } = this.config;
     const rests = mayRest && preVote && !leaseReads && ports.channel.onPeerLost !== undefined;
-    const coreConfig = { ...this.config, takesSnapshots: this.#snapshots !== null, rests };
+    const coreConfig = { ...this.config, takesSnapshots: this.#snapshots !== null, rests, asksForAll: true };
     this.core = new RaftCore(coreConfig, ports.seed, rules);
     this.#calls = new Calls({
       config: this.config,

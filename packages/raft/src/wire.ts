@@ -12,7 +12,13 @@
 import { ByteReader, ByteWriter, u32At } from './bytes.ts';
 import { crc32c } from './crc32c.ts';
 import type { Label } from './core/label.ts';
-import { type ForwardedDraft, type RaftMessage, snapshotStatuses } from './core/messages.ts';
+import { appliedBytesMin } from './core/forwarding.ts';
+import {
+  type AppliedProposal,
+  type ForwardedDraft,
+  type RaftMessage,
+  snapshotStatuses,
+} from './core/messages.ts';
 import {
   type Entry,
   refusalStatuses,
@@ -62,6 +68,9 @@ const restLayout = `raft/${labelledVersion}
 19 rested: round u64
 20 wake:`;
 
+// This one is only sent to a peer that has asked for it, so no handshake has to compare it:
+// 21 proposedAll: boot u32, count u32, (ref u64, index u64, term u64, result blob)*
+
 const hashOf = (text: string): string => crc32c(new TextEncoder().encode(text)).toString(16).padStart(8, '0');
 
 /** Identifies the message format of this version. Whoever carries the messages compares it in the handshake. */
@@ -97,10 +106,10 @@ const types = [
   'rest',
   'rested',
   'wake',
+  'proposedAll',
 ] as const satisfies readonly RaftMessage['type'][];
 
-// From here on, messages always have a label.
-const firstLabelled = types.indexOf('hello');
+const alwaysLabelled: ReadonlySet<string> = new Set(['hello', 'rest', 'rested', 'wake']);
 const headerBytes = 14;
 const labelBytes = 33;
 
@@ -243,6 +252,14 @@ function writeFields(writer: ByteWriter, message: RaftMessage): void {
       writer.u64(message.ref);
       writer.u64(message.asked);
       return writeVerdict(writer, message.verdict);
+    case 'proposedAll':
+      writer.u32(message.boot);
+      writer.u32(message.applied.length);
+      for (const { ref, verdict } of message.applied) {
+        writer.u64(ref);
+        writeApplied(writer, verdict);
+      }
+      return;
     case 'confirm':
     case 'confirmed':
     case 'rested':
@@ -294,9 +311,13 @@ const readSnapshotId = (reader: ByteReader): SnapshotId => ({
 function writeVerdict(writer: ByteWriter, verdict: Verdict): void {
   if (verdict.status !== 'applied') return writer.u8(refusalStatuses.indexOf(verdict.status) + 1);
   writer.u8(0);
-  writer.u64(verdict.index);
-  writer.u64(verdict.term);
-  writer.blob(verdict.result);
+  writeApplied(writer, verdict);
+}
+
+function writeApplied(writer: ByteWriter, { index, term, result }: AppliedProposal['verdict']): void {
+  writer.u64(index);
+  writer.u64(term);
+  writer.blob(result);
 }
 
 /** A message, or what is wrong with its bytes. */
@@ -311,8 +332,7 @@ export function decodeMessage(bytes: Uint8Array, bytesMax: number): Decoded {
   const groupId = reader.u32();
   const label = spoken === labelledVersion ? readLabel(reader) : undefined;
   const type = types[reader.u8() - 1];
-  if (type === undefined || (label === undefined && types.indexOf(type) >= firstLabelled))
-    return { problem: 'type' };
+  if (type === undefined || (label === undefined && alwaysLabelled.has(type))) return { problem: 'type' };
   const message = readFields(reader, type, reader.u64());
   if (reader.failed) return { problem: 'malformed' };
   if (reader.remaining > 0) return { problem: 'trailingBytes' };
@@ -355,6 +375,8 @@ function readFields(reader: ByteReader, type: RaftMessage['type'], term: number)
       const ref = reader.u64();
       return { type, term, boot, ref, asked: reader.u64(), verdict: readVerdict(reader) };
     }
+    case 'proposedAll':
+      return { type, term, boot: reader.u32(), applied: readAllApplied(reader) };
     case 'confirm':
     case 'confirmed':
     case 'rested':
@@ -421,16 +443,33 @@ function readEntries(
 
 function readDrafts(reader: ByteReader): readonly ForwardedDraft[] {
   const drafts: ForwardedDraft[] = [];
-  for (let left = readCount(reader, 8 + entryBodyBytesMin); left > 0 && !reader.failed; left--) {
-    drafts.push({ ref: reader.u64(), ...readDraft(reader) });
+  const count = readCount(reader, 8 + entryBodyBytesMin);
+  if (count > 1) reader.copyOnce();
+  for (let left = count; left > 0 && !reader.failed; left--) {
+    const ref = reader.u64();
+    const { kind, session, command } = readDraft(reader);
+    drafts.push({ ref, kind, session, command });
   }
   return drafts;
 }
 
+function readAllApplied(reader: ByteReader): readonly AppliedProposal[] {
+  const applied: AppliedProposal[] = [];
+  for (let left = readCount(reader, appliedBytesMin); left > 0 && !reader.failed; left--)
+    applied.push({ ref: reader.u64(), verdict: readApplied(reader) });
+  return applied;
+}
+
+const readApplied = (reader: ByteReader): AppliedProposal['verdict'] => ({
+  status: 'applied',
+  index: reader.u64(),
+  term: reader.u64(),
+  result: reader.blob(),
+});
+
 function readVerdict(reader: ByteReader): Verdict {
   const code = reader.u8();
-  if (code === 0)
-    return { status: 'applied', index: reader.u64(), term: reader.u64(), result: reader.blob() };
+  if (code === 0) return readApplied(reader);
   const status: RefusalStatus | undefined = refusalStatuses[code - 1];
   if (status === undefined) reader.fail();
   return { status: status ?? 'unknown' };

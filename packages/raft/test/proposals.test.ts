@@ -109,6 +109,31 @@ describe('at a follower, a proposal', () => {
     ]);
   });
 
+  it('asks each leader for results in one message, until they come that way', () => {
+    const node = new Bench({ asksForAll: true });
+    const proposeTwo = (ref: number): number[] => {
+      node.clear();
+      const proposals = [ref, ref + 1].map((one) => ({ ...draft(one), timeoutMs: 5000 }));
+      node.input({ type: 'PROPOSE', proposals });
+      return node.sent('propose').map(({ drafts }) => drafts.length);
+    };
+    node.receive('b', heartbeat(1));
+    expect([proposeTwo(1), proposeTwo(3)]).toEqual([
+      [2, 0],
+      [2, 0],
+    ]);
+    const boot = node.sent('propose')[0]?.boot ?? 0;
+    const verdict = { status: 'applied', index: 9, term: 1, result: new Uint8Array([7]) } as const;
+    const applied = [1, 4, 4, 77].map((ref) => ({ ref, verdict }));
+    node.receive('b', { type: 'proposedAll', term: 1, boot: boot + 1, applied });
+    expect(answers(node)).toEqual([]);
+    node.receive('b', { type: 'proposedAll', term: 1, boot, applied });
+    expect(node.of('respond')).toEqual([1, 4].map((ref) => ({ type: 'respond', ref, answer: verdict })));
+    expect(proposeTwo(5)).toEqual([2]);
+    node.receive('c', heartbeat(2));
+    expect(proposeTwo(7)).toEqual([2, 0]);
+  });
+
   it('goes to the leader again when no answer comes, and only then', () => {
     const node = follower();
     node.propose('x');
@@ -271,6 +296,36 @@ describe('a forwarded proposal', () => {
     expect(commandCount(node)).toBe(1);
     expect(node.sent('proposed', 'c')).toHaveLength(2);
     expect(node.sent('proposed', 'c')[1]).toMatchObject({ verdict: { status: 'applied', index: 2 } });
+  });
+
+  it('is answered together with others, once its sender has asked for that', () => {
+    const node = leader();
+    const refsOf = (to: string): number[][] =>
+      node.sent('proposedAll', to).map(({ applied }) => applied.map(({ ref }) => ref));
+    for (const from of ['b', 'c']) node.receive(from, forward(node, 1, 2, 3));
+    node.receive('c', forward(node));
+    // Of an earlier start of `b`, which says nothing about this one.
+    node.receive('b', { ...forward(node), boot: 4 });
+    node.accept('b');
+    expect([refsOf('b'), refsOf('c')]).toEqual([[], [[1, 2, 3]]]);
+    expect(node.sent('proposed').map(({ ref }) => ref)).toEqual([1, 2, 3]);
+    // The message may be lost.
+    node.receive('c', forward(node, 2));
+    expect(node.sent('proposed', 'c')).toMatchObject([{ ref: 2, verdict: { status: 'applied', index: 6 } }]);
+    // `c` comes back with an older release.
+    node.receive('c', { ...forward(node, 1, 2), boot: 6 });
+    node.accept('b');
+    expect(refsOf('c')).toHaveLength(1);
+    expect(node.sent('proposed', 'c')).toHaveLength(3);
+  });
+
+  it('is answered in several messages when the results are too large for one', () => {
+    // A result is one byte, and takes 29.
+    const node = leader({ appendBytesMax: 60 });
+    node.receive('c', forward(node, 1, 2, 3));
+    node.receive('c', forward(node));
+    node.accept('b');
+    expect(node.sent('proposedAll', 'c').map(({ applied }) => applied.length)).toEqual([2, 1]);
   });
 
   it('of another incarnation is another', () => {

@@ -118,11 +118,23 @@ const resting: readonly Envelope[] = (
   ] as const
 ).map((message) => ({ groupId: 1, message, label }));
 
+/** What only those get who have asked for it. */
+const allResults: RaftMessage = {
+  type: 'proposedAll',
+  term: 4,
+  boot: 0xffff_ffff,
+  applied: [
+    { ref: big, verdict: { status: 'applied', index: big, term: 3, result: bytes(7, 7) } },
+    { ref: 2, verdict: { status: 'applied', index: 9, term: 4, result: bytes() } },
+  ],
+};
+const everyKind = [...samples, allResults];
+
 const decode = (wire: Uint8Array) => decodeMessage(wire, 1 << 20);
 
 describe('a message', () => {
   it('comes back as it was sent, with its group', () => {
-    for (const message of samples)
+    for (const message of everyKind)
       expect(decode(encodeMessage({ groupId: 0xfffffffe, message }))).toEqual({
         groupId: 0xfffffffe,
         message,
@@ -160,7 +172,7 @@ describe('a message', () => {
   });
 
   it('is refused when anything follows it', () => {
-    for (const message of samples) {
+    for (const message of everyKind) {
       const wire = encodeMessage({ groupId: 1, message });
       expect(decode(bytes(...wire, 0))).toEqual({ problem: 'trailingBytes' });
     }
@@ -211,7 +223,7 @@ describe('a message', () => {
     const prng = Prng.fromSeed(1, 'wire');
     let refused = 0;
     for (let i = 0; i < 20_000; i++) {
-      const wire = encodeMessage({ groupId: 1, message: prng.pick(samples) as RaftMessage });
+      const wire = encodeMessage({ groupId: 1, message: prng.pick(everyKind) as RaftMessage });
       for (let flips = prng.between(1, 4); flips > 0; flips--)
         wire[prng.below(wire.length)] = prng.below(256);
       if ('problem' in decode(prng.chance(0.3) ? wire.subarray(0, prng.below(wire.length)) : wire)) refused++;
@@ -228,6 +240,7 @@ describe('the codec’s hash', () => {
     expect([raftLabelCodecHash, more.toString(16)]).toEqual(['d31adfdf', 'e6afb6db']);
     const rest = resting.reduce((crc, envelope) => crc32c(encodeMessage(envelope), crc), 0);
     expect([raftRestCodecHash, rest.toString(16)]).toEqual(['800936c7', '174f1aa3']);
+    expect(crc32c(encodeMessage({ groupId: 5, message: allResults })).toString(16)).toBe('3f5bfb3d');
   });
 });
 

@@ -160,7 +160,8 @@ export class TransportEngine {
   ): boolean {
     const lane = priorityIndex[priority];
     const same = traceparent === undefined && !compress ? this.#samePeer(to) : null;
-    if (same !== null && same.session.join(frameTypes.message, lane, typeId, 0, bytes, null) !== null) return true;
+    if (same !== null && same.session.join(frameTypes.message, lane, typeId, 0, bytes, null) !== null)
+      return true;
     const traced = traceparent === undefined ? null : withTrace(traceparent, bytes);
     const body = traced ?? bytes;
     const flags = flagsOf(lane, traced !== null, compress);

@@ -20,6 +20,8 @@ interface Sender {
   oldest: Iterator<number, undefined> | null;
   /** Size of all results in `verdicts`. */
   resultBytes: number;
+  /** It understands `proposedAll`. */
+  takesAll: boolean;
 }
 
 interface Limits {
@@ -34,6 +36,7 @@ export interface ForwardedProposalsCheckpoint {
     readonly node: string;
     readonly boot: number;
     readonly floor: number;
+    readonly takesAll?: boolean;
     readonly verdicts: readonly (readonly [number, Verdict | null])[];
   }[];
 }
@@ -82,7 +85,7 @@ export class ForwardedProposals {
   add(node: string, boot: number, ref: number): 'fresh' | Verdict | null {
     let sender = this.#senders.get(node);
     if (sender?.boot !== boot) {
-      sender = { boot, floor: 0, verdicts: new Map(), oldest: null, resultBytes: 0 };
+      sender = { boot, floor: 0, verdicts: new Map(), oldest: null, resultBytes: 0, takesAll: false };
       this.#senders.set(node, sender);
     }
     const known = sender.verdicts.get(ref);
@@ -94,6 +97,17 @@ export class ForwardedProposals {
       if (oldest !== undefined) forget(sender, oldest);
     }
     return 'fresh';
+  }
+
+  /** The sender has said that it understands `proposedAll`. */
+  askedForAll(node: string, boot: number): void {
+    const sender = this.#senders.get(node);
+    if (sender?.boot === boot) sender.takesAll = true;
+  }
+
+  takesAll(node: string, boot: number): boolean {
+    const sender = this.#senders.get(node);
+    return sender?.boot === boot && sender.takesAll;
   }
 
   setVerdict(node: string, boot: number, ref: number, verdict: Verdict): void {
@@ -111,10 +125,11 @@ export class ForwardedProposals {
   }
 
   checkpoint(): ForwardedProposalsCheckpoint {
-    const origins = [...this.#senders].map(([node, { boot, floor, verdicts }]) => ({
+    const origins = [...this.#senders].map(([node, { boot, floor, takesAll, verdicts }]) => ({
       node,
       boot,
       floor,
+      ...(takesAll && { takesAll }),
       verdicts: [...verdicts],
     }));
     return { term: this.#term, forgottenTerm: this.#forgottenTerm, origins };
@@ -124,9 +139,16 @@ export class ForwardedProposals {
     this.#term = term;
     this.#forgottenTerm = forgottenTerm;
     this.#senders.clear();
-    for (const { node, boot, floor, verdicts } of origins) {
+    for (const { node, boot, floor, takesAll = false, verdicts } of origins) {
       const resultBytes = verdicts.reduce((sum, [, verdict]) => sum + sizeOf(verdict), 0);
-      this.#senders.set(node, { boot, floor, verdicts: new Map(verdicts), oldest: null, resultBytes });
+      this.#senders.set(node, {
+        boot,
+        floor,
+        verdicts: new Map(verdicts),
+        oldest: null,
+        resultBytes,
+        takesAll,
+      });
     }
   }
 }

@@ -1,23 +1,28 @@
-/** Splits forwarded proposals into messages. */
-import { entryBytes } from './log.ts';
-import type { ForwardedDraft } from './messages.ts';
+/** Splits forwarded proposals, and their results, into messages. */
+import type { AppliedProposal } from './messages.ts';
 
-/** Yields batches of at most `bytesMax`, each with at least one draft. */
-export function* draftBatches(
-  proposals: readonly ForwardedDraft[],
+/** What a result takes in a message besides its bytes: its ref, index, term and length. */
+export const appliedBytesMin = 28;
+
+export const appliedBytes = ({ verdict }: AppliedProposal): number => appliedBytesMin + verdict.result.length;
+
+/** Yields batches of at most `bytesMax`, each with at least one item. */
+export function* batches<T>(
+  items: readonly T[],
+  bytesOf: (item: T) => number,
   bytesMax: number,
-): Generator<readonly ForwardedDraft[]> {
-  let drafts: ForwardedDraft[] = [];
+): Generator<readonly T[]> {
+  let batch: T[] = [];
   let bytes = 0;
-  for (const { ref, kind, session, command } of proposals) {
-    const size = entryBytes({ command });
-    if (drafts.length > 0 && bytes + size > bytesMax) {
-      yield drafts;
-      drafts = [];
+  for (const item of items) {
+    const size = bytesOf(item);
+    if (batch.length > 0 && bytes + size > bytesMax) {
+      yield batch;
+      batch = [];
       bytes = 0;
     }
-    drafts.push({ ref, kind, session, command });
+    batch.push(item);
     bytes += size;
   }
-  if (drafts.length > 0) yield drafts;
+  if (batch.length > 0) yield batch;
 }

@@ -201,6 +201,10 @@ export class MessageHandler {
         if (!isOld && message.verdict.status === 'applied') following.commit(message.verdict.index);
         proposals.proposed(message, label?.start ?? 0, applying.appliedIndex, nowMs, out);
         return null;
+      case 'proposedAll':
+        if (!isOld) for (const { verdict } of message.applied) following.commit(verdict.index);
+        proposals.proposedAll(message, applying.appliedIndex, out);
+        return null;
       case 'confirm':
         // The leader of an earlier term asks. The answer carries this node's term, which ends that leadership.
         return isOld ? this.#confirm(from, 0, out) : this.#handleFromLeader(from, message, nowMs, out);

@@ -57,7 +57,10 @@ export interface ForwardedDraft extends Draft {
   /** Increases with every proposal that the sender makes between its start and its next restart. */
   readonly ref: number;
 }
-/** Proposals for the leader of `term`. `boot` differs after each restart of the sender. */
+/**
+ * Proposals for the leader of `term`. `boot` differs after each restart of the sender. A message without drafts says that
+ * the sender understands `proposedAll`. Older releases never send one, and ignore it.
+ */
 export interface Propose {
   readonly type: 'propose';
   readonly term: number;
@@ -72,6 +75,17 @@ export interface Proposed {
   /** The term of the `propose` message that this answers. */
   readonly asked: number;
   readonly verdict: Verdict;
+}
+/** The results of many forwarded proposals that the leader has applied. It means the same as a `proposed` for each. */
+export interface ProposedAll {
+  readonly type: 'proposedAll';
+  readonly term: number;
+  readonly boot: number;
+  readonly applied: readonly AppliedProposal[];
+}
+export interface AppliedProposal {
+  readonly ref: number;
+  readonly verdict: Extract<Verdict, { readonly status: 'applied' }>;
 }
 
 /** Asks whether the sender still leads in `term`. A read waits until a majority has confirmed it (thesis 6.4). */
@@ -188,6 +202,7 @@ export type RaftMessage =
   | Commit
   | Propose
   | Proposed
+  | ProposedAll
   | Confirm
   | Confirmed
   | ReadRequest

@@ -7,12 +7,12 @@
  * session, a barrier, the opening of a session) are proposed again automatically.
  */
 import { NumberedTable, Prng, type Sink } from '@cluster/core';
-import { draftBatches } from './forwarding.ts';
+import { appliedBytes, batches } from './forwarding.ts';
 import { entryBytes } from './log.ts';
 import { ForwardedProposals, type ForwardedProposalsCheckpoint } from './forwarded-proposals.ts';
 import { EntryWaiters, type Waiter } from './entry-waiters.ts';
 import type { Shared } from './state.ts';
-import type { ForwardedDraft, Propose, Proposed } from './messages.ts';
+import type { AppliedProposal, ForwardedDraft, Propose, Proposed, ProposedAll } from './messages.ts';
 import type { RaftEffect } from './inputs-and-effects.ts';
 import type { Answer, Draft, Entry, Proposal, Verdict } from './types.ts';
 
@@ -39,6 +39,7 @@ export interface ProposalsCheckpoint {
   readonly origins: ForwardedProposalsCheckpoint;
   readonly held: readonly { readonly from: string; readonly message: Propose }[];
   readonly wasHolding: boolean;
+  readonly allCameInTerm?: number;
 }
 
 const sweepTimer = 'proposals';
@@ -64,6 +65,10 @@ export class Proposals {
   #wasHolding = false;
   // Proposals that have to be submitted again within the same input; empty between inputs.
   readonly #dropped: Pending[] = [];
+  // By peer: results that it gets in one message; empty between inputs.
+  readonly #results = new Map<string, { readonly boot: number; readonly applied: AppliedProposal[] }>();
+  // The leader of this term sends `proposedAll`, and need not be asked for it again.
+  #allCameInTerm = 0;
 
   /** @param append appends entries to the leader's log. */
   constructor(shared: Shared, append: (entries: readonly Entry[], out: Out) => void) {
@@ -143,6 +148,7 @@ export class Proposals {
       }
       return;
     }
+    if (drafts.length === 0) return this.#forwarded.askedForAll(from, boot);
     const fresh: ForwardedDraft[] = [];
     for (const draft of drafts) {
       const known = this.#forwarded.add(from, boot, draft.ref);
@@ -206,6 +212,16 @@ export class Proposals {
     this.#resubmitDropped(nowMs, out);
   }
 
+  /** Takes the leader's results of many proposals of this node. */
+  proposedAll({ term, boot, applied }: ProposedAll, appliedIndex: number, out: Out): void {
+    if (boot !== this.#boot) return;
+    this.#allCameInTerm = term;
+    for (const { ref, verdict } of applied) {
+      const pending = this.#pending.get(ref);
+      if (pending?.at === 'forwarded') this.#takeVerdict(pending, verdict, appliedIndex, out);
+    }
+  }
+
   /** Whether `settle` has anything to do. When the log is replayed after a start, nobody waits for the entries. */
   isAwaited({ index, term }: Entry): boolean {
     return term > this.#appliedTerm || this.#waiters.has(index, term);
@@ -230,8 +246,9 @@ export class Proposals {
     this.applied(index, nowMs, out);
   }
 
-  /** A batch has been applied. Answers the barriers up to this index, and submits dropped proposals again. */
+  /** A batch has been applied. Sends its results, answers the barriers up to this index, and submits dropped proposals again. */
   applied(appliedIndex: number, nowMs: number, out: Out): void {
+    if (this.#results.size > 0) this.#sendResults(out);
     for (const pending of this.#agreed) if (pending.index <= appliedIndex) this.#answerBarrier(pending, out);
     this.#resubmitDropped(nowMs, out);
   }
@@ -283,16 +300,22 @@ export class Proposals {
     const start = this.#shared.recognition.labelOf(leaderId)?.start ?? 0;
     for (const pending of proposals) {
       const isSentAgain = pending.at === 'forwarded' && pending.term === term;
-      const leaderStart = isSentAgain ? pending.leaderStart : start;
-      Object.assign(pending, { at: 'forwarded', submitted: true, term, sentMs: nowMs, leaderStart });
+      if (!isSentAgain) pending.leaderStart = start;
+      pending.at = 'forwarded';
+      pending.submitted = true;
+      pending.term = term;
+      pending.sentMs = nowMs;
     }
     this.#forward(leaderId, proposals, out);
   }
 
   #forward(to: string, proposals: readonly Pending[], out: Out): void {
     const { term, config } = this.#shared;
-    for (const drafts of draftBatches(proposals, config.appendBytesMax))
+    const send = (drafts: readonly ForwardedDraft[]): void =>
       this.#shared.send(out, to, { type: 'propose', term, boot: this.#boot, drafts });
+    const all = proposals.map(({ ref, kind, session, command }) => ({ ref, kind, session, command }));
+    for (const drafts of batches(all, entryBytes, config.appendBytesMax)) send(drafts);
+    if (all.length > 1 && config.asksForAll === true && this.#allCameInTerm !== term) send([]);
   }
 
   /** Appends drafts to the leader's log, as far as the limit on uncommitted bytes allows. */
@@ -329,7 +352,10 @@ export class Proposals {
   #report({ node, boot, ref, term }: Waiter, verdict: Verdict, out: Out): void {
     if (node !== null) {
       this.#forwarded.setVerdict(node, boot, ref, verdict);
-      this.#sendVerdict(node, boot, ref, term, verdict, out);
+      if (verdict.status !== 'applied' || !this.#forwarded.takesAll(node, boot))
+        return this.#sendVerdict(node, boot, ref, term, verdict, out);
+      if (!this.#results.has(node)) this.#results.set(node, { boot, applied: [] });
+      this.#results.get(node)?.applied.push({ ref, verdict });
       return;
     }
     const pending = this.#pending.get(ref);
@@ -375,6 +401,14 @@ export class Proposals {
     this.#shared.send(out, to, { type: 'proposed', term: this.#shared.term, boot, ref, asked, verdict });
   }
 
+  #sendResults(out: Out): void {
+    const { term, config } = this.#shared;
+    for (const [to, { boot, applied: all }] of this.#results)
+      for (const applied of batches(all, appliedBytes, config.appendBytesMax))
+        this.#shared.send(out, to, { type: 'proposedAll', term, boot, applied });
+    this.#results.clear();
+  }
+
   #setSweepTimer(out: Out): void {
     if (this.#isSweepSet || this.#pending.size === 0) return;
     this.#isSweepSet = true;
@@ -391,6 +425,7 @@ export class Proposals {
       held: [...this.#held],
       wasHolding: this.#wasHolding,
       sweeping: this.#isSweepSet,
+      ...(this.#allCameInTerm > 0 && { allCameInTerm: this.#allCameInTerm }),
     };
   }
 
@@ -398,6 +433,7 @@ export class Proposals {
     this.#boot = from.boot;
     this.#appliedTerm = from.appliedTerm;
     this.#isSweepSet = from.sweeping;
+    this.#allCameInTerm = from.allCameInTerm ?? 0;
     this.#pending.clear();
     this.#agreed.clear();
     for (const saved of from.pending) {

@@ -50,6 +50,8 @@ export interface CoreConfig {
   readonly readmit?: boolean | undefined;
   /** A group without work may rest: the channel reports broken connections, and nothing relies on leases. */
   readonly rests?: boolean;
+  /** A follower asks for `proposedAll`. Not in traces of older releases, which are replayed as they ran. */
+  readonly asksForAll?: boolean;
 }
 
 /** What the log says at its base. The entries that said it are no longer in the log. */

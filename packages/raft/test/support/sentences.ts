@@ -90,6 +90,8 @@ export function messageInWords(message: RaftMessage): string {
       return `Leader of term ${term}, please put ${message.drafts.map(draftInWords).join(', ')}.`;
     case 'proposed':
       return `What you gave me: ${verdictInWords(message.verdict)}.`;
+    case 'proposedAll':
+      return `What you gave me: ${message.applied.map(({ verdict }) => verdictInWords(verdict)).join(', ')}.`;
     case 'confirm':
       return `Is term ${term}, which I lead, the latest you know?`;
     case 'confirmed':

@@ -89,7 +89,8 @@ export class OpenBatch {
     const { length } = payload;
     if (frame === null || frame.attempts > 0 || frame.block === null) return null;
     if (type !== this.#type || (flags & ~flagBits.traced) !== this.#priority) return null;
-    if (length > messageBytesMax || headerBytes + length > this.#bytesLeft || this.#messagesLeft <= 0) return null;
+    if (length > messageBytesMax || headerBytes + length > this.#bytesLeft || this.#messagesLeft <= 0)
+      return null;
     if (frame.messages++ === 1) turnIntoBatch(frame);
     const end = frame.from + frame.length;
     writeHeader(frame.bytes, end, length, type, flags, typeId, stream, 0);
