@@ -20,7 +20,7 @@ it.skipIf(noNetwork !== null && !process.env['CI'])(
   'bench swim watches pools of ours and of Serf through a kill and a partition',
   async () => {
     const lines: string[] = [];
-    const slice = { ...swimQuick, nodes: 6, idleSeconds: 3, cutSeconds: 12 };
+    const slice = { ...swimQuick, nodes: 6, settleSeconds: 10, idleSeconds: 3, cutSeconds: 12 };
     const { rows, expectations = [] } = await benchSwim(slice, (line) => lines.push(line));
     // What is sent in three seconds depends on which of them they are.
     const safe = expectations.filter(({ what }) => !what.startsWith('idle payload'));

@@ -25,7 +25,12 @@ import { minus } from './traffic.ts';
 
 export interface SwimBenchOptions {
   readonly nodes: number;
-  /** With nothing happening. */
+  /**
+   * Before idle members are watched. The news of the start is gossiped for a while, and Serf's agents exchange no whole lists in their
+   * first minute.
+   */
+  readonly settleSeconds: number;
+  /** With nothing happening. Whole lists are exchanged every 30 s, so only a multiple of that shows the usual traffic. */
   readonly idleSeconds: number;
   /** Members killed, of each pool. */
   readonly kills: number;
@@ -33,15 +38,25 @@ export interface SwimBenchOptions {
   readonly cutSeconds: number;
 }
 
-export const swimDefaults: SwimBenchOptions = { nodes: 100, idleSeconds: 600, kills: 20, cutSeconds: 40 };
-export const swimQuick: SwimBenchOptions = { nodes: 10, idleSeconds: 20, kills: 1, cutSeconds: 15 };
+export const swimDefaults: SwimBenchOptions = {
+  nodes: 100,
+  settleSeconds: 65,
+  idleSeconds: 600,
+  kills: 20,
+  cutSeconds: 40,
+};
+export const swimQuick: SwimBenchOptions = {
+  ...swimDefaults,
+  nodes: 10,
+  idleSeconds: 30,
+  kills: 1,
+  cutSeconds: 15,
+};
 
 const settings: PoolSettings = {
   key: Buffer.alloc(32, 7).toString('base64'),
   tags: { role: 'database', dc: 'eu-1', rack: 'r7' },
 };
-// News of the start is gossiped for a while, and a member that has just joined is gossiped to.
-const settleMs = 10_000;
 const giveUpMs = 60_000;
 
 /** @param say told what is under way. */
@@ -102,7 +117,7 @@ class SwimBench {
   }
 
   async run(): Promise<BenchResult> {
-    const { idleSeconds, kills, cutSeconds, nodes } = this.#options;
+    const { settleSeconds, idleSeconds, kills, cutSeconds, nodes } = this.#options;
     const pools = await this.#pools();
     const figures = new Map<TestPool, PoolFigures>();
     for (const pool of pools) {
@@ -112,7 +127,7 @@ class SwimBench {
       figures.set(pool, emptyFigures());
     }
     const of = (pool: TestPool): PoolFigures => figures.get(pool) as PoolFigures;
-    await pause(settleMs);
+    await pause(settleSeconds * 1000);
     await this.#idle(pools, of, idleSeconds);
     const victims = this.#seats.filter(({ isVictim }) => isVictim).map(({ name }) => name);
     await Promise.all(

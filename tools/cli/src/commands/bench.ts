@@ -303,6 +303,7 @@ const swimOptions = (
   base: SwimBenchOptions,
   { nodes = base.nodes, minutes, kills = base.kills, cut = base.cutSeconds }: Options,
 ): SwimBenchOptions => ({
+  ...base,
   nodes,
   kills,
   cutSeconds: cut,
