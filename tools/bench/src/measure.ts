@@ -53,3 +53,23 @@ function usPerEvent(contender: Contender, forMs: number): number {
   } while (elapsedMs < forMs);
   return (elapsedMs * 1000) / events;
 }
+
+/**
+ * One round of several contenders, which take short turns. So a machine whose speed changes from second to second treats them alike.
+ * @returns the mean of each figure over the turns, by contender.
+ */
+export async function inShortTurns<Name, Figures extends Record<keyof Figures, number>>(
+  names: readonly Name[],
+  turns: number,
+  run: (name: Name) => Promise<Figures>,
+): Promise<ReadonlyMap<Name, Figures>> {
+  const means = new Map<Name, Record<string, number>>(names.map((name) => [name, {}]));
+  for (let turn = 0; turn < turns; turn++) {
+    for (const name of inTurn(names, turn)) {
+      const mean = means.get(name) as Record<string, number>;
+      for (const [figure, value] of Object.entries<number>(await run(name)))
+        mean[figure] = (mean[figure] ?? 0) + value / turns;
+    }
+  }
+  return means as Map<Name, Figures>;
+}

@@ -21,7 +21,11 @@ it('bench raft loads ours as shipped beside the limit and etcd, in every row', a
   expect(config['ours']).toEqual(raftConfigSchema.parse({ nodeId: 'n1', voters: ['n1', 'n2', 'n3'] }));
   const figures = ['', ', p50', ', p99', ', CPU of all servers'];
   const cases = (kind: string): string[] => figures.map((figure) => `${kind}, 1 client${figure}`);
-  expect(rows.map((row) => row.case)).toEqual([...cases('puts'), ...cases('linearizable reads')]);
+  expect(rows.map((row) => row.case)).toEqual([
+    ...cases('puts'),
+    'puts, 32 clients, first 100 ms of new servers',
+    ...cases('linearizable reads'),
+  ]);
   const hasEtcd = notes.length === 0;
   // What an operation costs is counted over all of them; a starved machine may complete none in the time that is measured.
   const costs = rows.filter((row) => row.case.endsWith('CPU of all servers'));

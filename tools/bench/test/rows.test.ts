@@ -23,32 +23,36 @@ describe('the rows of bench raft', () => {
       ['ours put 8', [result(100), result(300), result(200)]],
       ['bare put 8', [result(200), result(600), result(400)]],
       ['etcd put 8', [result(50), result(50), result(50)]],
+      ['ours first', [result(30)]],
+      ['bare first', [result(60)]],
       ['ours read 8', [result(10)]],
       ['etcd read 8', [result(20)]],
     ]);
-    const rows = loadRows(samples, [8]);
+    const rows = loadRows(samples, [8], 'new servers', 'bare');
     expect(rows.map((row) => row.case)).toEqual([
       'puts, 8 clients',
       'puts, 8 clients, p50',
       'puts, 8 clients, p99',
       'puts, 8 clients, CPU of all servers',
+      'new servers',
       'linearizable reads, 8 clients',
       'linearizable reads, 8 clients, p50',
       'linearizable reads, 8 clients, p99',
       'linearizable reads, 8 clients, CPU of all servers',
     ]);
     expect(rows[0]).toMatchObject({ ours: 200, limit: 400, ratioToLimit: 0.5, peers: { etcd: 50 } });
-    expect(rows[4]).toMatchObject({ ours: 10, limit: null, ratioToLimit: null, peers: { etcd: 20 } });
+    expect(rows[4]).toMatchObject({ ours: 30, limit: 60, ratioToLimit: 0.5 });
+    expect(rows[5]).toMatchObject({ ours: 10, limit: null, ratioToLimit: null, peers: { etcd: 20 } });
   });
 
   it('set puts and reads beside those of another checkout, in pairs', () => {
     const samples: RaftSamples = new Map(
-      (['put', 'read'] as const).flatMap((kind) => [
-        [`ours ${kind} 1`, [result(90), result(300), result(200)]],
-        [`beside ${kind} 1`, [result(100), result(200), result(200)]],
+      ['put 1', 'read 1', 'first'].flatMap((load) => [
+        [`ours ${load}`, [result(90), result(300), result(200)]],
+        [`beside ${load}`, [result(100), result(200), result(200)]],
       ]),
     );
-    const [puts, ...others] = loadRows(samples, [1], 'beside');
+    const [puts, ...others] = loadRows(samples, [1], 'new servers', 'beside');
     expect(puts).toMatchObject({ ours: 200, limit: 200, ratioToLimit: 1, peers: {} });
     // Three runs show no more of the median than their range.
     expect(puts?.ratioInterval).toEqual([0.9, 1.5]);
@@ -73,9 +77,10 @@ describe('the rows of bench raft', () => {
     const samples: RaftSamples = new Map([
       ['ours put 1', [result(1)]],
       ['bare put 1', [result(1)]],
+      ['ours first', [result(1)]],
       ['ours read 1', [result(1)]],
     ]);
-    expect(loadRows(samples, [1]).every(({ peers }) => Object.keys(peers).length === 0)).toBe(true);
+    expect(loadRows(samples, [1], 'new servers', 'bare').every(({ peers }) => Object.keys(peers).length === 0)).toBe(true);
   });
 
   it('tell median and ninetieth percentile of the failovers, and nothing when there were none', () => {

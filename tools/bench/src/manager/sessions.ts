@@ -18,6 +18,7 @@ import type { Address } from '@cluster/core';
 import { createAuthority, issueNodeCertificate } from '@cluster/manager/certificates';
 import { bundle } from '@cluster/programs';
 import type { Remote } from '../process/remote.ts';
+import { inShortTurns } from '../measure.ts';
 import { Workplace } from '../process/workplace.ts';
 import type { BenchRow, Expectation } from '../result.ts';
 import { pairedRatio, summarize } from '../statistics.ts';
@@ -40,6 +41,8 @@ interface Sample {
 }
 
 const inFlight = 64;
+/** Of a round. */
+const turns = 6;
 
 /** Who makes the calls of a run, and to whom. The first node is the caller. */
 interface Contender {
@@ -75,9 +78,9 @@ export function sessionRows(
       callsFromOutside: { nodes: apart, work: 'session' },
     };
     let isRight = true;
-    const run = async ({ nodes, work }: Contender): Promise<Sample> => {
+    const run = async ({ nodes, work }: Contender, forMs = runMs): Promise<Sample> => {
       const [caller, to] = nodes as [Remote, Remote];
-      const order: RunOrder = { work, inFlight, runMs, to: to.name };
+      const order: RunOrder = { work, inFlight, runMs: forMs, to: to.name };
       const before = await usedUs(nodes);
       const { done, tookMs, isRight: isRunRight } = await caller.call<RunFigures>('run', order);
       const after = await usedUs(nodes);
@@ -100,7 +103,8 @@ export function sessionRows(
       callsFromOutside: [],
     };
     for (let round = 0; round < rounds; round++) {
-      for (const name of contenderNames) samples[name].push(await run(contenders[name]));
+      const means = await inShortTurns(contenderNames, turns, (name) => run(contenders[name], runMs / turns));
+      for (const [name, mean] of means) samples[name].push(mean);
       const [requests, messages, calls, outside] = contenderNames.map((name) =>
         samples[name].at(-1)?.perSecond.toFixed(0),
       );

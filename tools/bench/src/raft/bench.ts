@@ -48,9 +48,12 @@ import { keepLoaded, steadyExpectations, steadyRows, type SteadyRun } from './st
 
 /** Ours by default, and what etcd is set to for the failover: an election timeout is drawn between this and twice this. */
 const equalTimings = { heartbeatMs: 50, electionMs: 250 } as const;
-const warmUpClients = 32;
+const warmUpClients = { many: 32, few: 4 } as const;
 
 const takesReads = (name: StoreName): boolean => name !== 'bare' && !isPutPeer(name);
+
+/** Whether its servers are slow until they have compiled their code. */
+const compiles = (name: StoreName): boolean => !['etcd', 'libraft', 'Tarantool'].includes(name);
 
 const source = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 
@@ -158,7 +161,9 @@ class RaftBench {
         this.#say(`round ${round + 1} of ${rounds}: ${kind}s, ${count} clients`);
         for (const name of inTurn([...clusters.keys()], round)) {
           if (kind === 'read' && !takesReads(name)) continue;
-          await this.#load(client, name, clusters.get(name) as Cluster, kind, count);
+          const cluster = clusters.get(name) as Cluster;
+          const load = this.#loadOf(name, await cluster.leader(), kind, count);
+          await this.#measure(client, cluster, load, `${name} ${kind} ${count}`);
         }
       }
     }
@@ -266,7 +271,7 @@ class RaftBench {
   }
 
   result(): BenchResult {
-    const { rounds, clients, valueBytes, warmMs, warmOperations, runMs } = this.#options;
+    const { rounds, clients, valueBytes, warmMs, warmOperations, runMs, compileMs } = this.#options;
     const { failover, steady, away, restart, settings, beside } = this.#options;
     const absence = this.#absence;
     const expectations = [
@@ -274,8 +279,11 @@ class RaftBench {
       ...(this.#steady === null ? [] : steadyExpectations(this.#steady)),
       ...(absence === null ? [] : awayExpectations(absence)),
     ];
+    const first = `puts, ${Math.max(...clients, warmUpClients.many)} clients, first ${runMs} ms of new servers`;
     const loads =
-      this.#loads.size === 0 ? [] : loadRows(this.#loads, clients, beside === undefined ? 'bare' : 'beside');
+      this.#loads.size === 0
+        ? []
+        : loadRows(this.#loads, clients, first, beside === undefined ? 'bare' : 'beside');
     const notes = [...this.#notes, ...(beside === undefined ? [] : [slowerThanBefore(loads)])];
     return {
       name: 'raft',
@@ -287,6 +295,7 @@ class RaftBench {
         warmMs,
         warmOperations,
         runMs,
+        compileMs,
         failover,
         steady,
         away,
@@ -314,33 +323,27 @@ class RaftBench {
     };
   }
 
-  /**
-   * Puts and reads with many clients before anything is measured. Servers that have just started compile their code for some seconds, which
-   * would otherwise count for whatever is measured first.
-   */
+  /** Measures the first puts of new servers, and then warms them up. */
   async #warmUp(client: Remote, name: StoreName, cluster: Cluster): Promise<void> {
+    const { clients, compileMs } = this.#options;
     const server = await cluster.leader();
-    const clients = Math.max(...this.#options.clients, warmUpClients);
-    for (const kind of ['put', 'read'] as const) {
-      if (kind === 'read' && !takesReads(name)) continue;
-      const load: RaftLoad = { ...this.#loadOf(name, server, kind, clients), warmMs: 0, warmOperations: 0 };
-      await client.call('run', load);
-    }
+    const many = Math.max(...clients, warmUpClients.many);
+    const atOnce = (kind: 'put' | 'read', count: number): RaftLoad => ({
+      ...this.#loadOf(name, server, kind, count),
+      warmMs: 0,
+      warmOperations: 0,
+    });
+    await this.#measure(client, cluster, atOnce('put', many), `${name} first`);
+    if (takesReads(name)) await client.call('run', atOnce('read', many));
+    // Code that runs once for each flush is only compiled when there are many flushes.
+    for (const count of compileMs > 0 && compiles(name) ? [many, warmUpClients.few] : [])
+      await client.call('run', { ...atOnce('put', count), runMs: compileMs });
   }
 
-  async #load(
-    client: Remote,
-    name: StoreName,
-    cluster: Cluster,
-    kind: 'put' | 'read',
-    clients: number,
-  ): Promise<void> {
-    const server = await cluster.leader();
-    const load = this.#loadOf(name, server, kind, clients);
+  async #measure(client: Remote, cluster: Cluster, load: RaftLoad, key: string): Promise<void> {
     const before = await cluster.cpuUs();
     const result = await client.call<RaftLoadResult>('run', load);
     const cpuUs = ((await cluster.cpuUs()) - before) / result.operations;
-    const key = `${name} ${kind} ${clients}`;
     this.#loads.set(key, [...(this.#loads.get(key) ?? []), { ...result, cpuUs }]);
   }
 

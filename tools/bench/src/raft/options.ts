@@ -10,6 +10,8 @@ export interface RaftBenchOptions {
   readonly warmMs: number;
   readonly warmOperations: number;
   readonly runMs: number;
+  /** How long new servers get many puts, and then few, before they count as warm. Only those that compile their code as they run. */
+  readonly compileMs: number;
   /** Leaders killed of each. */
   readonly failover: number;
   /** Minutes of full load on ours alone, in which nobody may stand for election; 0: none. */
@@ -39,6 +41,7 @@ export const raftDefaults: RaftBenchOptions = {
   warmMs: 500,
   warmOperations: 2000,
   runMs: 2000,
+  compileMs: 6000,
   failover: 0,
   steady: 0,
   away: 0,
@@ -58,4 +61,5 @@ export const raftQuick: RaftBenchOptions = {
   warmMs: 200,
   warmOperations: 0,
   runMs: 600,
+  compileMs: 0,
 };

@@ -11,7 +11,7 @@ export interface RaftRunResult extends RaftLoadResult {
 /** `beside`: ours of another checkout. */
 export type StoreName = 'ours' | 'bare' | 'etcd' | 'beside' | PutPeerName;
 
-/** By `store kind clients`: the results of the rounds. */
+/** By `store kind clients`, or `store first` for new servers: the results of the rounds. */
 export type RaftSamples = Map<string, RaftRunResult[]>;
 
 /** `killed`: its process. `silent`: its network takes everything and delivers nothing, the client's included. */
@@ -32,29 +32,37 @@ const figures = (unit: string): readonly Figure[] => [
   { name: ', CPU of all servers', unit: 'µs', higherIsBetter: false, read: ({ cpuUs }) => cpuUs },
 ];
 
-/** @param limitName what ours is compared with, run by run. */
+/**
+ * @param firstCase the name of the row of new servers.
+ * @param limitName what ours is compared with, run by run.
+ */
 export function loadRows(
   samples: RaftSamples,
   clients: readonly number[],
-  limitName: StoreName = 'bare',
+  firstCase: string,
+  limitName: StoreName,
 ): BenchRow[] {
-  return (['put', 'read'] as const).flatMap((kind) =>
+  const row = (what: string, key: string, { name, unit, higherIsBetter, read }: Figure): BenchRow => {
+    const of = (store: StoreName): number[] => (samples.get(`${store} ${key}`) ?? []).map(read);
+    const peers = (['etcd', ...putPeerNames] as const).map((peer) => [peer, of(peer)] as const);
+    return pairedRow({
+      case: what + name,
+      unit,
+      higherIsBetter,
+      ours: of('ours'),
+      limit: of(limitName),
+      peers: Object.fromEntries(peers.filter(([, values]) => values.length > 0)),
+      interval: limitName === 'beside' ? medianInterval : quartiles,
+    });
+  };
+  const rowsOf = (kind: 'put' | 'read', what: string): BenchRow[] =>
     clients.flatMap((count) =>
-      figures(`${kind}s`).map(({ name, unit, higherIsBetter, read }): BenchRow => {
-        const of = (store: StoreName): number[] => (samples.get(`${store} ${kind} ${count}`) ?? []).map(read);
-        const peers = (['etcd', ...putPeerNames] as const).map((peer) => [peer, of(peer)] as const);
-        return pairedRow({
-          case: `${kind === 'put' ? 'puts' : 'linearizable reads'}, ${count} ${count === 1 ? 'client' : 'clients'}${name}`,
-          unit,
-          higherIsBetter,
-          ours: of('ours'),
-          limit: of(limitName),
-          peers: Object.fromEntries(peers.filter(([, values]) => values.length > 0)),
-          interval: limitName === 'beside' ? medianInterval : quartiles,
-        });
-      }),
-    ),
-  );
+      figures(`${kind}s`).map((figure) =>
+        row(`${what}, ${count} ${count === 1 ? 'client' : 'clients'}`, `${kind} ${count}`, figure),
+      ),
+    );
+  const first = row(firstCase, 'first', figures('puts')[0] as Figure);
+  return [...rowsOf('put', 'puts'), first, ...rowsOf('read', 'linearizable reads')];
 }
 
 /** Of the others it is not asked. */

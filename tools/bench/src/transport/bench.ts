@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { bundle, freePorts } from '@cluster/programs';
 import { transportConfigSchema } from '@cluster/transport';
 import { machine } from '../machine.ts';
-import { inTurn } from '../measure.ts';
+import { inShortTurns, inTurn } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
 import { type Foreign, hasCommand, Workplace } from '../process/workplace.ts';
 import { type BenchResult, type BenchRow, type Expectation, pairedRow, slowerThanBefore } from '../result.ts';
@@ -36,6 +36,8 @@ export interface TransportBenchOptions {
   readonly peerRounds: number;
   readonly warmMs: number;
   readonly runMs: number;
+  /** Into so many turns these times are cut. */
+  readonly turns: number;
   readonly idleConnections: number;
   readonly idleTrials: number;
   /** How long idle connections are watched for what they cost of the processors. */
@@ -63,6 +65,7 @@ export const transportDefaults: TransportBenchOptions = {
   peerRounds: 3,
   warmMs: 150,
   runMs: 500,
+  turns: 4,
   idleConnections: 250,
   idleTrials: 3,
   // Three times the silence after which a connection is pinged.
@@ -78,6 +81,7 @@ export const transportQuick: TransportBenchOptions = {
   peerRounds: 1,
   warmMs: 30,
   runMs: 60,
+  turns: 1,
   idleConnections: 10,
   idleTrials: 1,
   idleWatchMs: 100,
@@ -186,49 +190,25 @@ class TransportBench {
     this.#measuresIdle = options.cases.includes('idle');
   }
 
-  /** All contenders in turns, one case after the other. */
+  /** Two processes of the same program differ by as much as two programs, so each round has new ones. */
   async loads(): Promise<void> {
     if (this.#cases.length === 0) return;
-    if (this.#rival === 'before') return this.#loadsBeside();
     const { rounds, peerRounds, peers } = this.#options;
-    const pairs = await this.#connectedPairs(0);
     const broker = peers.includes('nats.js') ? await this.#startBroker() : null;
-    for (const name of peers) {
-      this.#say(`peer ${name}`);
-      if (name === 'nats.js' && broker === null) this.#skip('nats.js', 'nats-server');
-      else pairs.set(name, await this.#connected(name, { env: { NATS_URL: broker?.url ?? '' } }));
-    }
-    for (const loadCase of this.#cases) {
-      this.#say(`${loadCase.name}, ${rounds} rounds`);
-      await this.#warmUp(pairs, loadCase);
-      for (let round = 0; round < rounds; round++) {
-        const names = [...pairs.keys()].filter((name) => round < peerRounds || !isForeign(name));
-        for (const name of inTurn(names, round)) await this.#sample(name, pairs.get(name) as Pair, loadCase);
-      }
-    }
-    await this.#profile(pairs);
-    await stopAll(pairs);
-    await broker?.process.kill('SIGKILL');
-  }
-
-  /** Two processes of the same program may differ by more than two versions: each round has new ones. */
-  async #loadsBeside(): Promise<void> {
-    const { rounds } = this.#options;
+    if (peers.includes('nats.js') && broker === null) this.#skip('nats.js', 'nats-server');
     for (let round = 0; round < rounds; round++) {
-      this.#say(`ours beside before, round ${round + 1} of ${rounds}`);
       const pairs = await this.#connectedPairs(round);
-      for (const loadCase of this.#cases) {
-        await this.#warmUp(pairs, loadCase);
-        for (const name of this.#order(round)) await this.#sample(name, pairs.get(name) as Pair, loadCase);
+      for (const name of peers) {
+        if ((isForeign(name) && round >= peerRounds) || (name === 'nats.js' && broker === null)) continue;
+        if (round === 0) this.#say(`peer ${name}`);
+        pairs.set(name, await this.#connected(name, { env: { NATS_URL: broker?.url ?? '' } }));
       }
+      this.#say(`round ${round + 1} of ${rounds}`);
+      for (const loadCase of this.#cases) await this.#sample(pairs, loadCase);
       if (round === rounds - 1) await this.#profile(pairs);
       await stopAll(pairs);
     }
-  }
-
-  /** The compiler shares its core with the process, and takes about a second. */
-  async #warmUp(pairs: ReadonlyMap<string, Pair>, { load }: LoadCase): Promise<void> {
-    for (const pair of pairs.values()) await pair.run({ ...load, warmMs: 0, runMs: 2 * this.#options.runMs });
+    await broker?.process.kill('SIGKILL');
   }
 
   /** Who goes first alternates, in the start of processes, too: whoever waits for the others is slower afterwards. */
@@ -417,12 +397,23 @@ class TransportBench {
     return this.#rival === 'before' ? medianInterval : quartiles;
   }
 
-  async #sample(name: string, pair: Pair, loadCase: LoadCase): Promise<void> {
-    const { warmMs, runMs } = this.#options;
-    const result = await pair.run({ ...loadCase.load, warmMs, runMs: runMs * (loadCase.longer ?? 1) });
-    const cases = this.#samples.get(name) ?? this.#cases.map((): RunResult[] => []);
-    this.#samples.set(name, cases);
-    cases[this.#cases.indexOf(loadCase)]?.push(result);
+  async #sample(pairs: ReadonlyMap<string, Pair>, loadCase: LoadCase): Promise<void> {
+    const { warmMs, runMs, turns } = this.#options;
+    // The compiler shares its core with the process, and takes more than a second.
+    for (const pair of pairs.values()) await pair.run({ ...loadCase.load, warmMs: 0, runMs: 3 * runMs });
+    const load = {
+      ...loadCase.load,
+      warmMs: warmMs / turns,
+      runMs: (runMs * (loadCase.longer ?? 1)) / turns,
+    };
+    const results = await inShortTurns([...pairs.keys()], turns, (name) =>
+      (pairs.get(name) as Pair).run(load),
+    );
+    for (const [name, result] of results) {
+      const cases = this.#samples.get(name) ?? this.#cases.map((): RunResult[] => []);
+      this.#samples.set(name, cases);
+      cases[this.#cases.indexOf(loadCase)]?.push(result);
+    }
   }
 
   /** Runs that count for nothing else. */
