@@ -184,9 +184,6 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 14.0.3
-      zod:
-        specifier: 'catalog:'
-        version: 4.6.7
 
   packages/core:
     dependencies:

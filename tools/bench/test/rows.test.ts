@@ -80,7 +80,9 @@ describe('the rows of bench raft', () => {
       ['ours first', [result(1)]],
       ['ours read 1', [result(1)]],
     ]);
-    expect(loadRows(samples, [1], 'new servers', 'bare').every(({ peers }) => Object.keys(peers).length === 0)).toBe(true);
+    expect(
+      loadRows(samples, [1], 'new servers', 'bare').every(({ peers }) => Object.keys(peers).length === 0),
+    ).toBe(true);
   });
 
   it('tell median and ninetieth percentile of the failovers, and nothing when there were none', () => {

@@ -1,9 +1,15 @@
 /** Node takes half a second to load five hundred modules, so the packages have their code in a few files. */
-import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type Plugin } from 'esbuild';
 import type { Manifest } from './manifest.ts';
+
+interface BundleOptions {
+  /** Whether a compiled file stays as it is. */
+  readonly isLeft?: (path: string) => boolean;
+  readonly zod?: Plugin;
+}
 
 /** The database finds the program of its threads beside itself, so it keeps a file for each module. */
 export const unbundled = 'sql';
@@ -30,17 +36,55 @@ const withZod: Plugin = {
   },
 };
 
+/** Where single packages find zod. A copy in each of them would take 10 MiB more. */
+const sharedZod = { owner: '@cluster/core', entry: './zod', path: '@cluster/core/zod' } as const;
+
+const withSharedZod: Plugin = {
+  name: 'with-shared-zod',
+  setup: (esbuild) =>
+    esbuild.onResolve({ filter: /^zod$/ }, () => ({ path: sharedZod.path, external: true })),
+};
+
+/**
+ * Bundles a package that is installed beside its siblings.
+ * @param zodNames what all packages use of zod.
+ * @returns its manifest, with the entries that it has now.
+ */
+export async function bundleSingle(
+  folder: string,
+  manifest: Manifest,
+  zodNames: readonly string[],
+): Promise<Manifest> {
+  if (manifest.name !== sharedZod.owner) {
+    await bundle(folder, 'dist', manifest, { zod: withSharedZod });
+    return manifest;
+  }
+  const entry = { types: './dist/zod.d.ts', default: './dist/zod.js' };
+  for (const file of Object.values(entry))
+    writeFileSync(join(folder, file), `export { ${zodNames.join(', ')} } from 'zod';\n`);
+  const withEntry = { ...manifest, exports: { ...manifest.exports, [sharedZod.entry]: entry } };
+  await bundle(folder, 'dist', withEntry);
+  return withEntry;
+}
+
+/** What the compiled files of these packages use of zod. */
+export async function zodNamesIn(folders: readonly string[]): Promise<readonly string[]> {
+  const files = folders.flatMap(compiledFiles).filter((path) => path.endsWith('.js'));
+  const uses = files.flatMap((file) => readFileSync(file, 'utf8').match(/(?<=\bz\s*\.)\w+/g) ?? []);
+  const used = new Set(uses);
+  return Object.keys(await import('zod')).filter((name) => used.has(name));
+}
+
 /**
  * Puts the code behind the entries of a package into a few files, in place of one for each module. Types stay as they are.
  * @param folder the package.
  * @param inside the folder in it that holds all code.
- * @param isLeft whether a compiled file stays as it is.
  */
 export async function bundle(
   folder: string,
   inside: 'dist' | 'packages',
   { bin = {}, exports }: Pick<Manifest, 'bin' | 'exports'>,
-  isLeft: (path: string) => boolean = () => false,
+  { isLeft = () => false, zod = withZod }: BundleOptions = {},
 ): Promise<void> {
   const entries = Object.values(exports)
     .flatMap((entry) => (typeof entry === 'string' ? [] : [entry['default'] as string]))
@@ -57,10 +101,13 @@ export async function bundle(
     bundle: true,
     splitting: true,
     packages: 'external',
-    plugins: [withZod],
+    plugins: [zod],
     format: 'esm',
     platform: 'node',
     target: 'node20',
+    // V8 keeps the source in its heap, with two bytes a character if a comment has one beyond Latin-1.
+    minifyWhitespace: true,
+    lineLimit: 160,
     sourcemap: true,
     sourcesContent: false,
     logLevel: 'error',

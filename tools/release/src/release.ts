@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { bundle, unbundled } from './bundle.ts';
+import { bundleSingle, unbundled, zodNamesIn } from './bundle.ts';
 import { type Manifest, withPeers } from './manifest.ts';
 import { unpackedFolder } from './repository-manifest.ts';
 import { readManifest, writeWholePackage } from './whole-package.ts';
@@ -65,9 +65,10 @@ export async function writeRelease(options: ReleaseOptions): Promise<Release> {
     rmSync(target, { recursive: true, force: true });
     mkdirSync(join(target, 'single'), { recursive: true });
     const single: string[] = [];
+    const zodNames = await zodNamesIn([...staged.values()]);
     for (const [name, folder] of staged) {
-      const manifest = readManifest(folder);
-      if (name !== unbundled) await bundle(folder, 'dist', manifest);
+      const read = readManifest(folder);
+      const manifest = name === unbundled ? read : await bundleSingle(folder, read, zodNames);
       writeManifest(folder, withPeers(manifest));
       single.push(await pack(folder, join(target, 'single')));
     }

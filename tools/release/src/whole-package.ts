@@ -38,7 +38,9 @@ export async function writeWholePackage(
   };
   for (const file of compiledFiles(target)) redirectSiblings(file, entryOf);
   const manifest = wholeManifest(main, manifests);
-  await bundle(target, 'packages', manifest, (path) => path.includes(join('packages', unbundled, 'dist')));
+  await bundle(target, 'packages', manifest, {
+    isLeft: (path) => path.includes(join('packages', unbundled, 'dist')),
+  });
   writeFileSync(join(target, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   cpSync(join(staged.get(main) as string, 'README.md'), join(target, 'README.md'));
 }

@@ -1,9 +1,19 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { bundle } from '../src/bundle.ts';
+import { bundle, bundleSingle, zodNamesIn } from '../src/bundle.ts';
 import { installedFields, releasedVersion } from '../src/repository-manifest.ts';
 import { type Manifest, withPeers } from '../src/manifest.ts';
 import { writeRelease } from '../src/release.ts';
@@ -138,10 +148,43 @@ it('a package has its code in a few files, which its entries share', async () =>
   );
   await bundle(raft, 'dist', readManifest(raft));
   const node = readFileSync(join(raft, 'dist/node.js'), 'utf8');
-  expect(node).toContain('from "@cluster/core"');
+  expect(node).toContain('from"@cluster/core"');
   expect(node).not.toContain('class Raft');
   const files = readdirSync(join(raft, 'dist')).filter((name) => !name.endsWith('.map'));
   expect(files.toSorted()).toEqual(['index.js', 'node.js', 'raft.d.ts', 'shared']);
+});
+
+it('single packages share one zod, with no more than they use of it', async () => {
+  const uses = (schema: string): Record<string, string> => ({
+    'dist/index.js': `import * as z from 'zod';\nexport const schema = ${schema};\n`,
+    'dist/node.js': '',
+  });
+  const core = stage('core', {}, uses('z.string()'));
+  const raft = stage('raft', {}, uses('z\n  .int().max(3)'));
+  const names = await zodNamesIn([core, raft]);
+  expect(names).toEqual(['int', 'string']);
+  for (const one of [core, raft]) {
+    const manifest = await bundleSingle(one, readManifest(one), names);
+    writeFileSync(join(one, 'package.json'), JSON.stringify({ ...manifest, type: 'module' }));
+  }
+  mkdirSync(join(folder, 'node_modules/@cluster'), { recursive: true });
+  symlinkSync(core, join(folder, 'node_modules/@cluster/core'));
+  const program = `const { schema } = await import('./raft/dist/index.js');
+    console.log(schema.safeParse(3).success, schema.safeParse(4).error.issues[0].message);`;
+  const said = execFileSync(process.execPath, ['--input-type=module', '-e', program], { cwd: folder });
+  expect(String(said)).toBe('true Too big: expected number to be <=3\n');
+  expect(statSync(join(raft, 'dist/index.js')).size).toBeLessThan(500);
+});
+
+it('the packages import zod in the one way that keeps its sixty languages out of a bundle', () => {
+  const root = join(import.meta.dirname, '../../../packages');
+  const imports = readdirSync(root).flatMap((name) =>
+    readdirSync(join(root, name, 'src'), { recursive: true, encoding: 'utf8' })
+      .filter((path) => path.endsWith('.ts'))
+      .flatMap((path) => readFileSync(join(root, name, 'src', path), 'utf8').match(/.*'zod'.*/g) ?? []),
+  );
+  const values = new Set(imports.filter((line) => !line.startsWith('import type')));
+  expect([...values]).toEqual(["import * as z from 'zod';"]);
 });
 
 it('a package that is installed beside its siblings asks no registry for them', () => {

@@ -5,7 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { ClusterError } from '@cluster/core';
 import { fileDisk, type FolderLock, lockFolder, makeFolder, renameDurably } from '@cluster/core/node';
-import { z } from 'zod';
+import * as z from 'zod';
 import { holdsLog as holdsLogOn } from '../adapters/own-log-files.ts';
 import { managerError } from '../errors.ts';
 

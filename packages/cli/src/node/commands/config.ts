@@ -19,8 +19,7 @@ export const configCommand: MakeCommand = ({ out }, done) =>
     .action(async ({ config, schema, json }: Options) => {
       const { managerConfigSchema, parseManagerConfig } = await import('@cluster/manager');
       if (schema) {
-        const { toJSONSchema } = await import('zod');
-        const text = toJSONSchema(managerConfigSchema, { io: 'input', unrepresentable: 'any' });
+        const text = managerConfigSchema.toJSONSchema({ io: 'input', unrepresentable: 'any' });
         out(`${JSON.stringify(text, null, 2)}\n`);
         return done(0);
       }
