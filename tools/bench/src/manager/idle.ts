@@ -12,6 +12,22 @@ import { type SessionsBenchOptions, startManagers } from './sessions.ts';
 /** Before the first round, V8 gives back what the start has needed. That takes it some 20 s. */
 const settlingRuns = 8;
 
+/** With these entries, a bundle has a file for each package and all that it exports, as a release has. One large file takes more memory to load. */
+const packageEntries = Object.fromEntries(
+  [
+    'core',
+    'swim',
+    'transport',
+    'raft',
+    'balancer',
+    'health',
+    'leases',
+    'sessions',
+    'transactions',
+    'manager',
+  ].map((name) => [name, join(import.meta.dirname, '../../../../packages', name, 'src/index.ts')]),
+);
+
 export function idleRows(
   { rounds, runMs, folder }: SessionsBenchOptions,
   say: (line: string) => void,
@@ -21,7 +37,7 @@ export function idleRows(
     const outdir = (name: string): string => join(place.folder, name);
     // Apart, so that the limit loads nothing of ours.
     const { node } = await bundle({
-      programs: { node: source('session-program.ts') },
+      programs: { node: source('session-program.ts'), ...packageEntries },
       outdir: outdir('programs'),
     });
     const { bare } = await bundle({
