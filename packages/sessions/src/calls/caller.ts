@@ -91,7 +91,9 @@ interface Retry extends Due {
 export class Caller {
   readonly #options: CallerOptions;
   /** The unfinished calls to each slot, oldest first. */
-  readonly #bySlot: (OutgoingCall[] | undefined)[] = [];
+  readonly #bySlot: (OutgoingCall[] | undefined)[];
+  /** This node, as the sessions know their caller. */
+  readonly #actor: string;
   readonly #due: DueTimes<OutgoingCall>;
   readonly #batched: BatchedCalls<OutgoingCall>;
   readonly #retries: DueTimes<Retry>;
@@ -99,6 +101,9 @@ export class Caller {
 
   constructor(options: CallerOptions) {
     this.#options = options;
+    // V8 would make a slow table of an array that is filled here and there.
+    this.#bySlot = Array.from({ length: options.table.size });
+    this.#actor = `node/${options.nodeId}`;
     this.#due = new DueTimes(options.clock, (call) => this.#end(call)?.onError(timedOut(call)));
     this.#retries = new DueTimes(options.clock, ({ call, attempt }) => {
       if (call.attempt === attempt) this.#send(call);
@@ -147,7 +152,7 @@ export class Caller {
     const notice = { isGivenUp: true, timeoutMs: giveUpMs, body: noBytes, extras };
     const givenUp = { ...request, epoch, isRepeated, ...notice };
     if (owner === nodeId)
-      return void receive(call.slot, givenUp, request.actor ?? `node/${nodeId}`, () => undefined);
+      return void receive(call.slot, givenUp, request.actor ?? this.#actor, () => undefined);
     const last = new OutgoingCall(call.slot, givenUp, 0, call.listener);
     // Nobody waits for its answer.
     last.isOver = true;
@@ -194,7 +199,7 @@ export class Caller {
     const reply: Reply = (kind, answerEpoch, body) =>
       this.#answered(call, attempt, kind, answerEpoch, new Uint8Array(body));
     const own = { ...request, epoch, isRepeated, timeoutMs };
-    if (!receive(call.slot, own, request.actor ?? `node/${nodeId}`, reply)) this.#sendLater(call);
+    if (!receive(call.slot, own, request.actor ?? this.#actor, reply)) this.#sendLater(call);
   }
 
   /** @param answer null: the request was unfinished when others from the same message were answered. */
