@@ -250,6 +250,8 @@ export interface LogComponent {
   position?(): LogPosition;
   /** Says that somebody waits for `appliedIndex` to rise. */
   applyAtOnce?(): void;
+  /** Keeps the log from resting, so that a change of its leader is known as early as possible. */
+  stayAwake?(): void;
   /**
    * The commands that were applied from this index on, as many as are available and fit into an answer. `nextIndex`: where to continue.
    * @throws ClusterError `RAFT_CHANGES_GONE` when the log begins later.

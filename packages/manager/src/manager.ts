@@ -263,12 +263,14 @@ export class PortableManager implements AsyncDisposable {
   /** Everything that happens from now on, in one bounded stream; a slow reader gets `Overflow`. Ends when the signal aborts or this node stops. */
   events(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<ClusterEvent> {
     calls.check('events', {}, options);
+    this.#runtime.keepLogAwake();
     return this.#runtime.events.subscribe(options);
   }
 
   /** Calls the listener with each event from now on, as it happens. @returns a function that ends it. */
   onEvent(listener: (event: ClusterEvent) => void): () => void {
     calls.check('onEvent', { handler: listener });
+    this.#runtime.keepLogAwake();
     return this.#runtime.events.listen(listener);
   }
 
@@ -539,7 +541,7 @@ export class PortableManager implements AsyncDisposable {
     throwIfAborted(options.signal);
     const survey = {
       nodeId: this.nodeId,
-      leaderId: this.leadership.leaderId,
+      leaderId: this.#runtime.reportedLeadership.leaderId,
       voters: this.#runtime.knownVoters(),
       members: this.getClusterMembers(),
       messenger: components.messenger,
@@ -805,7 +807,7 @@ export class PortableManager implements AsyncDisposable {
 
   async #health(): Promise<NodeHealth> {
     const expires = this.#environment.metrics.value('certificate_expires_seconds', { part: 'transport' });
-    return nodeHealth(await this.healthCheck(), this.leadership.status(), expires === 0 ? null : expires);
+    return nodeHealth(await this.healthCheck(), this.#runtime.reportedLeadership, expires === 0 ? null : expires);
   }
 
   /** This node comes first: reading from itself needs no network. */

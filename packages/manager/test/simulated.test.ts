@@ -12,7 +12,7 @@ type Manager = ReturnType<typeof simulatedManager>;
 const voters = ['n1', 'n2', 'n3'];
 
 /** Three voters with a database and a shard, of which the third is in another datacentre. */
-async function cluster(config: ManagerConfigInput = {}) {
+async function cluster(config: ManagerConfigInput = {}, listens = true) {
   const world = new World({ seed: 5 });
   const events: { readonly by: string; readonly type: ClusterEvent['type'] }[] = [];
   const running = new Map<string, Manager>();
@@ -29,7 +29,7 @@ async function cluster(config: ManagerConfigInput = {}) {
       );
       running.set(name, made);
       void (async () => {
-        for await (const event of made.events()) events.push({ type: event.type, by: name });
+        if (listens) for await (const event of made.events()) events.push({ type: event.type, by: name });
       })();
       return {};
     });
@@ -169,22 +169,67 @@ it('a simulated node that starts again finds the others by itself, and is a memb
   expect(again.state).toBe('running.member');
 });
 
-it('nodes whose logs rest send few messages, stay healthy, and replace a silent leader when they write', async () => {
-  const idle = async (config: ManagerConfigInput) => {
-    const made = await cluster(config);
-    const { world, managers } = made;
-    const sent = (): number =>
-      Number(/raft_messages_sent_total\{group="0"\} (\d+)/.exec(managers[0].prometheus())?.[1]);
-    await world.settle(managers[0].query('SET n 1'));
+/** A cluster after its last write. Its program has not asked who leads. */
+async function idle(config: ManagerConfigInput = {}, listens = false) {
+  const made = await cluster(config, listens);
+  const { world, managers } = made;
+  const sent = (): number =>
+    Number(/raft_messages_sent_total\{group="0"\} (\d+)/.exec(managers[0].prometheus())?.[1]);
+  /** Whether the main log sends few messages. One that does not rest sends 100 or more in this time. */
+  const rests = async (): Promise<boolean> => {
     await world.pass(4000);
     const before = sent();
     await world.pass(5000);
-    return { ...made, messages: sent() - before };
+    return sent() - before < 20;
   };
-  const usual = await idle({});
-  const { world, managers, messages } = await idle({ raft: { rests: true } });
-  expect(messages).toBeLessThan(usual.messages / 5);
+  await world.settle(managers[0].query('SET n 1'));
+  return { ...made, rests };
+}
 
+it.each<[string, (manager: Manager) => unknown]>([
+  ['asks whether it leads', ({ leadership }) => leadership.isLeader],
+  ['asks who leads', ({ leadership }) => leadership.leaderId],
+  ['follows the leadership', ({ leadership }) => leadership.events()],
+  ['reads all events', (manager) => manager.events()],
+  ['listens to all events', (manager) => manager.onEvent(() => undefined)],
+])('the log rests until a program %s, at any one node', async (_, use) => {
+  const { managers, rests } = await idle();
+  expect(await rests()).toBe(true);
+  use(managers[1]);
+  expect(await rests()).toBe(false);
+});
+
+it('the log does not rest if a program has listened since before the start', async () => {
+  expect(await (await idle({}, true)).rests()).toBe(false);
+});
+
+it('reports and probes let the log rest, and `raft.rests` decides where it is given', async () => {
+  const { world, managers, rests } = await idle();
+  for (const manager of managers) {
+    await world.settle(Promise.all([manager.status(), manager.leadership.waitForLeader()]));
+    manager.getAllMetrics();
+  }
+  expect(await rests()).toBe(true);
+  expect(await (await idle({ raft: { rests: false } })).rests()).toBe(false);
+  const always = await idle({ raft: { rests: true } });
+  expect(always.managers.filter(({ leadership }) => leadership.isLeader)).toHaveLength(1);
+  expect(await always.rests()).toBe(true);
+});
+
+it('a leader that has been asked once knows that it is cut off before anybody else leads', async () => {
+  const { world, managers } = await idle();
+  await world.pass(4000);
+  const leader = managers.find(({ leadership }) => leadership.isLeader) as Manager;
+  const others = managers.filter((manager) => manager !== leader);
+  await world.pass(20_000);
+  world.partition([[leader.nodeId], others.map(({ nodeId }) => nodeId)]);
+  await world.pass(251);
+  expect(leader.leadership.isLeader).toBe(false);
+});
+
+it('nodes whose logs rest stay healthy, and replace a silent leader when they write', async () => {
+  const { world, managers, rests } = await idle({ raft: { rests: true } });
+  expect(await rests()).toBe(true);
   for (const manager of managers) {
     expect(await world.settle(manager.healthCheck())).toMatchObject({ status: 'healthy' });
     const { rows, nodeId } = await world.settle(manager.query('GET n', { consistency: 'stale' }));

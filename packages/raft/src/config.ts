@@ -67,7 +67,7 @@ export const raftConfigSchema = z
       .boolean()
       .optional()
       .describe(
-        'Sends a heartbeat a second instead of 20 while nothing happens. A leader that is cut off then believes for up to a second longer that it leads, and is replaced up to a second later if nobody needs it.',
+        'Sends a heartbeat a second instead of 20 while nothing happens. A leader that is cut off then believes for up to a second longer that it leads, and is replaced up to a second later if nobody needs it. In a manager: until the program asks who leads, or listens to events.',
       ),
     applyEveryMs: z
       .number()

@@ -202,6 +202,11 @@ export class RaftReplica {
     if (this.core.role !== 'leader') this.#pace?.awaited();
   }
 
+  /** Ends a rest, and keeps the group from resting while this replica runs. For programs that act by who leads. */
+  stayAwake(): void {
+    if (this.#phase === 'running' && this.core.mayRest) this.#dispatch({ type: 'STAY_AWAKE' });
+  }
+
   /** Hands the leadership to another voter. Completes when that voter leads. Call it at the leader. */
   transferLeadership(
     to: string,

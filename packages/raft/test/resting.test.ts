@@ -31,6 +31,30 @@ describe('a group without work', () => {
     expect(group.node('c').core.leaderId).toBe('a');
   });
 
+  it.each(names)('wakes up at once, and for good, when %s has to stay awake', (name) => {
+    const group = new BenchCluster(names, { rests: true });
+    group.elect('a');
+    group.pass(2400);
+    group.node(name).input({ type: 'STAY_AWAKE' });
+    group.settle();
+    expect(heartbeats(group)).toBe(2 * 20);
+    group.pass(10_000);
+    expect(heartbeats(group)).toBe(2 * 20);
+  });
+
+  it.each<[string, (leader: Bench) => void]>([
+    ['its timers fire', (leader) => leader.pass(0)],
+    ['somebody writes', (leader) => void leader.propose('x')],
+  ])('does not count on a majority when its process has stood still, and %s', (_, goOn) => {
+    const group = new BenchCluster(names, { rests: true });
+    const leader = group.elect('a');
+    group.pass(2400);
+    leader.nowMs += 5000;
+    goOn(leader);
+    const heardMs = leader.core.contacts(leader.nowMs).majorityHeardMs ?? -Infinity;
+    expect(leader.nowMs - heardMs).toBeGreaterThan(3900);
+  });
+
   it('gives a leader that wakes up the time to hear from a majority', () => {
     const group = new BenchCluster(names, { rests: true });
     const leader = group.elect('a');

@@ -25,6 +25,7 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Req
       return { appliedIndex, commitIndex, standing, voters: configuration.voters };
     },
     applyAtOnce: () => raft.replica.applyAtOnce(),
+    stayAwake: () => raft.replica.stayAwake(),
     applied: (fromIndex) => raft.applied(fromIndex),
     backup: (options) => raft.backup(options),
     changeMembers: (changes, options) => raft.changeMembers(changes, options),

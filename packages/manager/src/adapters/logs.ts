@@ -180,8 +180,8 @@ export class Logs {
 
   /** A database commits each batch. The small logs do not, and others wait for what they apply. */
   #dataSettings(groupId: number): GroupSettings {
-    const given = this.#options.config.raft['applyEveryMs'] as number | undefined;
-    return { groupId, applyEveryMs: given ?? applyEveryMs };
+    const given = this.#options.config.raft as Pick<GroupSettings, 'applyEveryMs' | 'rests'>;
+    return { groupId, applyEveryMs: given.applyEveryMs ?? applyEveryMs, rests: given.rests ?? true };
   }
 
   get #wal(): WalConfigInput | undefined {

@@ -163,6 +163,7 @@ class ReplaceableLog {
       status: () => this.#current?.status() ?? noStatus,
       position: () => this.#current?.position() ?? noStatus,
       applyAtOnce: () => this.#current?.applyAtOnce(),
+      stayAwake: () => this.#current?.stayAwake(),
       applied: (fromIndex) => current().applied(fromIndex),
       backup: async (options) => current().backup(options),
       changeMembers: async (changes, options) => current().changeMembers(changes, options),

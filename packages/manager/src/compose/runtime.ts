@@ -21,7 +21,7 @@ import type { ChoiceHealth } from '../health/health-check.ts';
 import { RemovedMembers } from '../members/removed-members.ts';
 import { Introductions, orderlyEnds } from '../members/introductions.ts';
 import { join } from '../members/join.ts';
-import { Leadership } from '../members/leadership.ts';
+import { Leadership, leadershipOf, type LeadershipStatus } from '../members/leadership.ts';
 import { tagNames } from '../members/node-info.ts';
 import { MessageCodec } from '../messages/codec.ts';
 import { CallsUnderWay } from '../messages/calls-under-way.ts';
@@ -84,6 +84,7 @@ export class Runtime {
   logFailure: ClusterError | null = null;
   /** The log of this node, whether or not the node is a member; null once the node has given it up, and where there is none. */
   #log: LogComponent | null = null;
+  #isLogKeptAwake = false;
   /** The log that knows the voters: that of this node, also after it has failed. Null: the voters are not known from a log. */
   #votersLog: LogComponent | null = null;
   /** Which log counts; null where the membership cannot tell what logs the nodes have. */
@@ -133,10 +134,11 @@ export class Runtime {
     this.leadership = new Leadership(
       environment.clock,
       (what) => notices.assertOpen(what),
-      () => (notices.isOpen() ? (this.services?.components.log ?? null) : null),
+      () => this.#openLog,
       () => this.logFailure,
       () => wallClock.nowMs(),
       config.eventQueue,
+      () => this.keepLogAwake(),
     );
     this.#nodeEvents = new NodeEvents(environment, this.metrics, this.leadership);
   }
@@ -166,9 +168,24 @@ export class Runtime {
     return this.#transactions;
   }
 
+  get #openLog(): LogComponent | null {
+    return this.#notices.isOpen() ? (this.services?.components.log ?? null) : null;
+  }
+
+  /** For reports, by which nobody acts: a log that rests goes on resting. */
+  get reportedLeadership(): LeadershipStatus {
+    return leadershipOf(this.#openLog);
+  }
+
+  /** The program may act by who leads. So the log does not rest any more, unless `raft.rests` asks for that. */
+  keepLogAwake(): void {
+    this.#isLogKeptAwake = this.#environment.config.raft['rests'] === undefined;
+    if (this.#isLogKeptAwake) this.#log?.stayAwake?.();
+  }
+
   allMetrics(): AllMetrics {
     const { components } = this.services ?? {};
-    return allMetrics(this.metrics, components, this.leadership.isLeader, this.#transactions?.metrics());
+    return allMetrics(this.metrics, components, this.reportedLeadership.isLeader, this.#transactions?.metrics());
   }
 
   /** After a failure everything is closed again: whoever retries at once needs the same ports, folders and databases. */
@@ -184,6 +201,7 @@ export class Runtime {
   async #openServices(signal: AbortSignal): Promise<void> {
     const components = await this.#environment.open(signal, (error) => this.#componentFailed(error));
     this.#log = this.#votersLog = components.log;
+    if (this.#isLogKeptAwake) this.keepLogAwake();
     this.services = this.#compose(components);
     const { clock, config, shards = [] } = this.#environment;
     this.#shards = new ShardLogs({
@@ -522,6 +540,8 @@ export class Runtime {
   }
 
   #logChanged(change: LogChange): void {
+    // The log may have been replaced by another one.
+    if (this.#isLogKeptAwake) this.keepLogAwake();
     this.#updateServices();
     if (change.type === 'Failed') {
       this.logFailure = change.error;

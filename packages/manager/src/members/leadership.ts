@@ -6,10 +6,12 @@
  * for `raft.electionTimeoutMinMs` (250 ms), by its clock at the moment of the call, so also right after its process was suspended. The
  * other nodes elect no new leader earlier than that after they heard the old one, so two nodes report `isLeader` at once for no longer than
  * a message travels.
+ *
+ * That needs all heartbeats. So the log rests only until the program first asks who leads, or listens to events.
  */
 import { aborted, type CallOptions, type Clock, type ClusterError, EventHub, onAbort } from '@cluster/core';
 import { calls } from '../arguments.ts';
-import type { LogComponent, LogStatus } from '../components.ts';
+import type { LogComponent } from '../components.ts';
 import { logMissing, managerError } from '../errors.ts';
 import type { FailoverEvent, OverflowEvent, RaftRole } from '../types.ts';
 
@@ -51,7 +53,13 @@ export class Leadership {
 
   readonly #logFailure: () => ClusterError | null;
 
-  /** @param logFailure why this node has no log any more. @internal */
+  readonly #onUse: () => void;
+
+  /**
+   * @param logFailure why this node has no log any more.
+   * @param onUse called whenever the program asks who leads.
+   * @internal
+   */
   constructor(
     clock: Clock,
     assertOpen: (what: string) => void,
@@ -59,7 +67,9 @@ export class Leadership {
     logFailure: () => ClusterError | null,
     wallNow: () => number,
     eventQueue: number,
+    onUse: () => void = () => undefined,
   ) {
+    this.#onUse = onUse;
     this.#clock = clock;
     this.#assertOpen = assertOpen;
     this.#log = log;
@@ -71,8 +81,8 @@ export class Leadership {
   }
 
   status(): LeadershipStatus {
-    const status = this.#log()?.status();
-    return status === undefined ? noLog : fromLog(status);
+    this.#onUse();
+    return leadershipOf(this.#log());
   }
 
   get leaderId(): string | null {
@@ -93,6 +103,7 @@ export class Leadership {
     options: { readonly signal?: AbortSignal } = {},
   ): AsyncIterableIterator<FailoverEvent | OverflowEvent> {
     calls.check('leadership.events', {}, options);
+    this.#onUse();
     return this.#hub.subscribe(options);
   }
 
@@ -112,8 +123,9 @@ export class Leadership {
     const stopLimit = onAbort(limit, () => void events.return?.());
     try {
       let news = events.next();
-      for (let known = this.leaderId; ; known = this.leaderId) {
-        if (known !== null) return known;
+      for (;;) {
+        const { leaderId } = leadershipOf(this.#log());
+        if (leaderId !== null) return leaderId;
         const event = await this.#newsOrPause(news);
         if (event === null) continue;
         news = events.next();
@@ -160,7 +172,9 @@ const timerMsMax = 2 ** 31 - 1;
 const timeoutSignal = (timeoutMs: number): AbortSignal =>
   AbortSignal.timeout(Math.ceil(Math.min(Math.max(timeoutMs, 0), timerMsMax)));
 
-function fromLog(status: LogStatus): LeadershipStatus {
+export function leadershipOf(log: LogComponent | null): LeadershipStatus {
+  if (log === null) return noLog;
+  const status = log.status();
   const { term, role, commitIndex, appliedIndex, lastIndex, voters, isCutOff = false } = status;
   const isLeader = role === 'leader' && !isCutOff;
   const leaderId = isCutOff ? null : status.leaderId;

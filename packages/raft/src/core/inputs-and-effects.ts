@@ -70,6 +70,8 @@ export type RaftInput =
   | { readonly type: 'READ'; readonly reads: readonly ReadCall[] }
   /** More time may have passed than the clock shows, for example because the machine was suspended. */
   | { readonly type: 'CLOCK_DOUBTED' }
+  /** The group must not rest any more while this replica runs. */
+  | { readonly type: 'STAY_AWAKE' }
   /** Hand over the leadership. Its `ref` differs from those of proposals. */
   | { readonly type: 'TRANSFER'; readonly ref: number; readonly to: string; readonly timeoutMs: number }
   /** Change the members. Its `ref` differs from those of proposals. */

@@ -64,6 +64,9 @@ export class Leading {
     if (timer !== heartbeatTimer) return false;
     const { shared, replication, sending, readRounds, transfers, resting } = this.#parts;
     if (!shared.isLeader) return true;
+    // After its process stood still, the others may have elected another leader. So their silence is not excused.
+    if (resting.isResting && nowMs >= replication.silentUntilMs + shared.config.electionTimeoutMinMs)
+      resting.work(nowMs);
     const restMs = resting.goOn(out);
     if (restMs !== null) {
       replication.silentUntilMs = nowMs + restMs;
@@ -83,7 +86,7 @@ export class Leading {
   work(nowMs: number, out: Out): void {
     const { replication, resting } = this.#parts;
     if (!resting.work(nowMs)) return;
-    replication.silentUntilMs = nowMs;
+    replication.silentUntilMs = Math.min(replication.silentUntilMs, nowMs);
     this.#armHeartbeat(out);
   }
 

@@ -263,9 +263,8 @@ export class MessageHandler {
 
   /** The leader will be silent for a while. The election timeout begins after that time. */
   #rest(from: string, { round, commit, forMs }: Rest, nowMs: number, out: Out): null {
-    const { config, commitIndex } = this.#parts.shared;
-    if (config.rests !== true || commitIndex < commit || forMs > 2 * restMsMax(config.heartbeatMs))
-      return null;
+    const { config, commitIndex, mayRest } = this.#parts.shared;
+    if (!mayRest || commitIndex < commit || forMs > 2 * restMsMax(config.heartbeatMs)) return null;
     this.#isResting = true;
     this.#hearLeader(nowMs + forMs);
     return this.#answerRest(from, round, out);
@@ -280,7 +279,7 @@ export class MessageHandler {
   /** Called after every input. A node that waits for the leader does not know whether the leader still runs. */
   wakeIfNeeded(nowMs: number, out: Out): void {
     const { shared, proposals, reads } = this.#parts;
-    if (!this.#isResting || (proposals.size === 0 && !reads.isAsking)) return;
+    if (!this.#isResting || (shared.mayRest && proposals.size === 0 && !reads.isAsking)) return;
     this.#endRest(nowMs, out);
     for (const peer of shared.peers) shared.send(out, peer, { type: 'wake', term: shared.term });
   }

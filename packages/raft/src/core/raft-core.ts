@@ -148,6 +148,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   get hasFailed(): boolean {
     return this.#hasFailed;
   }
+  /** Whether this node lets its group rest. */
+  get mayRest(): boolean {
+    return this.#parts.shared.mayRest;
+  }
   /** Number of elections in which this node has stood since it started. */
   get electionsStarted(): number {
     return this.#parts.election.started;
@@ -235,6 +239,9 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       case 'CLOCK_DOUBTED':
         this.#parts.reads.doubtClock();
         return this.#parts.readRounds.doubtClock();
+      case 'STAY_AWAKE':
+        this.#parts.shared.staysAwake = true;
+        return;
       case 'TRANSFER':
         if (!this.#parts.transfers.ask(input.ref, input.to, input.timeoutMs, out)) return;
         return this.#raise({ type: 'TRANSFER_ASKED' }, nowMs, out);

@@ -3,7 +3,7 @@
  *
  * When nothing has happened for a while, the leader asks all members to `rest` until its next request. Only when all of
  * them have answered does it stop its usual heartbeats. A release that does not know the request never answers, and so
- * gets heartbeats as before. Whatever happens next ends the rest.
+ * gets heartbeats as before. So does a node that has to stay awake. Whatever happens next ends the rest.
  *
  * Silence says less about a leader that rests. So a group rests only where a broken connection tells that a process has
  * died, and a follower that needs the leader wakes the other voters. From then on they all expect heartbeats. Without a
@@ -42,6 +42,10 @@ export class Resting {
 
   constructor(shared: Shared) {
     this.#shared = shared;
+  }
+
+  get isResting(): boolean {
+    return this.#isResting;
   }
 
   get #restMs(): number {
@@ -89,10 +93,10 @@ export class Resting {
 
   /** Called after a heartbeat. @param isSettled whether all followers have everything. */
   askIfQuiet(nowMs: number, isSettled: boolean, out: RaftOut): void {
-    const { config, holdsProposals, recognition } = this.#shared;
-    const mayRest = config.rests === true && !holdsProposals && (recognition.log !== 0 || !recognition.isOn);
+    const { mayRest, holdsProposals, recognition } = this.#shared;
+    const isQuiet = isSettled && !holdsProposals && (recognition.log !== 0 || !recognition.isOn);
     const dueMs = Math.max(this.#workMs + this.#restMs, this.#askedMs + this.#pauseMs);
-    if (!mayRest || !isSettled || nowMs < dueMs) return;
+    if (!mayRest || !isQuiet || nowMs < dueMs) return;
     this.#askedMs = nowMs;
     this.#ask(out);
   }

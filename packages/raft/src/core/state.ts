@@ -66,6 +66,7 @@ export interface SharedCheckpoint {
   readonly commitIndex: number;
   readonly holdsProposals: boolean;
   readonly holdsApplying: boolean;
+  readonly staysAwake?: true;
   readonly log: LogCheckpoint;
   readonly durability: DurabilityCheckpoint;
   readonly membership: MembershipCheckpoint;
@@ -92,6 +93,8 @@ export class Shared {
   holdsProposals = false;
   /** A snapshot is being taken or installed, so no entry is applied. */
   holdsApplying = false;
+  /** Somebody at this node acts by who leads, and must learn of a change as early as possible. */
+  staysAwake = false;
   // Term or vote have changed and are not written yet. Never true between two inputs.
   #hardStateIsNew = false;
 
@@ -105,6 +108,10 @@ export class Shared {
 
   get isLeader(): boolean {
     return this.role === 'leader';
+  }
+
+  get mayRest(): boolean {
+    return this.config.rests === true && !this.staysAwake;
   }
 
   /** All nodes that get the log from a leader, without this node. */
@@ -244,6 +251,7 @@ export class Shared {
       commitIndex,
       holdsProposals,
       holdsApplying,
+      ...(this.staysAwake && { staysAwake: true }),
       log: this.log.checkpoint(),
       durability: this.durability.checkpoint(),
       membership: this.membership.checkpoint(),
@@ -260,6 +268,7 @@ export class Shared {
     this.commitIndex = from.commitIndex;
     this.holdsProposals = from.holdsProposals;
     this.holdsApplying = from.holdsApplying;
+    this.staysAwake = from.staysAwake === true;
     this.log.restore(from.log);
     this.durability.restore(from.durability);
     this.membership.restore(from.membership);
