@@ -807,7 +807,11 @@ export class PortableManager implements AsyncDisposable {
 
   async #health(): Promise<NodeHealth> {
     const expires = this.#environment.metrics.value('certificate_expires_seconds', { part: 'transport' });
-    return nodeHealth(await this.healthCheck(), this.#runtime.reportedLeadership, expires === 0 ? null : expires);
+    return nodeHealth(
+      await this.healthCheck(),
+      this.#runtime.reportedLeadership,
+      expires === 0 ? null : expires,
+    );
   }
 
   /** This node comes first: reading from itself needs no network. */

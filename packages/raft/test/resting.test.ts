@@ -23,6 +23,22 @@ describe('a group without work', () => {
     expect([leader.core.role, leader.core.currentTerm]).toEqual(['leader', 1]);
   });
 
+  it('has one timer at its leader', () => {
+    const group = new BenchCluster(names, { rests: true });
+    const leader = group.elect('a');
+    group.pass(2400);
+    expect([...leader.timers.keys()]).toEqual(['heartbeat']);
+  });
+
+  it('hands over the leadership', () => {
+    const group = new BenchCluster(names, { rests: true });
+    const leader = group.elect('a');
+    group.pass(2400);
+    leader.input({ type: 'TRANSFER', ref: 1, to: 'c', timeoutMs: 1000 });
+    group.settle();
+    expect(group.leaders.map(({ name }) => name)).toEqual(['c']);
+  });
+
   it('rests only if every member understands that: a release before it gets all heartbeats', () => {
     const group = new BenchCluster(names, { rests: true }, {}, { c: { rests: false } });
     group.elect('a');

@@ -185,7 +185,12 @@ export class Runtime {
 
   allMetrics(): AllMetrics {
     const { components } = this.services ?? {};
-    return allMetrics(this.metrics, components, this.reportedLeadership.isLeader, this.#transactions?.metrics());
+    return allMetrics(
+      this.metrics,
+      components,
+      this.reportedLeadership.isLeader,
+      this.#transactions?.metrics(),
+    );
   }
 
   /** After a failure everything is closed again: whoever retries at once needs the same ports, folders and databases. */

@@ -51,8 +51,9 @@ export class Leading {
   }
 
   end(out: Out): void {
-    const { shared, replication, registration, readRounds } = this.#parts;
+    const { shared, replication, registration, readRounds, resting } = this.#parts;
     shared.leaderId = null;
+    resting.end();
     replication.end(out);
     registration.end();
     readRounds.end();
@@ -66,7 +67,7 @@ export class Leading {
     if (!shared.isLeader) return true;
     // After its process stood still, the others may have elected another leader. So their silence is not excused.
     if (resting.isResting && nowMs >= replication.silentUntilMs + shared.config.electionTimeoutMinMs)
-      resting.work(nowMs);
+      resting.end();
     const restMs = resting.goOn(out);
     if (restMs !== null) {
       replication.silentUntilMs = nowMs + restMs;

@@ -199,6 +199,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   handle(input: RaftInput | TimerInput, nowMs: number, out: Out): void {
     this.#parts.readRounds.noteTime(nowMs);
     this.#parts.shared.recognition.noteTime(nowMs);
+    const wasResting = this.#parts.resting.isResting;
     if (input.type === 'START') this.#start(input, nowMs, out);
     else if (this.#started && !this.hasFailed) this.#dispatch(input, nowMs, out);
     if (!this.#started || this.hasFailed) return;
@@ -207,6 +208,8 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     if (this.#parts.shared.isLeader) {
       this.#parts.registration.advance(nowMs, out);
       if (isWork(input)) this.#parts.leading.work(nowMs, out);
+      if (this.#parts.resting.isResting !== wasResting)
+        this.#raise({ type: wasResting ? 'REST_ENDED' : 'REST_BEGAN' }, nowMs, out);
     }
     this.#parts.shared.recognition.committed(this.commitIndex);
     this.#adjustRole(nowMs, out);

@@ -63,9 +63,13 @@ export class Resting {
   work(nowMs: number): boolean {
     const wasResting = this.#isResting;
     this.#workMs = nowMs;
+    this.end();
+    return wasResting;
+  }
+
+  end(): void {
     this.#answered = null;
     this.#isResting = false;
-    return wasResting;
   }
 
   /** A member has agreed to the request of this round. */

@@ -46,6 +46,10 @@ export type RoleEvent =
   | { readonly type: 'TIMEOUT_NOW' }
   /** Whether a majority of the voters was heard from within an election timeout. */
   | { readonly type: 'QUORUM_COUNTED'; readonly isInContact: boolean }
+  /** All members have agreed to expect no heartbeats. */
+  | { readonly type: 'REST_BEGAN' }
+  /** There is work, or a member has not agreed again. */
+  | { readonly type: 'REST_ENDED' }
   /** The members changed, and this node has a vote now. */
   | { readonly type: 'BECAME_VOTER' }
   /**
@@ -207,7 +211,13 @@ export const roleMachine = setup({
           on: {
             QUORUM_COUNTED: { guard: 'quorumIsInContact', target: 'steady', reenter: true },
             TRANSFER_ASKED: 'transferring',
+            REST_BEGAN: 'resting',
           },
+        },
+        resting: {
+          description:
+            'Has no work, and sends no heartbeats. It need not count its contacts, because the rest goes on only while all members answer (in addition to thesis 6.2).',
+          on: { REST_ENDED: 'steady', TRANSFER_ASKED: 'transferring' },
         },
         transferring: {
           description:

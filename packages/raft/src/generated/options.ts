@@ -23,7 +23,7 @@ export type RaftConfigInput = {
   preVote?: RaftConfigInputValues['preVote'];
   /** A leader that reaches no majority steps down, and voters that hear from a leader refuse to vote. Default `true`. */
   checkQuorum?: RaftConfigInputValues['checkQuorum'];
-  /** Sends a heartbeat a second instead of 20 while nothing happens. A leader that is cut off then believes for up to a second longer that it leads, and is replaced up to a second later if nobody needs it. */
+  /** Sends a heartbeat a second instead of 20 while nothing happens. A leader that is cut off then believes for up to a second longer that it leads, and is replaced up to a second later if nobody needs it. In a manager: until the program asks who leads, or listens to events. */
   rests?: RaftConfigInputValues['rests'];
   /** While writes keep coming, a follower at which nobody waits applies them only this often, in larger batches. Left out: at once; in a manager, 10. For a state machine that commits each batch to a database. 0 to 1000 ms. */
   applyEveryMs?: RaftConfigInputValues['applyEveryMs'];
