@@ -11,6 +11,7 @@ import { empty, type OutgoingFrame } from './peer/outgoing.ts';
 import type { PeerSession } from './peer/session.ts';
 import type { Place, SecureStream } from './ports.ts';
 import { TrafficCounters } from './traffic.ts';
+import { wideZero } from './wide-zero.ts';
 import {
   encodeFrame,
   frameTypes,
@@ -128,10 +129,10 @@ export class Connection implements FrameSink {
   /** A frame that was taken from the queue but did not fit into the last write. */
   #postponed: OutgoingFrame | null = null;
   /** Bytes given to the stream, now and when `releaseUnused` was called last. */
-  #written = 0;
-  #writtenBefore = 0;
+  #written = wideZero;
+  #writtenBefore = wideZero;
   /** Bytes in both directions at that time. */
-  #trafficBefore = 0;
+  #trafficBefore = wideZero;
   readonly #pool: BlockPool;
   /** The block in which small frames are copied together. */
   #gathering: Block | null = null;

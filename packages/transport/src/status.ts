@@ -151,7 +151,7 @@ export function channelStatus(peer: Peer): ChannelStatus {
     requestsFailed: inbound.counts.failed,
     windowUsedBytes: Object.fromEntries(used) as Record<Priority, number>,
     windowBytes: peerLimits.streamWindowBytes,
-    acknowledgedBytes: session.unacknowledged.acknowledgedBytes,
+    acknowledgedBytes: session.unacknowledged.acknowledgedBytes + 0,
     inFlightBytes: session.unacknowledged.bytes,
     inFlightBytesMax: inFlight.boundBytes,
     // Who only reads has measured it for its streams.

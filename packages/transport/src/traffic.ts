@@ -1,3 +1,5 @@
+import { wideZero } from './wide-zero.ts';
+
 /**
  * How much was sent and received over a connection, or to and from a peer. Counted once for each read and write, and
  * not for each message.
@@ -16,8 +18,8 @@ export interface Counts {
 export class TrafficCounters implements Counts {
   framesSent = 0;
   framesReceived = 0;
-  bytesSent = 0;
-  bytesReceived = 0;
+  bytesSent = wideZero;
+  bytesReceived = wideZero;
   lastSentMs: number | null = null;
   lastReceivedMs: number | null = null;
 
@@ -37,7 +39,8 @@ export class TrafficCounters implements Counts {
 
   /** A copy of the current numbers. */
   counts(): Counts {
-    const { framesSent, framesReceived, bytesSent, bytesReceived, lastSentMs, lastReceivedMs } = this;
+    const { framesSent, framesReceived, lastSentMs, lastReceivedMs } = this;
+    const [bytesSent, bytesReceived] = [this.bytesSent + 0, this.bytesReceived + 0];
     return { framesSent, framesReceived, bytesSent, bytesReceived, lastSentMs, lastReceivedMs };
   }
 }

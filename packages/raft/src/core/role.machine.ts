@@ -216,7 +216,7 @@ export const roleMachine = setup({
         },
         resting: {
           description:
-            'Has no work, and sends no heartbeats. It need not count its contacts, because the rest goes on only while all members answer (in addition to thesis 6.2).',
+            'Has no work, and sends no heartbeats. It need not count its contacts (thesis 6.2), because the rest goes on only while all members answer.',
           on: { REST_ENDED: 'steady', TRANSFER_ASKED: 'transferring' },
         },
         transferring: {

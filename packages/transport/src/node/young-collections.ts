@@ -54,7 +54,7 @@ export class YoungCollections {
 
   #watch(bytes: number): void {
     if (this.#sinceFull === null) this.#collector.afterFull(() => this.#sawFull());
-    this.#sinceFull = (this.#sinceFull ?? 0) + bytes;
+    this.#sinceFull = Math.min((this.#sinceFull ?? 0) + bytes, 2 * betweenBytes.max);
   }
 
   #sawFull(): void {

@@ -6,7 +6,7 @@
  * Both sides count running totals modulo 2^32, and the receiver announces how much it has consumed. So an announcement
  * may be lost or repeated without harm (like MAX_DATA of QUIC, RFC 9000 section 4).
  */
-import { after, ahead } from '../wire/sequence.ts';
+import { ahead } from '../wire/sequence.ts';
 
 export interface Windows {
   readonly streamWindowBytes: number;
@@ -18,11 +18,11 @@ export const messageOverheadBytes = 256;
 
 const priorityCount = 4;
 
-/** Running totals by priority of what was charged and what was consumed. */
+/** Running totals by priority of what was charged and what was consumed. They are signed, so that V8 keeps them as small integers. */
 class Credit {
   windows: Windows;
-  protected readonly charged = new Uint32Array(priorityCount);
-  protected readonly consumed = new Uint32Array(priorityCount);
+  protected readonly charged = new Int32Array(priorityCount);
+  protected readonly consumed = new Int32Array(priorityCount);
   /** Charged and not consumed, of all but Critical. */
   #total = 0;
 
@@ -47,12 +47,12 @@ class Credit {
   }
 
   charge(priority: number, cost: number): void {
-    this.charged[priority] = after(this.charged[priority] as number, cost);
+    this.charged[priority] = ((this.charged[priority] as number) + cost) | 0;
     if (priority > 0) this.#total += cost;
   }
 
   consume(priority: number, cost: number): void {
-    this.consumed[priority] = after(this.consumed[priority] as number, cost);
+    this.consumed[priority] = ((this.consumed[priority] as number) + cost) | 0;
     if (priority > 0) this.#total -= cost;
   }
 }
@@ -72,7 +72,7 @@ export class SendCredit extends Credit {
 export class ReceiveCredit extends Credit {
   /** So much was consumed since the last announcement that the peer may be unable to send more. */
   isUrgent = false;
-  readonly #announced = new Uint32Array(priorityCount);
+  readonly #announced = new Int32Array(priorityCount);
   /** Priorities whose total has to be announced, as bits. */
   #unannounced = 0;
 

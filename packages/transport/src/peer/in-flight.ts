@@ -16,6 +16,7 @@
  * Rejected alternatives: windows that only grow (as at QUIC's receivers), because after one good moment they allow a
  * long queue for ever; and measuring round trips with pings alone, because those are sent only while nothing else is.
  */
+import { wideZero } from '../wide-zero.ts';
 import { ahead } from '../wire/sequence.ts';
 
 export interface InFlightLimits {
@@ -28,29 +29,27 @@ const roundsRemembered = 4;
 const roundTripValidMs = 10_000;
 /** The shortest time that clocks can measure. */
 const elapsedMsMin = 0.05;
-/** Zero, for fields that will hold fractions. When a field of integers gets its first fraction, V8 compiles all that sends again. */
-const fractional = -0;
 
 export class InFlight {
   readonly #limits: InFlightLimits;
   /** A frame that begins below it may end beyond it. */
   boundBytes: number;
   /** Bytes a millisecond: the highest rate of these rounds, and of the `roundsRemembered` before them. */
-  #rate = fractional;
-  #rateBefore = fractional;
+  #rate = wideZero;
+  #rateBefore = wideZero;
   #rounds = 0;
   #roundTripMs = Infinity;
-  #roundTripAtMs = fractional;
+  #roundTripAtMs = wideZero;
   /** The shortest round trip is too old: the bound is at its minimum until a new one has been measured. */
   #isStale = false;
   /** The bound has held something back since the frame was marked. */
   #hasHeldBack = false;
-  #acknowledgedMs = fractional;
+  #acknowledgedMs = wideZero;
   #isMarked = false;
   #marked = 0;
-  #markedMs = fractional;
-  #acknowledgedAtMark = 0;
-  #acknowledgedAtMarkMs = fractional;
+  #markedMs = wideZero;
+  #acknowledgedAtMark = wideZero;
+  #acknowledgedAtMarkMs = wideZero;
 
   constructor(limits: InFlightLimits) {
     this.#limits = limits;

@@ -7,6 +7,7 @@
  * again (`backoffMinMs`, `backoffMaxMs`).
  */
 import { Fifo } from '../fifo.ts';
+import { wideZero } from '../wide-zero.ts';
 import { frameTypes, headerBytes } from '../wire/frame.ts';
 import { after, ahead } from '../wire/sequence.ts';
 import { type OutgoingFrame, postsIn } from './outgoing.ts';
@@ -26,7 +27,7 @@ export class UnacknowledgedFrames {
   /** How many messages the frames hold. */
   messages = 0;
   /** Since the session began. */
-  acknowledgedBytes = 0;
+  acknowledgedBytes = wideZero;
   /** How many one-way messages were given up since the session last set this to 0. */
   givenUpPosts = 0;
   readonly #limits: ResendLimits;

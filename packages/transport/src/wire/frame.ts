@@ -117,13 +117,18 @@ export function writeHeader(
   into[at + 15] = sequence;
 }
 
+const readI32 = (bytes: Uint8Array, at: number): number =>
+  ((bytes[at] as number) << 24) |
+  ((bytes[at + 1] as number) << 16) |
+  ((bytes[at + 2] as number) << 8) |
+  (bytes[at + 3] as number);
+
 /** Reads four bytes. The caller has checked that they exist. */
-export const readU32 = (bytes: Uint8Array, at: number): number =>
-  (((bytes[at] as number) << 24) |
-    ((bytes[at + 1] as number) << 16) |
-    ((bytes[at + 2] as number) << 8) |
-    (bytes[at + 3] as number)) >>>
-  0;
+export const readU32 = (bytes: Uint8Array, at: number): number => readI32(bytes, at) >>> 0;
+
+/** Reads the number of the frame whose header begins at `at`. In CREDIT it is a total of flow control, which is signed. */
+export const readSequence = (header: Uint8Array, at: number): number =>
+  header[at + 4] === frameTypes.credit ? readI32(header, at + 12) : readU32(header, at + 12);
 
 /** Reads a frame that begins at `at`. @returns where it ends: behind the end of the bytes if it is not whole. */
 export function readFrame(bytes: Uint8Array, at: number, into: IncomingFrame): number {

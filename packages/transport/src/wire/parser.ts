@@ -3,7 +3,7 @@
  * chunks is copied, into a buffer whose length was checked first. Bad bytes do not throw: the parser stops and returns
  * the reason.
  */
-import { flagBits, type FrameType, headerBytes, isFrameType, readU32 } from './frame.ts';
+import { flagBits, type FrameType, headerBytes, isFrameType, readSequence, readU32 } from './frame.ts';
 import { type Allocate, zeroed } from '../buffers.ts';
 
 /** Gets each frame, in order. */
@@ -112,7 +112,7 @@ export class FrameParser {
       header[5] as number,
       ((header[6] as number) << 8) | (header[7] as number),
       readU32(header, 8),
-      readU32(header, 12),
+      readSequence(header, 0),
       length,
     );
     return place ?? null;
@@ -136,7 +136,7 @@ export class FrameParser {
       header[from + 5] as number,
       ((header[from + 6] as number) << 8) | (header[from + 7] as number),
       readU32(header, from + 8),
-      readU32(header, from + 12),
+      readSequence(header, from),
       payload,
     );
     if (!continues) this.#stopped = true;
