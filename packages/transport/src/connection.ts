@@ -3,7 +3,7 @@
  * buffer each, because TLS would join several buffers anyway. While the socket holds enough bytes nothing more is
  * written, because no frame can overtake those in the socket.
  */
-import { type Block, BlockPool, ReadBuffer, smallBlockBytes, zeroed } from './buffers.ts';
+import { type Block, BlockPool, largeBlockBytes, ReadBuffer, smallBlockBytes, zeroed } from './buffers.ts';
 import type { LocalNode } from './local-node.ts';
 import { batchBytesMax } from './peer/batch.ts';
 import { controlFlood, type Refusal, type Violation } from './peer/lifecycle/refusal.ts';
@@ -30,6 +30,8 @@ import { type FrameFault, FrameParser, type FrameSink } from './wire/parser.ts';
 const roomMin = 8208;
 /** How many bytes may wait in the socket. */
 export const socketBytesMax = 131_072;
+/** The same on a path that delivers so much within `inFlightDelayMs`. Fewer and larger writes save a fifth of the sender's time. */
+const fastSocketBytesMax = 2 * largeBlockBytes;
 /** At least this many consecutive bytes in a block are written directly from there. Fewer are copied together first. */
 const inPlaceBytesMin = 32_768;
 /** What one TLS record holds at most (RFC 8446, 5.1). */
@@ -349,15 +351,16 @@ export class Connection implements FrameSink {
     const { stream } = this;
     let written = 0;
     if (stream === null) return 0;
+    const isFast = stream.unsentBytes !== undefined && this.session?.inFlight.delivers(fastSocketBytesMax);
     while (this.#isWritable()) {
-      const room = socketBytesMax - (stream.unsentBytes ?? 0);
+      const room = (isFast === true ? fastSocketBytesMax : socketBytesMax) - (stream.unsentBytes ?? 0);
       const control = this.#remainder === null ? this.#control.shift() : undefined;
       const bytes = control ?? this.#cut(this.#nextSpan(room, nowMs), room);
       if (bytes === null) break;
       if (control !== undefined) this.#written += control.length;
       written += bytes.length;
       this.#writes++;
-      if (!stream.write(bytes)) this.#isBlocked = true;
+      if (!stream.write(bytes)) this.#isBlocked = isFast !== true || room - bytes.length < recordBytes;
     }
     return written;
   }

@@ -6,12 +6,12 @@ import { CallTable } from '../src/peer/call-table.ts';
 import { type Deadline, DeadlineWheel } from '../src/peer/deadlines.ts';
 import { Fifo } from '../src/fifo.ts';
 import type { OutgoingFrame, FrameListener } from '../src/peer/outgoing.ts';
-import { SendCredit } from '../src/peer/flow-control.ts';
+import { ReceiveCredit, SendCredit } from '../src/peer/flow-control.ts';
 import { SendQueue } from '../src/peer/send-queue.ts';
 import { after, ahead } from '../src/wire/sequence.ts';
 import { UnacknowledgedFrames } from '../src/peer/unacknowledged.ts';
 import { PayloadPool } from '../src/buffers.ts';
-import { flagBits, frameTypes } from '../src/wire/frame.ts';
+import { encodeFrame, flagBits, frameTypes, readSequence } from '../src/wire/frame.ts';
 
 const item = (priority: number, size = 10, waiter: FrameListener | null = null): OutgoingFrame => ({
   type: frameTypes.message,
@@ -40,6 +40,24 @@ describe('sequence numbers', () => {
     expect(ahead(1, 0xffff_ffff)).toBe(2);
     expect(ahead(0xffff_ffff, 1)).toBe(-2);
     expect(after(0xffff_ffff)).toBe(0);
+  });
+});
+
+describe('the totals of flow control', () => {
+  it('go beyond 4 GiB, with the same bytes on the wire as in earlier releases', () => {
+    const [sender, receiver] = [new SendCredit(open), new ReceiveCredit(open)];
+    const cost = 400_000_001;
+    for (let total = cost; total < 3 * 2 ** 32; total += cost) {
+      sender.charge(2, cost);
+      expect([sender.allows(2, cost), receiver.accept(2, cost)]).toEqual([false, true]);
+      receiver.consume(2, cost);
+      receiver.announce((priority, consumed) => {
+        const frame = encodeFrame(frameTypes.credit, undefined, 0, consumed);
+        expect(new DataView(frame.buffer).getUint32(12)).toBe(total % 2 ** 32);
+        expect(sender.announced(priority, readSequence(frame, 0))).toBe(true);
+      });
+      expect([sender.used(2), receiver.used(2)]).toEqual([0, 0]);
+    }
   });
 });
 

@@ -278,6 +278,11 @@ export class MemoryNetwork {
     return this.#pairs.filter((stream) => !stream.closed).length / 2;
   }
 
+  /** The most that waits in any socket. */
+  get unsentBytes(): number {
+    return Math.max(...this.#pairs.map(({ unsentBytes }) => unsentBytes));
+  }
+
   /** Breaks every connection. */
   cutAll(): void {
     for (const stream of this.#pairs) stream.cut();

@@ -37,6 +37,7 @@ export class InFlight {
   /** Bytes a millisecond: the highest rate of these rounds, and of the `roundsRemembered` before them. */
   #rate = wideZero;
   #rateBefore = wideZero;
+  #lastRate = wideZero;
   #rounds = 0;
   #roundTripMs = Infinity;
   #roundTripAtMs = wideZero;
@@ -64,6 +65,15 @@ export class InFlight {
   /** The shortest lately; null: none has been measured. */
   get roundTripMs(): number | null {
     return this.#roundTripMs === Infinity ? null : this.#roundTripMs;
+  }
+
+  /**
+   * Whether the path delivers so many bytes within `inFlightDelayMs`. The bound then allows them anyway. A high rate is remembered as long as the
+   * bound holds nothing back, so the last round must not have been much slower.
+   */
+  delivers(bytes: number): boolean {
+    const rate = Math.min(Math.max(this.#rate, this.#rateBefore), 4 * this.#lastRate);
+    return !this.#isStale && rate * this.#limits.inFlightDelayMs >= bytes;
   }
 
   heldBack(): void {
@@ -110,6 +120,7 @@ export class InFlight {
    * delivered more.
    */
   #sampleRate(rate: number): void {
+    this.#lastRate = rate;
     this.#rate = Math.max(this.#rate, rate);
     if (!this.#hasHeldBack || ++this.#rounds < roundsRemembered) return;
     this.#rounds = 0;
