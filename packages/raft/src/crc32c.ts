@@ -1,25 +1,24 @@
 /**
  * CRC-32C (Castagnoli, as in iSCSI, RFC 3720), the checksum of the log's frames.
  *
- * Slicing-by-8 (Kounavis and Berry, Intel, 2005): eight tables let one step process eight bytes.
+ * Slicing-by-16 (after Kounavis and Berry, Intel, 2005): sixteen tables let one step process sixteen bytes.
  */
 const polynomial = 0x82f63b78;
+const slices = 16;
 
-const tables: readonly Uint32Array[] = makeTables();
-
-function makeTables(): Uint32Array[] {
-  const first = new Uint32Array(256);
+/** The tables in a row. That of slice n has the checksum of each byte with n zeros behind it. */
+function makeTables(): Int32Array {
+  const tables = new Int32Array(slices * 256);
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ polynomial : crc >>> 1;
-    first[byte] = crc;
+    tables[byte] = crc;
   }
-  const made = [first];
-  for (let slice = 1; slice < 8; slice++) {
-    const before = made[slice - 1] as Uint32Array;
-    made.push(before.map((crc) => (crc >>> 8) ^ (first[crc & 255] as number)));
+  for (let at = 256; at < tables.length; at++) {
+    const before = tables[at - 256] as number;
+    tables[at] = (before >>> 8) ^ (tables[before & 255] as number);
   }
-  return made;
+  return tables;
 }
 
 // Bytes are read four at a time if the machine is little-endian, as the checksum is, and if there are enough bytes to
@@ -27,47 +26,40 @@ function makeTables(): Uint32Array[] {
 const isLittleEndian = new Uint8Array(new Uint32Array([1]).buffer)[0] === 1;
 const longBytes = 64;
 
-const [t0, t1, t2, t3, t4, t5, t6, t7] = tables as [
-  Uint32Array,
-  Uint32Array,
-  Uint32Array,
-  Uint32Array,
-  Uint32Array,
-  Uint32Array,
-  Uint32Array,
-  Uint32Array,
-];
-
 /**
  * The checksum of the bytes in [from, to).
  *
  * @param seed the checksum of the bytes before them, to continue from.
  */
-export function crc32c(bytes: Uint8Array, seed = 0, from = 0, to = bytes.length): number {
-  let crc = ~seed;
-  let at = from;
-  // The index into a table is always one byte, and the loops stay within the bytes. So the type assertions are safe,
-  // and cost nothing at run time.
-  if (isLittleEndian && to - from >= longBytes) {
-    for (; (bytes.byteOffset + at) % 4 !== 0; at++)
-      crc = (crc >>> 8) ^ (t0[(crc ^ (bytes[at] as number)) & 255] as number);
-    const words = new Uint32Array(bytes.buffer, bytes.byteOffset + at, (to - at) >>> 2);
-    const end = words.length - (words.length % 2);
-    for (let word = 0; word < end; word += 2) {
-      crc ^= words[word] as number;
-      const next = words[word + 1] as number;
+export const crc32c: (bytes: Uint8Array, seed?: number, from?: number, to?: number) => number = (() => {
+  // Within a function, these are constants for V8 also in a bundle. It then checks no bounds of the tables.
+  const tables = makeTables();
+  const ofByte = (slice: number, byte: number): number => tables[slice * 256 + (byte & 255)] as number;
+  const ofWord = (slice: number, word: number): number =>
+    ofByte(slice + 3, word) ^
+    ofByte(slice + 2, word >> 8) ^
+    ofByte(slice + 1, word >> 16) ^
+    ofByte(slice, word >> 24);
+  const ofBytes = (start: number, bytes: Uint8Array, from: number, to: number): number => {
+    let crc = start;
+    for (let at = from; at < to; at++) crc = (crc >>> 8) ^ ofByte(0, crc ^ (bytes[at] as number));
+    return crc;
+  };
+  const ofWords = (start: number, words: Int32Array): number => {
+    let crc = start;
+    for (let at = 0; at < words.length; at += 4)
       crc =
-        (t7[crc & 255] as number) ^
-        (t6[(crc >>> 8) & 255] as number) ^
-        (t5[(crc >>> 16) & 255] as number) ^
-        (t4[crc >>> 24] as number) ^
-        (t3[next & 255] as number) ^
-        (t2[(next >>> 8) & 255] as number) ^
-        (t1[(next >>> 16) & 255] as number) ^
-        (t0[next >>> 24] as number);
-    }
-    at += end * 4;
-  }
-  for (; at < to; at++) crc = (crc >>> 8) ^ (t0[(crc ^ (bytes[at] as number)) & 255] as number);
-  return ~crc >>> 0;
-}
+        ofWord(0, words[at + 3] as number) ^
+        ofWord(4, words[at + 2] as number) ^
+        ofWord(8, words[at + 1] as number) ^
+        ofWord(12, crc ^ (words[at] as number));
+    return crc;
+  };
+  return (bytes, seed = 0, from = 0, to = bytes.length) => {
+    if (!isLittleEndian || to - from < longBytes) return ~ofBytes(~seed, bytes, from, to) >>> 0;
+    const aligned = from + (-(bytes.byteOffset + from) & 3);
+    const end = to - ((to - aligned) % slices);
+    const words = new Int32Array(bytes.buffer, bytes.byteOffset + aligned, (end - aligned) / 4);
+    return ~ofBytes(ofWords(ofBytes(~seed, bytes, from, aligned), words), bytes, end, to) >>> 0;
+  };
+})();
