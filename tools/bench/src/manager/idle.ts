@@ -1,4 +1,4 @@
-/** What a node of three takes while nothing happens: with all defaults, and with a log that rests. */
+/** What a node of three takes while nothing happens: with all defaults, and with a log that does not rest. */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -48,7 +48,7 @@ export function idleRows(
       serverNames.map((id) => place.start(id, program, [], { core: null }));
     const managers = async (name: string, rests: boolean): Promise<readonly Remote[]> => {
       await mkdir(outdir(name));
-      return startManagers(three(node), name, outdir(name), rests ? { raft: { rests } } : {});
+      return startManagers(three(node), name, outdir(name), rests ? {} : { raft: { rests } });
     };
     const identities = await issueServers();
     const heartbeats = async (everyMs: number): Promise<readonly Remote[]> => {
@@ -58,8 +58,8 @@ export function idleRows(
       return [first, ...others];
     };
     const clusters = {
-      'idle node': [await managers('usual', false), await heartbeats(50)],
-      'idle node, rests': [await managers('rests', true), await heartbeats(1000)],
+      'idle node': [await managers('usual', true), await heartbeats(1000)],
+      'idle node, no rest': [await managers('awake', false), await heartbeats(50)],
     } as const;
     say(`idle nodes, ${((settlingRuns + rounds) * runMs) / 1000} s`);
     await sleep(settlingRuns * runMs);
