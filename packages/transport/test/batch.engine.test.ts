@@ -48,7 +48,7 @@ describe('small messages of one turn', () => {
   it('share a frame, and have frames of their own for a peer of an older release', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b');
-    const { heard } = stranger(world, { capabilities: ['batch'] });
+    const { heard } = stranger(world, { capabilities: ['batches'] });
     postTo(b, 3);
     world.run(50);
     expect(heard.splice(0).slice(1)).toEqual(['batch 60']);
@@ -133,13 +133,14 @@ describe('a frame of messages', () => {
     ['of another priority', batch(0, inner(frameTypes.message, 1))],
     ['with a message that is longer', batch(0, inner(frameTypes.message, 0, 5))],
     ['without any', batch(0)],
-    ['that is too long', batch(0, ...Array.from({ length: 201 }, () => inner(frameTypes.message)))],
+    ['that is too long', batch(0, ...Array.from({ length: 801 }, () => inner(frameTypes.message)))],
+    ['with a large message', batch(0, encodeFrame(frameTypes.message, new Uint8Array(1025), 0, 0, type))],
     ['with half a header', batch(0, inner(frameTypes.message).subarray(0, 10))],
   ])('%s ends its connection', (_what, frame) => {
     const world = new EngineWorld(1);
     const b = world.boot('b');
     b.engine.handle(type, (_bytes, _context, answer) => answer({ ok: true, value: undefined }));
-    stranger(world, { capabilities: ['batch'] }).say(frame);
+    stranger(world, { capabilities: ['batches'] }).say(frame);
     world.run(50);
     expect(b.metrics.value('frames_rejected', { reason: 'batch' })).toBe(1);
   });

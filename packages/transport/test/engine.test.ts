@@ -792,7 +792,7 @@ describe('the control core', () => {
       ...a.engine.config,
       seed: 1,
       bootId: 'boot-1',
-      capabilities: ['stop', 'batch', 'deflate', 'bulk'],
+      capabilities: ['stop', 'batches', 'deflate', 'bulk'],
       limits: a.engine.limits,
       lingerMs: 1000,
       yieldTimeoutMs: 1000,

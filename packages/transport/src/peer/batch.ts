@@ -1,19 +1,19 @@
 /**
  * Small messages that are queued in one turn of the event loop share a frame, a BATCH. So both sides number, queue, acknowledge and count one frame
- * instead of a dozen. Its payload is a row of frames without numbers, all of one type: one-way messages, requests or answers.
+ * instead of dozens. Its payload is a row of frames without numbers, all of one type: one-way messages, requests or answers.
  *
- * Only peers with the capability `batch` get such frames.
+ * Only peers with the capability `batches` get such frames.
  */
 import { flagBits, frameTypes, type FrameType, headerBytes, readU32, writeHeader } from '../wire/frame.ts';
-import { type FrameListener, newFrame, type OutgoingFrame } from './outgoing.ts';
+import { type FrameListener, newFrame, type OutgoingFrame, priorityIndex } from './outgoing.ts';
 
-/**
- * More would gain little. A batch is smaller than the buffers of `PayloadPool`: otherwise a handler that only borrows its bytes would give back those of
- * all messages in it.
- */
-export const batchBytesMax = 4000;
-const messagesMax = 32;
-const messageBytesMax = 1024;
+/** About one record of TLS. More would gain nothing. */
+export const batchBytesMax = 16_000;
+/** Critical frames may exceed the bound of bytes in flight, so they stay small. */
+const criticalBytesMax = 4000;
+const messagesMax = 64;
+/** Less than the buffers of `PayloadPool`: otherwise a handler that only borrows its bytes would give back those of all messages in the batch. */
+export const batchedBytesMax = 1024;
 const flagsMask = ~(flagBits.priority | flagBits.traced);
 
 /** What a batch holds, by its type id. */
@@ -25,7 +25,7 @@ export const batchedTypes: readonly FrameType[] = [
 
 /** Whether a message can share its frame with others. */
 export const isBatchable = (type: FrameType, flags: number, length: number): boolean =>
-  length <= messageBytesMax &&
+  length <= batchedBytesMax &&
   (flags & flagsMask) === 0 &&
   (type === frameTypes.message || type === frameTypes.request || type === frameTypes.response);
 
@@ -68,7 +68,8 @@ export class OpenBatch {
     this.#frame = frame;
     this.#type = type;
     this.#priority = flags & flagBits.priority;
-    this.#bytesLeft = Math.min(Math.min(bytesLeft, batchBytesMax - length) - headerBytes, block?.room ?? 0);
+    const bytesMax = this.#priority === priorityIndex.Critical ? criticalBytesMax : batchBytesMax;
+    this.#bytesLeft = Math.min(Math.min(bytesLeft, bytesMax - length) - headerBytes, block?.room ?? 0);
     this.#messagesLeft = Math.min(messagesLeft, messagesMax - 1);
   }
 
@@ -89,7 +90,7 @@ export class OpenBatch {
     const { length } = payload;
     if (frame === null || frame.attempts > 0 || frame.block === null) return null;
     if (type !== this.#type || (flags & ~flagBits.traced) !== this.#priority) return null;
-    if (length > messageBytesMax || headerBytes + length > this.#bytesLeft || this.#messagesLeft <= 0)
+    if (length > batchedBytesMax || headerBytes + length > this.#bytesLeft || this.#messagesLeft <= 0)
       return null;
     if (frame.messages++ === 1) turnIntoBatch(frame);
     const end = frame.from + frame.length;

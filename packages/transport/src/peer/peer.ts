@@ -21,7 +21,7 @@ import { after } from '../wire/sequence.ts';
 import { traceBytes } from '../wire/trace-context.ts';
 import type { WriteScheduler } from '../write-scheduler.ts';
 import { Assembly, ignored } from './assembly.ts';
-import { batchBytesMax, batchedTypes } from './batch.ts';
+import { batchBytesMax, batchedBytesMax, batchedTypes } from './batch.ts';
 import { CallTable } from './call-table.ts';
 import { Call, type CallPlan } from './calls.ts';
 import { messageOverheadBytes } from './flow-control.ts';
@@ -86,7 +86,9 @@ export class Peer implements ConnectedPeer {
   #pinged = 0;
   #ackTimer: TimerHandle | null = null;
   /** When the peer had last been heard from as that timer was set. */
-  #ackTimerSetMs = 0;
+  #ackTimerSetMs = -Infinity;
+  /** That timer was set soon after the one before. */
+  #isAckTimerBusy = false;
   /** The message of a batch that is being handled. */
   readonly #inner: IncomingFrame = {
     type: frameTypes.message,
@@ -339,6 +341,7 @@ export class Peer implements ConnectedPeer {
   /** Acknowledges, or announces room, within `ackDelayMs` unless something is sent anyway. */
   #acknowledgeLater({ lastHeardMs }: Connection): void {
     if (this.#ackTimer !== null) return;
+    this.#isAckTimerBusy = lastHeardMs - this.#ackTimerSetMs < 2 * this.#local.config.ackDelayMs;
     this.#ackTimerSetMs = lastHeardMs;
     this.#ackTimer = this.#local.clock.setTimer(this.#local.config.ackDelayMs, () => {
       this.#ackTimer = null;
@@ -348,12 +351,13 @@ export class Peer implements ConnectedPeer {
   }
 
   /**
-   * Once the acknowledgement has left with other data, its timer would wake the process for nothing. A young timer stays:
-   * under load it would be set anew for each message.
+   * Once the acknowledgement has left with other data, its timer would wake the process for nothing. Under load a young
+   * timer stays, because it would be set anew for each message.
    */
   #dropAckTimer(): void {
     if (this.#ackTimer === null || this.connection === null || this.session.owesAck) return;
-    if (this.connection.lastHeardMs - this.#ackTimerSetMs < this.#local.config.ackDelayMs / 4) return;
+    const ageMs = this.connection.lastHeardMs - this.#ackTimerSetMs;
+    if (this.#isAckTimerBusy && ageMs < this.#local.config.ackDelayMs / 4) return;
     this.#ackTimer.cancel();
     this.#ackTimer = null;
   }
@@ -438,7 +442,7 @@ export class Peer implements ConnectedPeer {
       }
       at = readFrame(bytes, at, frame);
       const isWithdrawn = type === frameTypes.request && frame.type === frameTypes.cancel;
-      const isFit = frame.type === type || isWithdrawn;
+      const isFit = (frame.type === type || isWithdrawn) && frame.payload.length <= batchedBytesMax;
       if (at > bytes.length || !isFit || (frame.flags & ~flagBits.traced) !== priority) return badBatch;
       const problem = isWithdrawn
         ? this.#withdrawn(priority, frame)

@@ -97,7 +97,7 @@ export const bulkCapability = 'bulk';
 export const deflateCapability = 'deflate';
 
 /** The peer takes frames that hold several messages. */
-export const batchCapability = 'batch';
+export const batchCapability = 'batches';
 /** A capability in HELLO: its sender understands that nobody reads a stream any more. */
 export const stopCapability = 'stop';
 
