@@ -252,6 +252,8 @@ export interface LogComponent {
   applyAtOnce?(): void;
   /** Keeps the log from resting, so that a change of its leader is known as early as possible. */
   stayAwake?(): void;
+  /** How much later this node may notice that it is cut off, because the log rests. */
+  restMs?(): number;
   /**
    * The commands that were applied from this index on, as many as are available and fit into an answer. `nextIndex`: where to continue.
    * @throws ClusterError `RAFT_CHANGES_GONE` when the log begins later.

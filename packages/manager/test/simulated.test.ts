@@ -216,6 +216,32 @@ it('reports and probes let the log rest, and `raft.rests` decides where it is gi
   expect(await always.rests()).toBe(true);
 });
 
+it.each<[string, ManagerConfigInput]>([
+  [
+    'heartbeats are rare',
+    { raft: { heartbeatMs: 200, electionTimeoutMinMs: 1000, electionTimeoutMaxMs: 2000 } },
+  ],
+  ['stale reads must be young', { maxStalenessMs: 500 }],
+])('the log does not rest where %s', async (_, config) => {
+  expect(await (await idle(config)).rests()).toBe(false);
+});
+
+it('a follower that is cut off during a rest serves stale reads no longer than without a rest', async () => {
+  for (const afterMs of [0, 350, 700]) {
+    const { world, managers } = await idle();
+    await world.pass(4000 + afterMs);
+    const { leaderId } = await world.settle(managers[0].status());
+    const cut = managers.find(({ nodeId }) => nodeId !== leaderId) as Manager;
+    world.partition([[cut.nodeId], voters.filter((id) => id !== cut.nodeId)]);
+    await world.pass(9000);
+    expect(await world.settle(cut.read('GET n', { consistency: 'stale' }))).toMatchObject({ rows: [[1]] });
+    // The default of 10 s, and the longest election timeout.
+    await world.pass(1500);
+    const refused = await rejection(world.settle(cut.read('GET n', { consistency: 'stale' })));
+    expect(refused).toMatchObject({ code: 'MANAGER_REPLICA_BEHIND' });
+  }
+});
+
 it('a leader that has been asked once knows that it is cut off before anybody else leads', async () => {
   const { world, managers } = await idle();
   await world.pass(4000);

@@ -204,7 +204,7 @@ export class RaftReplica {
 
   /** Ends a rest, and keeps the group from resting while this replica runs. For programs that act by who leads. */
   stayAwake(): void {
-    if (this.#phase === 'running' && this.core.mayRest) this.#dispatch({ type: 'STAY_AWAKE' });
+    if (this.#phase === 'running' && this.core.restMs > 0) this.#dispatch({ type: 'STAY_AWAKE' });
   }
 
   /** Hands the leadership to another voter. Completes when that voter leads. Call it at the leader. */

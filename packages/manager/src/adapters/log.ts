@@ -26,6 +26,7 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Req
     },
     applyAtOnce: () => raft.replica.applyAtOnce(),
     stayAwake: () => raft.replica.stayAwake(),
+    restMs: () => raft.replica.core.restMs,
     applied: (fromIndex) => raft.applied(fromIndex),
     backup: (options) => raft.backup(options),
     changeMembers: (changes, options) => raft.changeMembers(changes, options),

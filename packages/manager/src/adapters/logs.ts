@@ -48,6 +48,8 @@ type GroupSettings = Pick<
 
 const dataGroup = 0;
 const applyEveryMs = 10;
+/** A rest lasts 21 heartbeats. By default, a log rests only where that is short: for health checks, and beside the age of stale reads. */
+const resting = { heartbeatMsMax: 100, stalenessMsMin: 5000 } as const;
 const smallWal: WalConfigInput = { segmentBytes: 1024 * 1024, growthBytes: 1024 * 1024 };
 
 /** The voters with which the logs begin; null on a node without a log. */
@@ -180,8 +182,12 @@ export class Logs {
 
   /** A database commits each batch. The small logs do not, and others wait for what they apply. */
   #dataSettings(groupId: number): GroupSettings {
-    const given = this.#options.config.raft as Pick<GroupSettings, 'applyEveryMs' | 'rests'>;
-    return { groupId, applyEveryMs: given.applyEveryMs ?? applyEveryMs, rests: given.rests ?? true };
+    const { raft, maxStalenessMs } = this.#options.config;
+    const given = raft as Partial<RaftConfigInput>;
+    const isRestShort =
+      (given.heartbeatMs ?? 0) <= resting.heartbeatMsMax &&
+      (maxStalenessMs === 0 || maxStalenessMs >= resting.stalenessMsMin);
+    return { groupId, applyEveryMs: given.applyEveryMs ?? applyEveryMs, rests: given.rests ?? isRestShort };
   }
 
   get #wal(): WalConfigInput | undefined {

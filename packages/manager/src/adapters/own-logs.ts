@@ -164,6 +164,7 @@ class ReplaceableLog {
       position: () => this.#current?.position() ?? noStatus,
       applyAtOnce: () => this.#current?.applyAtOnce(),
       stayAwake: () => this.#current?.stayAwake(),
+      restMs: () => this.#current?.restMs() ?? 0,
       applied: (fromIndex) => current().applied(fromIndex),
       backup: async (options) => current().backup(options),
       changeMembers: async (changes, options) => current().changeMembers(changes, options),

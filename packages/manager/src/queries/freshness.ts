@@ -56,7 +56,14 @@ export class Freshness {
       return (
         position.standing === 'learner' && this.#options.clock.nowMs() - this.#provenMs <= maxStalenessMs
       );
-    return (this.leaderlessMs ?? 0) <= maxStalenessMs && this.#appliesInTime(position);
+    return !this.#isLeaderLongGone && this.#appliesInTime(position);
+  }
+
+  /** A log that rests may have lost its leader a rest before it noticed. */
+  get #isLeaderLongGone(): boolean {
+    const { leaderlessMs } = this;
+    const { log, maxStalenessMs } = this.#options;
+    return leaderlessMs !== null && leaderlessMs + (log.restMs?.() ?? 0) > maxStalenessMs;
   }
 
   /** Whether the replica has caught up since its start or its last disconnection, and since then applies committed entries in time. */
@@ -85,7 +92,7 @@ export class Freshness {
       this.#leaderlessMs ??= nowMs;
       return;
     }
-    const wasLongGone = this.#leaderlessMs !== null && nowMs - this.#leaderlessMs > maxStalenessMs;
+    const wasLongGone = this.#isLeaderLongGone;
     this.#leaderlessMs = null;
     if (maxStalenessMs > 0 && wasLongGone) {
       this.#isCaughtUp = false;

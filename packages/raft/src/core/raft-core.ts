@@ -20,6 +20,7 @@ import { Parts, type PartsCheckpoint } from './parts.ts';
 import { type Rules, thesisRules } from './rules.ts';
 import type { ForeignMember } from './recognition.ts';
 import type { Contacts } from './replication.ts';
+import { restMsMax } from './resting.ts';
 import type { CoreConfig } from './state.ts';
 import type { Storages } from './storages.ts';
 import type { RaftEffect, RaftInput } from './inputs-and-effects.ts';
@@ -148,9 +149,9 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   get hasFailed(): boolean {
     return this.#hasFailed;
   }
-  /** Whether this node lets its group rest. */
-  get mayRest(): boolean {
-    return this.#parts.shared.mayRest;
+  /** How much later this node may notice that it is cut off, because its group rests; 0 if it never rests. */
+  get restMs(): number {
+    return this.#parts.shared.mayRest ? restMsMax(this.config.heartbeatMs) : 0;
   }
   /** Number of elections in which this node has stood since it started. */
   get electionsStarted(): number {
