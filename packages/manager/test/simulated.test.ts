@@ -221,7 +221,7 @@ it.each<[string, ManagerConfigInput]>([
     'heartbeats are rare',
     { raft: { heartbeatMs: 200, electionTimeoutMinMs: 1000, electionTimeoutMaxMs: 2000 } },
   ],
-  ['stale reads must be young', { maxStalenessMs: 500 }],
+  ['stale reads must be young', { maxStalenessMs: 500, raft: { rests: true } }],
 ])('the log does not rest where %s', async (_, config) => {
   expect(await (await idle(config)).rests()).toBe(false);
 });

@@ -48,7 +48,7 @@ type GroupSettings = Pick<
 
 const dataGroup = 0;
 const applyEveryMs = 10;
-/** A rest lasts 21 heartbeats. By default, a log rests only where that is short: for health checks, and beside the age of stale reads. */
+/** A rest lasts 21 heartbeats. A log rests only where that is short: for health checks, and beside the age of stale reads. */
 const resting = { heartbeatMsMax: 100, stalenessMsMin: 5000 } as const;
 const smallWal: WalConfigInput = { segmentBytes: 1024 * 1024, growthBytes: 1024 * 1024 };
 
@@ -187,7 +187,8 @@ export class Logs {
     const isRestShort =
       (given.heartbeatMs ?? 0) <= resting.heartbeatMsMax &&
       (maxStalenessMs === 0 || maxStalenessMs >= resting.stalenessMsMin);
-    return { groupId, applyEveryMs: given.applyEveryMs ?? applyEveryMs, rests: given.rests ?? isRestShort };
+    const rests = isRestShort && given.rests !== false;
+    return { groupId, applyEveryMs: given.applyEveryMs ?? applyEveryMs, rests };
   }
 
   get #wal(): WalConfigInput | undefined {

@@ -93,6 +93,7 @@ export class Leadership {
    * Whether this node leads the replicated log. It turns false at once with `leave()`, `stop()` or a failure of the log, and after
    * `raft.electionTimeoutMinMs` without an answer from a majority; nobody else leads before that. Still, two nodes may both be leader for as long
    * as a message travels: store the `term` with what you write, and refuse a lower one. A lease by name outlasts changes of the leader.
+   * The first question ends the rest of an idle log for good. Only its answer may be up to a second old.
    */
   get isLeader(): boolean {
     return this.status().isLeader;

@@ -86,7 +86,7 @@ const nodeOptions = (context: Context, done: (exitCode: number) => void, prepare
     .action(async (options: Options) => {
       const { ClusterNetworkManager } = await import('@cluster/manager/node');
       const { settings, seeds } = await prepare(await nodeConfiguration(options));
-      // The command only prints who leads, so its log may rest all the same.
+      // The command only prints its events, so its log may rest all the same.
       const raft = { rests: true, ...settings.raft };
       const manager = await ClusterNetworkManager.create({ ...settings, raft });
       done(await run(manager, seeds, options, context));
