@@ -117,6 +117,8 @@ export class Connection implements FrameSink {
   #writes = 0;
   #reads = 0;
   #isBlocked = false;
+  /** The stream has asked for a pause. On a fast path, more is written all the same. */
+  #isDrainDue = false;
   /** When the peer last made progress, and what was unsent and unacknowledged at that time. */
   #progressMs: number;
   #unsentBytes = Infinity;
@@ -298,6 +300,7 @@ export class Connection implements FrameSink {
   /** The socket has room again. */
   drained(): void {
     this.#isBlocked = false;
+    this.#isDrainDue = false;
     // Counts as progress, even if the socket is full again at the next check.
     this.#unsentBytes = Infinity;
   }
@@ -351,16 +354,21 @@ export class Connection implements FrameSink {
     const { stream } = this;
     let written = 0;
     if (stream === null) return 0;
-    const isFast = stream.unsentBytes !== undefined && this.session?.inFlight.delivers(fastSocketBytesMax);
+    const isFast =
+      stream.unsentBytes !== undefined && this.session?.inFlight.delivers(fastSocketBytesMax) === true;
+    // The socket may hold more than a slower path has room for.
+    if (this.#isDrainDue && !isFast) this.#isBlocked = true;
     while (this.#isWritable()) {
-      const room = (isFast === true ? fastSocketBytesMax : socketBytesMax) - (stream.unsentBytes ?? 0);
+      const room = (isFast ? fastSocketBytesMax : socketBytesMax) - (stream.unsentBytes ?? 0);
       const control = this.#remainder === null ? this.#control.shift() : undefined;
       const bytes = control ?? this.#cut(this.#nextSpan(room, nowMs), room);
       if (bytes === null) break;
       if (control !== undefined) this.#written += control.length;
       written += bytes.length;
       this.#writes++;
-      if (!stream.write(bytes)) this.#isBlocked = isFast !== true || room - bytes.length < recordBytes;
+      if (stream.write(bytes)) continue;
+      this.#isDrainDue = true;
+      this.#isBlocked = !isFast || room - bytes.length < recordBytes;
     }
     return written;
   }

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { EngineWorld } from './engine-world.ts';
+import { Prng } from '@cluster/core';
+import { EngineWorld, number, toNumber } from './engine-world.ts';
 
 const type = 64;
 
@@ -37,4 +38,29 @@ it('lets more wait in the socket only while the path delivers it within a millis
   expect(fill(200, 1)).toBeLessThanOrEqual(131_072);
   world.run(1000);
   expect(arrived).toBe(sent);
+});
+
+it.each([1, 2, 3, 4])('loses nothing on a path that is fast and slow by turns (seed %i)', (seed) => {
+  const world = new EngineWorld(seed);
+  const prng = Prng.fromSeed(seed, 'bursts');
+  const [a, b] = [world.boot('a'), world.boot('b')];
+  const arrived: number[] = [];
+  let sent = 0;
+  b.engine.handle(type, (bytes, _context, answer) => {
+    arrived.push(toNumber(bytes.subarray(-4)));
+    answer({ ok: true, value: undefined });
+  });
+  world.network.latencyMs = 0.02;
+  const body = new Uint8Array(40_000);
+  for (let step = 0; step < 1200; step++) {
+    if (step % 40 === 0) world.network.bytesPerMs = step % 80 === 0 ? 3_000_000 : 100_000;
+    for (let left = prng.below(4); left > 0 && a.engine.isReady('b'); left--) {
+      body.set(number(sent++), body.length - 4);
+      a.engine.post('b', type, body);
+    }
+    world.run(prng.float() * (step % 80 < 40 ? 0.1 : 1.5));
+  }
+  world.run(1000);
+  expect(arrived).toEqual(Array.from({ length: sent }, (_, at) => at));
+  expect(b.events.map(({ type: event }) => event)).toEqual(['up']);
 });
