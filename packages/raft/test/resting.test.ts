@@ -91,6 +91,16 @@ describe('a group without work', () => {
     expect(group.leaders).toHaveLength(1);
   });
 
+  it('wakes up when its leader loses the connection to a member, and to nobody else', () => {
+    const group = new BenchCluster(names, { rests: true });
+    const leader = group.elect('a');
+    group.pass(2400);
+    leader.lose('client/web');
+    expect(heartbeats(group)).toBe(0);
+    leader.lose('c');
+    expect(heartbeats(group)).toBe(2 * 20);
+  });
+
   it('hears a broken connection, and stands at once', () => {
     const group = new BenchCluster(names, { rests: true });
     group.elect('a');

@@ -208,7 +208,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     this.#parts.changes.advance(nowMs, out);
     if (this.#parts.shared.isLeader) {
       this.#parts.registration.advance(nowMs, out);
-      if (isWork(input)) this.#parts.leading.work(nowMs, out);
+      if (isWork(input, this.#parts.shared.peers)) this.#parts.leading.work(nowMs, out);
       if (this.#parts.resting.isResting !== wasResting)
         this.#raise({ type: wasResting ? 'REST_ENDED' : 'REST_BEGAN' }, nowMs, out);
     }
@@ -510,9 +510,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   }
 }
 
-/** Whether an input is more than time that passes, the answer to a heartbeat, or a broken connection. */
-function isWork(input: RaftInput | TimerInput): boolean {
-  if (input.type !== 'MESSAGE') return input.type !== 'TIMER' && input.type !== 'PEER_LOST';
+/** Whether an input is more than time that passes, the answer to a heartbeat, or the broken connection of an outsider. */
+function isWork(input: RaftInput | TimerInput, peers: readonly string[]): boolean {
+  if (input.type === 'PEER_LOST') return peers.includes(input.peer);
+  if (input.type !== 'MESSAGE') return input.type !== 'TIMER';
   const { type } = input.message;
   return type !== 'appendAccepted' && type !== 'rested';
 }
