@@ -30,7 +30,7 @@ import { type FrameFault, FrameParser, type FrameSink } from './wire/parser.ts';
 const roomMin = 8208;
 /** How many bytes may wait in the socket. */
 export const socketBytesMax = 131_072;
-/** The same on a path that delivers so much within `inFlightDelayMs`. Fewer and larger writes save a fifth of the sender's time. */
+/** The same for one priority on a fast path. Fewer and larger writes save a fifth of the sender's time. */
 const fastSocketBytesMax = 2 * largeBlockBytes;
 /** At least this many consecutive bytes in a block are written directly from there. Fewer are copied together first. */
 const inPlaceBytesMin = 32_768;
@@ -355,7 +355,7 @@ export class Connection implements FrameSink {
     let written = 0;
     if (stream === null) return 0;
     const isFast =
-      stream.unsentBytes !== undefined && this.session?.inFlight.delivers(fastSocketBytesMax) === true;
+      stream.unsentBytes !== undefined && this.session?.allowsWrite(fastSocketBytesMax, nowMs) === true;
     // The socket may hold more than a slower path has room for.
     if (this.#isDrainDue && !isFast) this.#isBlocked = true;
     while (this.#isWritable()) {

@@ -4,7 +4,7 @@ import { EngineWorld, number, toNumber } from './engine-world.ts';
 
 const type = 64;
 
-it('lets more wait in the socket only while the path delivers it within a millisecond', () => {
+it('lets more wait in the socket only for one priority, and while the path delivers it within a millisecond', () => {
   const world = new EngineWorld();
   const { network } = world;
   const [a, b] = [world.boot('a'), world.boot('b')];
@@ -32,6 +32,13 @@ it('lets more wait in the socket only while the path delivers it within a millis
   const onFastPath = fill(10, 0.02);
   expect(onFastPath).toBeGreaterThan(262_144);
   expect(onFastPath).toBeLessThanOrEqual(528 * 1024);
+
+  a.engine.post('b', type, body, 'Critical');
+  sent++;
+  fill(2, 0.02);
+  expect(fill(5, 0.02)).toBeLessThanOrEqual(131_072);
+  world.run(100);
+  expect(fill(5, 0.02)).toBeGreaterThan(262_144);
 
   network.bytesPerMs = 20_000;
   fill(200, 1);

@@ -39,6 +39,9 @@ const sharedBytesMax = 1_048_576;
 /** By how much Critical frames may exceed the bound of bytes in flight. */
 const criticalExtraBytes = 65_536;
 
+/** For so long after frames of different priorities, more of them are expected. */
+const mixedForMs = 100;
+
 /** What the session and its parts tell their peer. */
 export interface SessionEvents {
   /** A frame waits to be written. */
@@ -97,6 +100,9 @@ export class PeerSession {
   /** The bound of what is in flight holds something back. */
   #isHeldBack = false;
   readonly #batch = new OpenBatch();
+  /** The priority of the last frame that was written, and when one of another priority was written before it. */
+  #priority = -1;
+  #mixedMs = -Infinity;
 
   constructor(key: string, local: LocalNode, events: SessionEvents) {
     const { config, ports } = local;
@@ -287,6 +293,9 @@ export class PeerSession {
     const { bytes, acknowledgedBytes } = unacknowledged;
     this.sequence = unacknowledged.add(frame);
     this.framesSent += frame.messages;
+    const priority = frame.flags & flagBits.priority;
+    if (priority !== this.#priority && this.#priority !== -1) this.#mixedMs = nowMs;
+    this.#priority = priority;
     // Critical frames that exceed the bound are not measured: they would show the time in a longer queue.
     if (!this.#isHeldBack && this.inFlight.wrote(this.sequence, bytes, acknowledgedBytes, nowMs))
       frame.flags |= flagBits.acknowledgeNow;
@@ -302,6 +311,11 @@ export class PeerSession {
     if (!this.#isHeldBack) return queue.next();
     this.inFlight.heldBack();
     return isFull || bytes >= boundBytes + criticalExtraBytes ? undefined : queue.nextCritical();
+  }
+
+  /** Whether so many bytes may be written at once: the path takes them quickly, and lately nothing of another priority would have waited. */
+  allowsWrite(bytes: number, nowMs: number): boolean {
+    return nowMs - this.#mixedMs > mixedForMs && this.inFlight.delivers(bytes);
   }
 
   /** Something waits until the peer has acknowledged more. */
