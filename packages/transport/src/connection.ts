@@ -218,7 +218,7 @@ export class Connection implements FrameSink {
     sequence: number,
     length: number,
   ): Uint8Array | null {
-    if (type === frameTypes.batch && this.stream?.lendsReads === true && length <= batchBytesMax) {
+    if (type === frameTypes.batch && this.lendsReads && length <= batchBytesMax) {
       if (this.#batchMemory.length === 0) this.#batchMemory = new Uint8Array(batchBytesMax);
       return this.#batchMemory.subarray(0, length);
     }
@@ -235,7 +235,12 @@ export class Connection implements FrameSink {
 
   /** Gives a payload that stays valid after the read that brought it. It is copied only where that is necessary. */
   readonly retain = (payload: Uint8Array): Uint8Array =>
-    this.stream?.lendsReads === true ? this.#readBuffer.retain(payload) : payload;
+    this.lendsReads ? this.#readBuffer.retain(payload) : payload;
+
+  /** What is read is valid only until it has been handled. */
+  get lendsReads(): boolean {
+    return this.stream?.lendsReads === true;
+  }
 
   /** `retain` copies nothing more for this read. */
   get isRetained(): boolean {

@@ -116,6 +116,63 @@ describe('small messages of one turn', () => {
   });
 });
 
+describe('one-way messages that follow one of their kind', () => {
+  const done = { ok: true, value: undefined } as const;
+  const connected = (): { world: EngineWorld; a: Booted; b: Booted; post: (of: number) => void } => {
+    const world = new EngineWorld(1);
+    const [a, b] = [world.boot('a'), world.boot('b')];
+    a.engine.ping('b', 1000, () => undefined);
+    world.run(50);
+    let next = 0;
+    return { world, a, b, post: (of) => void a.engine.post('b', of, number(next++)) };
+  };
+
+  it('count for the window until their handler has finished, whichever of them waits or throws', () => {
+    const { world, a, b, post } = connected();
+    const got: number[] = [];
+    const waiting: (() => void)[] = [];
+    b.engine.handle(type, (bytes, _context, answer) => {
+      const index = toNumber(bytes);
+      got.push(index);
+      if (index === 3) throw new Error('of this message alone');
+      if ([5, 6, 19].includes(index)) waiting.push(() => answer(done));
+      else answer(done);
+    });
+    for (let i = 0; i < 20; i++) post(type);
+    world.run(100);
+    expect(got).toEqual(Array.from({ length: 20 }, (_, i) => i));
+    expect(b.metrics.value('messages_received')).toBe(20);
+    expect(b.metrics.value('handler_errors')).toBe(1);
+    expect(b.engine.channels()).toMatchObject([{ connection: { framesReceived: 20 } }]);
+    for (const left of [3, 2, 1, 0]) {
+      expect(a.engine.channels()[0]?.windowUsedBytes.Normal).toBe(left * 260);
+      waiting.shift()?.();
+      world.run(100);
+    }
+  });
+
+  it('reach the handler of their own type, within its limit, and with their own trace', () => {
+    const { world, a, b, post } = connected();
+    const got: string[] = [];
+    const traceparent = `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01`;
+    for (const [of, options] of [[type, {}], [type + 1, { limit: { perSecond: 1, burst: 2 } }]] as const)
+      b.engine.handle(
+        of,
+        (bytes, context, answer) => {
+          got.push(`${context.typeId - type}:${toNumber(bytes)}${context.traceparent === undefined ? '' : ' traced'}`);
+          answer(done);
+        },
+        options,
+      );
+    for (const offset of [0, 0, 0, 1, 1, 1, 1, 0, 0, 2, 2, 0]) post(type + offset);
+    for (const index of [12, 13]) a.engine.post('b', type, number(index), 'Normal', traceparent);
+    a.engine.post('b', type, number(14));
+    world.run(100);
+    expect(got.join()).toBe('0:0,0:1,0:2,1:3,1:4,0:7,0:8,0:11,0:12 traced,0:13 traced,0:14');
+    expect(a.engine.channels()[0]?.windowUsedBytes.Normal).toBe(0);
+  });
+});
+
 describe('a frame of messages', () => {
   const inner = (of: number, flags = 0, length = 4): Uint8Array => {
     const frame = encodeFrame(of as FrameType, number(7), 1, 0, type);
@@ -135,6 +192,12 @@ describe('a frame of messages', () => {
     ['without any', batch(0)],
     ['that is too long', batch(0, ...Array.from({ length: 801 }, () => inner(frameTypes.message)))],
     ['with a large message', batch(0, encodeFrame(frameTypes.message, new Uint8Array(1025), 0, 0, type))],
+    ['with a longer message behind another', batch(0, inner(frameTypes.message), inner(frameTypes.message, 0, 5))],
+    [
+      'with a large message behind another',
+      batch(0, inner(frameTypes.message), encodeFrame(frameTypes.message, new Uint8Array(1025), 0, 0, type)),
+    ],
+    ['with half a header behind another', batch(0, inner(frameTypes.message), inner(frameTypes.message).subarray(0, 10))],
     ['with half a header', batch(0, inner(frameTypes.message).subarray(0, 10))],
   ])('%s ends its connection', (_what, frame) => {
     const world = new EngineWorld(1);

@@ -5,6 +5,7 @@
  * Only peers with the capability `batches` get such frames.
  */
 import { flagBits, frameTypes, type FrameType, headerBytes, readU32, writeHeader } from '../wire/frame.ts';
+import { messageOverheadBytes } from './flow-control.ts';
 import { type FrameListener, newFrame, type OutgoingFrame, priorityIndex } from './outgoing.ts';
 
 /** About one record of TLS. More would gain nothing. */
@@ -14,6 +15,8 @@ const criticalBytesMax = 4000;
 const messagesMax = 64;
 /** Less than the buffers of `PayloadPool`: otherwise a handler that only borrows its bytes would give back those of all messages in the batch. */
 export const batchedBytesMax = 1024;
+/** What flow control charges for a batch at most: a peer may fill it with empty messages. */
+export const batchCostMax = (batchBytesMax / headerBytes) * messageOverheadBytes;
 const flagsMask = ~(flagBits.priority | flagBits.traced);
 
 /** What a batch holds, by its type id. */

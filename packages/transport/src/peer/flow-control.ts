@@ -81,6 +81,11 @@ export class ReceiveCredit extends Credit {
     return this.#unannounced !== 0;
   }
 
+  /** Whether so much more fits into the windows, in any number of messages. */
+  hasRoom(priority: number, cost: number): boolean {
+    return cost <= this.windows.streamWindowBytes && this.allows(priority, cost);
+  }
+
   /**
    * Charges a message of the peer. False when the peer sends more than it may.
    * @param before what was charged for it earlier, and does not count any more.

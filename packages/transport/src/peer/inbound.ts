@@ -1,11 +1,19 @@
 /** Passes messages and requests of one peer to their handlers, and tracks them until the handlers have finished. */
 import { type ClusterError, describeError, type Done, NumberedTable, type Outcome } from '@cluster/core';
 import { handlerError } from '../errors.ts';
-import { type EngineContext, type InboundRequest, overloaded, type Unhandled } from '../handlers.ts';
+import {
+  type EngineContext,
+  type EngineHandler,
+  type InboundRequest,
+  overloaded,
+  type Registration,
+  type Unhandled,
+} from '../handlers.ts';
 import type { LocalNode } from '../local-node.ts';
-import { flagBits, frameTypes, type IncomingFrame } from '../wire/frame.ts';
+import { flagBits, frameTypes, headerBytes, type IncomingFrame, readI32 } from '../wire/frame.ts';
 import { encodeRemoteError } from '../wire/messages.ts';
 import { readTrace, traceBytes } from '../wire/trace-context.ts';
+import { batchCostMax, batchedBytesMax } from './batch.ts';
 import { messageOverheadBytes, type ReceiveCredit } from './flow-control.ts';
 import type { HandlerLoad } from './handler-load.ts';
 import type { Line, PeerRole } from './lifecycle/identity.ts';
@@ -26,10 +34,10 @@ class InboundMessage implements EngineContext, InboundRequest {
   /** The flags of its answer. */
   readonly flags: number;
   live: boolean;
-  /** What flow control has charged for it; 0 when its handler has finished. */
+  /** Its handler has called `answer`. */
+  isFinished = false;
+  /** What flow control has charged for it, while its handler has returned and not finished; else 0. */
   cost = 0;
-  /** Its handler has returned, but not finished. */
-  isAtWork = false;
   onCancel: (() => void) | null = null;
   traceparent: string | undefined = undefined;
   readonly request: InboundRequest | null;
@@ -76,6 +84,16 @@ class InboundMessage implements EngineContext, InboundRequest {
   }
 }
 
+function run(handler: EngineHandler, bytes: Uint8Array, message: InboundMessage): void {
+  message.isFinished = false;
+  try {
+    handler(bytes, message, message.answer);
+  } catch (error) {
+    // A handler's exception belongs to its message alone.
+    message.answer({ ok: false, error: handlerError(error) });
+  }
+}
+
 export class InboundMessages {
   /** How many requests the peer has sent, and how many of them succeeded or failed. */
   readonly counts = { received: 0, succeeded: 0, failed: 0 };
@@ -86,6 +104,8 @@ export class InboundMessages {
   readonly #requests = new NumberedTable<InboundRequest>();
   /** The context of the last one-way message, which may be reused for the next. */
   #lastOneWay: InboundMessage | null = null;
+  /** The handler of the last message, if that was one-way, and the next of its kind needs no check of its own. */
+  #lastHandler: Registration<EngineHandler> | null = null;
 
   constructor(local: LocalNode, session: PeerSession, load: HandlerLoad) {
     this.#local = local;
@@ -116,6 +136,7 @@ export class InboundMessages {
     const found = this.#local.handlers.find(typeId, session.role, session.peer, nowMs);
     const fits = load.accepts(cost, isRequest) && !(isRequest && this.#requests.get(stream) !== undefined);
     const taken = found.handler === null || fits ? found : overloaded;
+    this.#lastHandler = null;
     if (isRequest) this.counts.received++;
     if (taken.handler === null) {
       session.receiveCredit.consume(flags & flagBits.priority, cost);
@@ -131,27 +152,62 @@ export class InboundMessages {
           this.#answered,
         )
       : this.#oneWay(frame);
-    message.cost = cost;
     let body = taken.borrows ? payload : retain(payload);
     if ((flags & flagBits.traced) !== 0) {
       message.traceparent = readTrace(body);
       body = body.subarray(traceBytes);
     }
-    try {
-      taken.handler(body, message, message.answer);
-    } catch (error) {
-      // A handler's exception belongs to its message alone.
-      message.answer({ ok: false, error: handlerError(error) });
-    }
+    run(taken.handler, body, message);
     if (taken.borrows) this.#local.payloads.give(payload);
-    if (message.cost > 0) this.#isAtWork(message);
+    if (!message.isFinished) this.#isAtWork(message, cost);
+    else {
+      message.credit.consume(flags & flagBits.priority, cost);
+      if (message === this.#lastOneWay && taken.limit === null) this.#lastHandler = taken;
+    }
     return null;
   }
 
+  /**
+   * The short way for one-way messages in a batch that are like the one before them: their handler is known, and bounds are checked once for
+   * all. It ends before a message of another kind or with a fault, and after one whose handler has not finished at once.
+   * @param before where the header of the message begins that `receive` was given last.
+   * @param isLasting the bytes stay valid.
+   * @returns where the next message begins.
+   */
+  receiveAlike(bytes: Uint8Array, before: number, from: number, isLasting: boolean): number {
+    const taken = this.#lastHandler;
+    const message = this.#lastOneWay;
+    if (taken === null || message === null || !(isLasting || taken.borrows)) return from;
+    const { credit } = message;
+    const priority = message.flags & flagBits.priority;
+    if (!credit.hasRoom(priority, batchCostMax) || !this.#load.accepts(batchCostMax, false)) return from;
+    const { buffer, byteOffset, length: end } = bytes;
+    const kind = readI32(bytes, before + 4);
+    let at = from;
+    let messages = 0;
+    let length = 0;
+    while (message.isFinished && at + headerBytes <= end && readI32(bytes, at + 4) === kind) {
+      const next = readI32(bytes, at);
+      if (next < 0 || next > batchedBytesMax || at + headerBytes + next > end) break;
+      length = next;
+      run(taken.handler, new Uint8Array(buffer, byteOffset + at + headerBytes, length), message);
+      at += headerBytes + length;
+      messages++;
+    }
+    const cost = at - from + messages * (messageOverheadBytes - headerBytes);
+    const held = message.isFinished ? 0 : messageOverheadBytes + length;
+    credit.charge(priority, cost);
+    credit.consume(priority, cost - held);
+    if (held > 0) this.#isAtWork(message, held);
+    this.#session.arrived += messages;
+    this.#local.metrics.messagesReceived.add(messages);
+    return at;
+  }
+
   /** The handler has returned, and not finished. Only such requests have to be found again, when they are cancelled. */
-  #isAtWork(message: InboundMessage): void {
-    message.isAtWork = true;
-    this.#load.begin(message.cost, message.request !== null);
+  #isAtWork(message: InboundMessage, cost: number): void {
+    message.cost = cost;
+    this.#load.begin(cost, message.request !== null);
     if (message.live) this.#requests.set(message.stream, message);
     // Its object must not be reused for other messages.
     else if (message.request === null) this.#lastOneWay = null;
@@ -195,29 +251,37 @@ export class InboundMessages {
     return message;
   }
 
-  /** The handler has finished, so the peer may send more. */
+  /** The handler has finished. */
   readonly #answered = (message: InboundMessage, outcome: Outcome<Answer>): void => {
-    const { cost, credit, flags, stream, typeId, isAtWork, request } = message;
-    const session = this.#session;
-    if (cost > 0) {
-      if (isAtWork) this.#load.end(cost, request !== null);
-      message.isAtWork = false;
-      message.cost = 0;
-      credit.consume(flags & flagBits.priority, cost);
-      if (credit === session.receiveCredit) session.events.consumed();
-    }
-    if (!outcome.ok) this.#failed(typeId, outcome.error);
-    if (request === null) return;
+    const wasAtWork = message.cost > 0;
+    message.isFinished = true;
+    if (wasAtWork) this.#release(message);
+    if (!outcome.ok) this.#failed(message.typeId, outcome.error);
+    if (message.request === null) return;
+    this.#reply(message, outcome);
+    // Otherwise this is in the middle of a read, after which the peer looks at what is due.
+    if (wasAtWork) this.#session.events.progressed();
+  };
+
+  /** A handler that was at work has finished, so the peer may send more. */
+  #release(message: InboundMessage): void {
+    const { cost, credit, flags, stream, request } = message;
+    message.cost = 0;
+    this.#load.end(cost, request !== null);
+    if (this.#requests.get(stream) === request) this.#requests.take(stream);
+    credit.consume(flags & flagBits.priority, cost);
+    if (credit === this.#session.receiveCredit) this.#session.events.consumed();
+  }
+
+  #reply(message: InboundMessage, outcome: Outcome<Answer>): void {
+    const { flags, stream, live } = message;
     if (outcome.ok) this.counts.succeeded++;
     else this.counts.failed++;
-    if (this.#requests.get(stream) === request) this.#requests.take(stream);
-    if (message.live) {
-      message.live = false;
-      if (outcome.ok) session.reply(frameTypes.response, flags, stream, outcome.value ?? empty);
-      else session.reply(frameTypes.error, flags, stream, encodeRemoteError(outcome.error));
-    }
-    session.events.progressed();
-  };
+    if (!live) return;
+    message.live = false;
+    if (outcome.ok) this.#session.reply(frameTypes.response, flags, stream, outcome.value ?? empty);
+    else this.#session.reply(frameTypes.error, flags, stream, encodeRemoteError(outcome.error));
+  }
 
   /** Counts a message that no handler gets. @returns the error for the peer. */
   #refuse(typeId: number, { code, label }: Unhandled): Uint8Array {

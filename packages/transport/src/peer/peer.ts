@@ -432,7 +432,7 @@ export class Peer implements ConnectedPeer {
     let messages = 0;
     if (payload.length === 0 || payload.length > batchBytesMax) return badBatch;
     let bytes = payload;
-    let { retain } = connection;
+    let retain = connection.lendsReads ? connection.retain : asItIs;
     for (let at = 0; at < bytes.length; messages++) {
       // Once there is a lasting copy, the messages are taken from that, and need no second view each.
       if (retain !== asItIs && connection.isRetained) {
@@ -440,6 +440,7 @@ export class Peer implements ConnectedPeer {
         at = 0;
         retain = asItIs;
       }
+      const header = at;
       at = readFrame(bytes, at, frame);
       const isWithdrawn = type === frameTypes.request && frame.type === frameTypes.cancel;
       const isFit = (frame.type === type || isWithdrawn) && frame.payload.length <= batchedBytesMax;
@@ -448,6 +449,7 @@ export class Peer implements ConnectedPeer {
         ? this.#withdrawn(priority, frame)
         : this.#message(connection, frame, retain);
       if (problem !== null) return problem;
+      if (type === frameTypes.message) at = this.inbound.receiveAlike(bytes, header, at, retain === asItIs);
     }
     this.session.arrived += messages - 1;
     return null;

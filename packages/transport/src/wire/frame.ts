@@ -117,7 +117,8 @@ export function writeHeader(
   into[at + 15] = sequence;
 }
 
-const readI32 = (bytes: Uint8Array, at: number): number =>
+/** Reads four bytes as a signed number. The caller has checked that they exist. */
+export const readI32 = (bytes: Uint8Array, at: number): number =>
   ((bytes[at] as number) << 24) |
   ((bytes[at + 1] as number) << 16) |
   ((bytes[at + 2] as number) << 8) |
