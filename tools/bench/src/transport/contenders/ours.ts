@@ -37,7 +37,7 @@ const contender = (
     });
     await transport.ping(serverId);
     const ask = (bytes: Uint8Array, priority?: Priority): void =>
-      void transport.request(serverId, types.request, bytes, { priority }).then(onAnswer);
+      void transport.request(serverId, types.request, bytes, priority && { priority }).then(onAnswer);
     return {
       post: (bytes) => {
         if (isDue(bytes) && !transport.isReady(serverId)) return false;
