@@ -172,7 +172,7 @@ const defineSchema = () =>
         .meta({
           unit: 'ms',
           advice:
-            'Critical waits this much longer. Less than a turn of the event loop keeps a fast path idle.',
+            'Critical waits this much longer, and 32 times as long after ten seconds with one priority. Less than a turn of the event loop keeps a fast path idle.',
         }),
       windowMessages: z
         .int()

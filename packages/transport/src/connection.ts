@@ -360,7 +360,7 @@ export class Connection implements FrameSink {
     let written = 0;
     if (stream === null) return 0;
     const isFast =
-      stream.unsentBytes !== undefined && this.session?.allowsWrite(fastSocketBytesMax, nowMs) === true;
+      stream.unsentBytes !== undefined && this.session?.allowsWrite(fastSocketBytesMax) === true;
     // The socket may hold more than a slower path has room for.
     if (this.#isDrainDue && !isFast) this.#isBlocked = true;
     while (this.#isWritable()) {

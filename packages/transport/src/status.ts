@@ -153,7 +153,7 @@ export function channelStatus(peer: Peer): ChannelStatus {
     windowBytes: peerLimits.streamWindowBytes,
     acknowledgedBytes: session.unacknowledged.acknowledgedBytes + 0,
     inFlightBytes: session.unacknowledged.bytes,
-    inFlightBytesMax: inFlight.boundBytes,
+    inFlightBytesMax: session.boundBytes,
     // Who only reads has measured it for its streams.
     roundTripMs: inFlight.roundTripMs ?? streams.windows.roundTripMs,
     connection: connection === null ? null : connectionStatus(connection),

@@ -403,7 +403,7 @@ describe('large messages', () => {
       {},
       (outcome) => void ends.push(outcome),
     );
-    world.run(20);
+    while ((a.engine.channels()[0]?.acknowledgedBytes ?? 0) === 0) world.run(1);
     if (call !== null) a.engine.cancel(call);
     expect(ends).toMatchObject([{ ok: false, error: { code: 'TRANSPORT_ABORTED', retry: 'safe' } }]);
     a.engine.post('b', type, new Uint8Array(4_000_000));

@@ -4,7 +4,7 @@ import { EngineWorld, number, toNumber } from './engine-world.ts';
 
 const type = 64;
 
-it('lets more wait in the socket only for one priority, and while the path delivers it within a millisecond', () => {
+it('lets more wait in the socket only for one priority, and while the path delivers it within 32 ms', () => {
   const world = new EngineWorld();
   const { network } = world;
   const [a, b] = [world.boot('a'), world.boot('b')];
@@ -25,11 +25,11 @@ it('lets more wait in the socket only for one priority, and while the path deliv
     return most;
   };
   network.latencyMs = 0.02;
-  network.bytesPerMs = 100_000;
-  expect(fill(50, 0.1)).toBeLessThanOrEqual(131_072);
+  network.bytesPerMs = 10_000;
+  expect(fill(200, 1)).toBeLessThanOrEqual(131_072);
 
   network.bytesPerMs = 2_000_000;
-  const onFastPath = fill(10, 0.02);
+  const onFastPath = fill(20, 0.02);
   expect(onFastPath).toBeGreaterThan(262_144);
   expect(onFastPath).toBeLessThanOrEqual(528 * 1024);
 
@@ -37,14 +37,48 @@ it('lets more wait in the socket only for one priority, and while the path deliv
   sent++;
   fill(2, 0.02);
   expect(fill(5, 0.02)).toBeLessThanOrEqual(131_072);
-  world.run(100);
+  world.run(9000);
+  expect(fill(5, 0.02)).toBeLessThanOrEqual(131_072);
+  world.run(1000);
   expect(fill(5, 0.02)).toBeGreaterThan(262_144);
 
-  network.bytesPerMs = 20_000;
-  fill(200, 1);
+  network.bytesPerMs = 10_000;
+  fill(1000, 1);
   expect(fill(200, 1)).toBeLessThanOrEqual(131_072);
   world.run(1000);
   expect(arrived).toBe(sent);
+});
+
+it('has 32 ms in flight for one priority, for which only the first Critical message waits', () => {
+  const world = new EngineWorld();
+  const [a, b] = [world.boot('a'), world.boot('b')];
+  const body = new Uint8Array(65_536);
+  let arrivedMs = 0;
+  b.engine.handle(type, (_bytes, { priority }, answer) => {
+    if (priority === 'Critical') arrivedMs = world.clock.nowMs();
+    answer({ ok: true, value: undefined });
+  });
+  Object.assign(world.network, { latencyMs: 0.1, bytesPerMs: 100_000, isDeep: true });
+  const fill = (forMs: number): void => {
+    for (let ms = 0; ms < forMs; ms += 0.5) {
+      while (a.engine.isReady('b')) a.engine.post('b', type, body);
+      world.run(0.5);
+    }
+  };
+  const criticalMs = (): number => {
+    const sentMs = world.clock.nowMs();
+    a.engine.post('b', type, number(1), 'Critical');
+    fill(200);
+    return arrivedMs - sentMs;
+  };
+  fill(200);
+  expect(a.engine.channels()[0]?.inFlightBytes).toBeGreaterThan(3_000_000);
+  const firstMs = criticalMs();
+  expect(firstMs).toBeGreaterThan(25);
+  expect(firstMs).toBeLessThan(36);
+  const secondMs = criticalMs();
+  expect(secondMs).toBeGreaterThan(0);
+  expect(secondMs).toBeLessThan(4);
 });
 
 it.each([1, 2, 3, 4])('loses nothing on a path that is fast and slow by turns (seed %i)', (seed) => {

@@ -61,7 +61,7 @@ export type TransportConfigInput = {
   readyBytes?: TransportConfigInputValues['readyBytes'];
   /** Bytes that may always be written to a peer and not yet be acknowledged. On fast paths the transport allows more by itself. On a slow path, Critical waits behind them. Less than 256 KiB keeps a fast path idle. Default `262144` bytes, 1024 to 67108864. */
   inFlightBytesMin?: TransportConfigInputValues['inFlightBytesMin'];
-  /** How much may be written and not yet be acknowledged: what the path delivers in two round trips, and in this time more. Critical waits this much longer. Less than a turn of the event loop keeps a fast path idle. Default `1` ms, 0 to 1000. */
+  /** How much may be written and not yet be acknowledged: what the path delivers in two round trips, and in this time more. Critical waits this much longer, and 32 times as long after ten seconds with one priority. Less than a turn of the event loop keeps a fast path idle. Default `1` ms, 0 to 1000. */
   inFlightDelayMs?: TransportConfigInputValues['inFlightDelayMs'];
   /** Messages written and not yet acknowledged, per peer. Default `32768`, 64 to 1048576. */
   windowMessages?: TransportConfigInputValues['windowMessages'];

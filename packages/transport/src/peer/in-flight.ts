@@ -13,6 +13,9 @@
  *   rounds in which the bound has held frames back make older rates expire. Since the bound allows two round trips, it
  *   can double in each round until the path is full.
  *
+ * While all frames have one priority, none could overtake another. Then the bound is wider, so that the sender goes on
+ * while the receiver collects garbage, compiles, or waits for a processor.
+ *
  * Rejected alternatives: windows that only grow (as at QUIC's receivers), because after one good moment they allow a
  * long queue for ever; and measuring round trips with pings alone, because those are sent only while nothing else is.
  */
@@ -29,15 +32,18 @@ const roundsRemembered = 4;
 const roundTripValidMs = 10_000;
 /** The shortest time that clocks can measure. */
 const elapsedMsMin = 0.05;
+/** The wide bound: so many times `inFlightDelayMs`, but no more than the buffers of Linux hold. */
+const wide = { delays: 32, bytesMax: 4 * 1024 * 1024 } as const;
 
 export class InFlight {
   readonly #limits: InFlightLimits;
   /** A frame that begins below it may end beyond it. */
   boundBytes: number;
+  /** What may be in flight while all frames have one priority, if it is more than `boundBytes`. */
+  wideBytes = 0;
   /** Bytes a millisecond: the highest rate of these rounds, and of the `roundsRemembered` before them. */
   #rate = wideZero;
   #rateBefore = wideZero;
-  #lastRate = wideZero;
   #rounds = 0;
   #roundTripMs = Infinity;
   #roundTripAtMs = wideZero;
@@ -65,15 +71,6 @@ export class InFlight {
   /** The shortest lately; null: none has been measured. */
   get roundTripMs(): number | null {
     return this.#roundTripMs === Infinity ? null : this.#roundTripMs;
-  }
-
-  /**
-   * Whether the path delivers so many bytes within `inFlightDelayMs`. The bound then allows them anyway. A high rate is remembered as long as the
-   * bound holds nothing back, so the last round must not have been much slower.
-   */
-  delivers(bytes: number): boolean {
-    const rate = Math.min(Math.max(this.#rate, this.#rateBefore), 4 * this.#lastRate);
-    return !this.#isStale && rate * this.#limits.inFlightDelayMs >= bytes;
   }
 
   heldBack(): void {
@@ -107,12 +104,15 @@ export class InFlight {
     // Measured from the acknowledgement before the mark, so that several late acknowledgements that arrive together do
     // not look like a fast path.
     const forMs = Math.max(nowMs - this.#acknowledgedAtMarkMs, elapsedMsMin);
-    this.#sampleRate((acknowledgedBytes - this.#acknowledgedAtMark) / forMs);
+    const lastRate = (acknowledgedBytes - this.#acknowledgedAtMark) / forMs;
+    this.#sampleRate(lastRate);
     this.#sampleRoundTrip(Math.max(nowMs - this.#markedMs, elapsedMsMin), nowMs);
     const { inFlightBytesMin, inFlightDelayMs } = this.#limits;
-    const rate = Math.max(this.#rate, this.#rateBefore);
-    const wanted = this.#isStale ? 0 : Math.ceil(rate * (2 * this.#roundTripMs + inFlightDelayMs));
-    this.boundBytes = Math.max(inFlightBytesMin, wanted);
+    const rate = this.#isStale ? 0 : Math.max(this.#rate, this.#rateBefore);
+    this.boundBytes = Math.max(inFlightBytesMin, Math.ceil(rate * (2 * this.#roundTripMs + inFlightDelayMs)));
+    // Of the last round, because a high rate is remembered as long as the bound holds nothing back.
+    const wideBytes = Math.min(rate, lastRate) * wide.delays * inFlightDelayMs;
+    this.wideBytes = Math.ceil(Math.min(wideBytes, wide.bytesMax));
   }
 
   /**
@@ -120,7 +120,6 @@ export class InFlight {
    * delivered more.
    */
   #sampleRate(rate: number): void {
-    this.#lastRate = rate;
     this.#rate = Math.max(this.#rate, rate);
     if (!this.#hasHeldBack || ++this.#rounds < roundsRemembered) return;
     this.#rounds = 0;

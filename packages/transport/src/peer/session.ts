@@ -40,7 +40,7 @@ const sharedBytesMax = 1_048_576;
 const criticalExtraBytes = 65_536;
 
 /** For so long after frames of different priorities, more of them are expected. */
-const mixedForMs = 100;
+const mixedForMs = 10_000;
 
 /** What the session and its parts tell their peer. */
 export interface SessionEvents {
@@ -103,6 +103,7 @@ export class PeerSession {
   /** The priority of the last frame that was written, and when one of another priority was written before it. */
   #priority = -1;
   #mixedMs = -Infinity;
+  #isMixed = false;
 
   constructor(key: string, local: LocalNode, events: SessionEvents) {
     const { config, ports } = local;
@@ -288,13 +289,17 @@ export class PeerSession {
         );
       return again;
     }
+    if (this.#isMixed && nowMs - this.#mixedMs > mixedForMs) this.#isMixed = false;
     const frame = this.isPaused ? undefined : this.#nextNew();
     if (frame === undefined) return null;
     const { bytes, acknowledgedBytes } = unacknowledged;
     this.sequence = unacknowledged.add(frame);
     this.framesSent += frame.messages;
     const priority = frame.flags & flagBits.priority;
-    if (priority !== this.#priority && this.#priority !== -1) this.#mixedMs = nowMs;
+    if (priority !== this.#priority && this.#priority !== -1) {
+      this.#isMixed = true;
+      this.#mixedMs = nowMs;
+    }
     this.#priority = priority;
     // Critical frames that exceed the bound are not measured: they would show the time in a longer queue.
     if (!this.#isHeldBack && this.inFlight.wrote(this.sequence, bytes, acknowledgedBytes, nowMs))
@@ -303,10 +308,16 @@ export class PeerSession {
     return frame;
   }
 
+  /** How much may be in flight now. */
+  get boundBytes(): number {
+    const { boundBytes, wideBytes } = this.inFlight;
+    return this.#isMixed ? boundBytes : Math.max(boundBytes, wideBytes);
+  }
+
   #nextNew(): OutgoingFrame | undefined {
     const { queue } = this;
     const { isFull, bytes } = this.unacknowledged;
-    const { boundBytes } = this.inFlight;
+    const { boundBytes } = this;
     this.#isHeldBack = queue.size > 0 && (isFull || bytes >= boundBytes);
     if (!this.#isHeldBack) return queue.next();
     this.inFlight.heldBack();
@@ -314,8 +325,8 @@ export class PeerSession {
   }
 
   /** Whether so many bytes may be written at once: the path takes them quickly, and lately nothing of another priority would have waited. */
-  allowsWrite(bytes: number, nowMs: number): boolean {
-    return nowMs - this.#mixedMs > mixedForMs && this.inFlight.delivers(bytes);
+  allowsWrite(bytes: number): boolean {
+    return !this.#isMixed && this.inFlight.wideBytes >= bytes;
   }
 
   /** Something waits until the peer has acknowledged more. */
@@ -326,7 +337,7 @@ export class PeerSession {
   /** The peer has acknowledged enough: what was held back may leave. */
   get mayWriteHeldBack(): boolean {
     const { isFull, bytes } = this.unacknowledged;
-    return this.#isHeldBack && !isFull && bytes < this.inFlight.boundBytes;
+    return this.#isHeldBack && !isFull && bytes < this.boundBytes;
   }
 
   /** The peer has everything up to `sequence`. False when that was never sent. */
