@@ -344,6 +344,7 @@ export class HealthMonitor {
       if (this.#measuring.get(peer) !== end) return (roundTripMs) => roundTripMs;
       this.#measuring.delete(peer);
       const tookMs = this.#steady.end(begun);
+      this.#steady.stopIfUnused();
       const stallMs = this.#steady.stalledMs - stalledMs;
       // A round trip that is shorter than the stall does not contain it.
       return (roundTripMs) =>

@@ -44,6 +44,11 @@ export class SteadyTime {
     return Math.max(0, nowMs - this.#stalledMs - begun);
   }
 
+  /** For measurements that are seconds apart: the timer would wake the process for nothing. */
+  stopIfUnused(): void {
+    if (this.#open === 0) this.stop();
+  }
+
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;

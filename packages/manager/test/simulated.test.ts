@@ -199,6 +199,34 @@ it.each<[string, (manager: Manager) => unknown]>([
   expect(await rests()).toBe(false);
 });
 
+it('an idle node is woken by few timers', async () => {
+  const world = new World({ seed: 5 });
+  let fired = 0;
+  const managers: Manager[] = [];
+  for (const name of voters)
+    world.spawn(name, (ports) => {
+      const setTimer: typeof ports.clock.setTimer = (delayMs, fire) =>
+        ports.clock.setTimer(delayMs, () => {
+          // Without a delay it stands for the end of a turn.
+          if (delayMs > 0) fired++;
+          fire();
+        });
+      managers.push(
+        simulatedManager({ ...ports, clock: { ...ports.clock, setTimer } }, { config: { voters } }),
+      );
+      return {};
+    });
+  await world.settle(Promise.all(managers.map((manager) => manager.start())));
+  const seeds = [`${world.addressOf('n1')}:7946`];
+  await world.settle(Promise.all(managers.slice(1).map((manager) => manager.joinCluster(seeds))));
+  await world.pass(30_000);
+  fired = 0;
+  await world.pass(60_000);
+  // Gossip takes one a second, and the log's leader two.
+  expect(fired / 60 / voters.length).toBeGreaterThan(1.6);
+  expect(fired / 60 / voters.length).toBeLessThan(3.5);
+});
+
 it('the log does not rest if a program has listened since before the start', async () => {
   expect(await (await idle({}, true)).rests()).toBe(false);
 });

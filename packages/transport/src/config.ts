@@ -247,8 +247,8 @@ const defineSchema = () =>
       certificateWarnMs: ms(7 * 86_400_000, 0, 365 * 86_400_000).describe(
         'So long before a certificate or an authority ends, the log warns of it once an hour.',
       ),
-      ackDelayMs: ms(20, 0, 1000).describe(
-        'How long an acknowledgement may wait for other data to travel with. In a manager: 100.',
+      ackDelayMs: ms(20, 0, 2000).describe(
+        'How long an acknowledgement may wait for other data to travel with. In a manager: 1500.',
       ),
       youngCollections: z
         .boolean()

@@ -359,8 +359,7 @@ export class Connection implements FrameSink {
     const { stream } = this;
     let written = 0;
     if (stream === null) return 0;
-    const isFast =
-      stream.unsentBytes !== undefined && this.session?.allowsWrite(fastSocketBytesMax) === true;
+    const isFast = stream.unsentBytes !== undefined && this.session?.allowsWrite(fastSocketBytesMax) === true;
     // The socket may hold more than a slower path has room for.
     if (this.#isDrainDue && !isFast) this.#isBlocked = true;
     while (this.#isWritable()) {

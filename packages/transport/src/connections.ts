@@ -337,7 +337,7 @@ export class Connections {
     for (const connection of this.#open.values()) {
       const { peer } = connection;
       if (peer === null || connection.isRefused) continue;
-      const isCalm = connection.isCalm && !peer.isBusy;
+      const isCalm = connection.isCalm && peer.session.queue.size === 0;
       connection.releaseUnused();
       const type = this.#judge(connection, peer, nowMs);
       dueMs = Math.min(dueMs, isCalm && type === null ? this.#calmUntilMs(connection) : nowMs);

@@ -155,11 +155,16 @@ describe('one-way messages that follow one of their kind', () => {
     const { world, a, b, post } = connected();
     const got: string[] = [];
     const traceparent = `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01`;
-    for (const [of, options] of [[type, {}], [type + 1, { limit: { perSecond: 1, burst: 2 } }]] as const)
+    for (const [of, options] of [
+      [type, {}],
+      [type + 1, { limit: { perSecond: 1, burst: 2 } }],
+    ] as const)
       b.engine.handle(
         of,
         (bytes, context, answer) => {
-          got.push(`${context.typeId - type}:${toNumber(bytes)}${context.traceparent === undefined ? '' : ' traced'}`);
+          got.push(
+            `${context.typeId - type}:${toNumber(bytes)}${context.traceparent === undefined ? '' : ' traced'}`,
+          );
           answer(done);
         },
         options,
@@ -192,12 +197,18 @@ describe('a frame of messages', () => {
     ['without any', batch(0)],
     ['that is too long', batch(0, ...Array.from({ length: 801 }, () => inner(frameTypes.message)))],
     ['with a large message', batch(0, encodeFrame(frameTypes.message, new Uint8Array(1025), 0, 0, type))],
-    ['with a longer message behind another', batch(0, inner(frameTypes.message), inner(frameTypes.message, 0, 5))],
+    [
+      'with a longer message behind another',
+      batch(0, inner(frameTypes.message), inner(frameTypes.message, 0, 5)),
+    ],
     [
       'with a large message behind another',
       batch(0, inner(frameTypes.message), encodeFrame(frameTypes.message, new Uint8Array(1025), 0, 0, type)),
     ],
-    ['with half a header behind another', batch(0, inner(frameTypes.message), inner(frameTypes.message).subarray(0, 10))],
+    [
+      'with half a header behind another',
+      batch(0, inner(frameTypes.message), inner(frameTypes.message).subarray(0, 10)),
+    ],
     ['with half a header', batch(0, inner(frameTypes.message).subarray(0, 10))],
   ])('%s ends its connection', (_what, frame) => {
     const world = new EngineWorld(1);

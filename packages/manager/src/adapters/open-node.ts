@@ -132,8 +132,8 @@ async function openNode(
     const directory = new MemberDirectory(config.peers);
     const transport = await ports.startTransport(
       {
-        // Acknowledgements travel with the heartbeats of the log, and wake nobody.
-        ackDelayMs: 100,
+        // Acknowledgements travel with the heartbeats of the log, also while it rests, and wake nobody.
+        ackDelayMs: 1500,
         ...config.messaging,
         ...(config.relay === undefined ? {} : { relay: config.relay }),
         nodeId,

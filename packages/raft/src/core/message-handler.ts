@@ -263,10 +263,12 @@ export class MessageHandler {
 
   /** The leader will be silent for a while. The election timeout begins after that time. */
   #rest(from: string, { round, commit, forMs }: Rest, nowMs: number, out: Out): null {
-    const { config, commitIndex, mayRest } = this.#parts.shared;
+    const { config, commitIndex, mayRest, rank } = this.#parts.shared;
     if (!mayRest || commitIndex < commit || forMs > 2 * restMsMax(config.heartbeatMs)) return null;
     this.#isResting = true;
     this.#hearLeader(nowMs + forMs);
+    // The timer is set anew. Otherwise it would wake the process once in each rest.
+    this.#raise({ type: 'ELECTION_DUE', silentMs: -forMs, rank }, nowMs, out);
     return this.#answerRest(from, round, out);
   }
 

@@ -89,7 +89,9 @@ export class PathPings {
       send(address, { type: 'ping', seqNo: this.#take(train), node: target, source: source() });
     const payload = new Uint8Array([...question, ...new TextEncoder().encode(source().node)]);
     const sendSome = (): void => {
-      for (let i = 0; i < togetherMax && train.sent < count; i++) {
+      // A single last datagram is not worth waking both processes again.
+      const until = count - train.sent <= togetherMax + 1 ? count : train.sent + togetherMax;
+      while (train.sent < until) {
         train.sent++;
         send(address, { type: 'ack', seqNo: this.#take(train), payload });
       }
