@@ -405,13 +405,13 @@ export class Connection implements FrameSink {
       if (remainder !== null || !session.isAckDue) return remainder;
       return this.#gather(session, null, null, room, nowMs);
     }
-    if (!isWrittenInPlace(frame)) return this.#gather(session, remainder, frame, room, nowMs);
-    const { owesAck } = session;
-    if (!owesAck && (remainder === null || follows(remainder, frame)))
+    // An acknowledgement alone would wake the peer for nothing, which costs more than to copy a frame behind it.
+    if (!isWrittenInPlace(frame) || session.owesAck)
+      return this.#gather(session, remainder, frame, room, nowMs);
+    if (remainder === null || follows(remainder, frame))
       return this.#spanInPlace(session, remainder, frame, room, nowMs);
     this.#postponed = frame;
-    // The remainder, the acknowledgement, or both are written first, and then the consecutive frames.
-    return owesAck ? this.#gather(session, remainder, null, room, nowMs) : remainder;
+    return remainder;
   }
 
   /**

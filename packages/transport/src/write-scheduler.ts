@@ -5,7 +5,7 @@
  *
  * - When one turn queues much for a peer whose socket is empty, the first part is written at once. The peer handles it
  *   while this node queues more. Otherwise two nodes with many requests between them would alternately wait for each
- *   other.
+ *   other. A single message of that size leaves at the end of the callback that sent it.
  * - Critical messages are written at the end of the callback that sent them, because one turn may go on to read
  *   megabytes of bulk data.
  */
@@ -22,6 +22,10 @@ const earlyBytesMin = 4096;
  */
 const earlyShare = 0.55;
 
+/** A Critical message waits, or one that is a first part by itself. */
+const isUrgent = ({ queue, earlyBytes }: PeerSession): boolean =>
+  queue.isUrgent || (queue.size === 1 && queue.bytes >= earlyBytes);
+
 export class WriteScheduler {
   #scheduled: Connection[] = [];
   /** An empty array that takes the place of `#scheduled` while that is being worked on. */
@@ -32,7 +36,7 @@ export class WriteScheduler {
   #isFlushing = false;
   /** A callback at the end of the turn is due. */
   #isTurnDue = false;
-  /** A callback that writes Critical messages is due. */
+  /** A callback that writes urgent messages is due. */
   #isUrgentDue = false;
 
   constructor(local: LocalNode) {
@@ -56,7 +60,7 @@ export class WriteScheduler {
       session.earlyBytes = Infinity;
       if (connection.isEmpty) this.#write(connection);
     }
-    if (!this.#isUrgentDue && this.#soon !== null && queue.isUrgent) {
+    if (!this.#isUrgentDue && this.#soon !== null && isUrgent(session)) {
       this.#isUrgentDue = true;
       this.#soon(this.#flushUrgent);
     }
@@ -80,8 +84,12 @@ export class WriteScheduler {
   readonly #flushUrgent = (): void => {
     this.#isUrgentDue = false;
     if (this.#isFlushing) return;
-    for (const connection of this.#scheduled)
-      if (connection.session?.queue.isUrgent === true) this.#write(connection);
+    for (const connection of this.#scheduled) {
+      const session = connection.session as PeerSession;
+      if (!isUrgent(session)) continue;
+      if (!session.queue.isUrgent) session.earlyBytes = Infinity;
+      this.#write(connection);
+    }
   };
 
   #flush(isSingleOnly: boolean): void {

@@ -946,6 +946,23 @@ describe('a lone message', () => {
     expect(sent() - before).toBe(5);
   });
 
+  it('does not wait for the end of a turn when it is large, once in a turn', () => {
+    const world = new EngineWorld(1);
+    const soon: (() => void)[] = [];
+    const a = world.boot('a', { soon: (run) => void soon.push(run) });
+    echo(world.boot('b'));
+    call(a, 'b');
+    world.run(50);
+    soon.length = 0;
+    const before = a.metrics.value('messages_sent');
+    const sentAfter = (bytes: number): number => {
+      a.engine.post('b', type, new Uint8Array(bytes));
+      soon.shift()?.();
+      return a.metrics.value('messages_sent') - before;
+    };
+    expect([4, 20_000, 20_000].map(sentAfter)).toEqual([1, 2, 2]);
+  });
+
   it('does not wait for the end of a turn when it is Critical, whatever else is queued', () => {
     const world = new EngineWorld(1);
     const soon: (() => void)[] = [];

@@ -142,6 +142,7 @@ class MemoryStream implements SecureStream {
 
   write(written: Uint8Array): boolean {
     if (this.#ended || this.closed) return true;
+    this.#network.writes++;
     const { clock, prng, latencyMs, bytesPerMs, isDeep } = this.#network;
     this.#freeMs = Math.max(this.#freeMs, clock.nowMs());
     // Not copied before it leaves: who writes to its memory too early is found out.
@@ -198,6 +199,8 @@ class MemoryStream implements SecureStream {
 }
 
 export class MemoryNetwork {
+  /** Calls of `write` on all its streams. */
+  writes = 0;
   readonly clock: FakeClock;
   readonly prng: Prng;
   latencyMs = 1;

@@ -81,6 +81,20 @@ it('has 32 ms in flight for one priority, for which only the first Critical mess
   expect(secondMs).toBeLessThan(4);
 });
 
+it('writes a large message in one piece with the acknowledgement that is owed', () => {
+  const world = new EngineWorld();
+  const [a, b] = [world.boot('a'), world.boot('b')];
+  a.engine.handle(type, (_bytes, _context, answer) => answer({ ok: true, value: undefined }));
+  b.engine.post('a', type, number(1));
+  while (a.metrics.value('messages_received') === 0) world.run(1);
+  const [before, writesBefore] = [a.metrics.value('bytes_sent'), world.network.writes];
+  a.engine.post('b', type, new Uint8Array(50_000));
+  world.run(0);
+  // With the headers of the acknowledgement, the credit and the message.
+  expect(a.metrics.value('bytes_sent') - before).toBe(3 * 16 + 50_000);
+  expect(world.network.writes - writesBefore).toBe(1);
+});
+
 it.each([1, 2, 3, 4])('loses nothing on a path that is fast and slow by turns (seed %i)', (seed) => {
   const world = new EngineWorld(seed);
   const prng = Prng.fromSeed(seed, 'bursts');
