@@ -62,6 +62,7 @@ export class RaftReplica {
   /** For inspection only. */
   readonly core: RaftCore;
   readonly #ports: RaftPorts;
+  readonly #afterTurn: (run: () => void) => void;
   readonly logger: Logger;
   readonly #metrics: RaftMetrics;
   readonly #meter: Meter;
@@ -89,6 +90,7 @@ export class RaftReplica {
     const { channel, clock, stateMachine, storage, wallClock } = ports ?? {};
     calls.check('Raft.start', { channel, clock, stateMachine, storage });
     this.#ports = ports;
+    this.#afterTurn = ports.afterTurn ?? ((run) => run());
     this.logger = ports.logger ?? silentLogger;
     this.#metrics = raftMetrics(ports.metrics, this.config.groupId);
     this.#meter = new Meter(this.#metrics, ports.clock);
@@ -113,7 +115,7 @@ export class RaftReplica {
       metrics: this.#metrics,
       dispatch: (input) => this.#dispatch(input),
       isWriting: () => this.#writes > 0 && this.core.role === 'leader',
-      afterTurn: ports.afterTurn ?? ((run) => run()),
+      afterTurn: this.#afterTurn,
       afterPoll: ports.afterPoll ?? ((run) => run()),
     });
     this.#driver = new Driver<RaftInput, RaftEffect>({
@@ -429,7 +431,9 @@ export class RaftReplica {
           encodeMessage({ groupId: this.config.groupId, message: effect.message, label: effect.label }),
         );
       case 'apply':
-        return this.#apply(effect);
+        // A follower's write begins first, at the end of this turn, so that its disk works meanwhile.
+        if (this.#writes === 0 || this.core.role === 'leader') return this.#apply(effect);
+        return this.#afterTurn(() => this.#apply(effect));
       case 'respond':
         return this.#calls.respond(effect.ref, effect.answer);
       case 'transferred':
@@ -535,6 +539,7 @@ export class RaftReplica {
   }
 
   #apply(batch: ApplyBatch): void {
+    if (this.#phase !== 'running') return;
     const { entries, sessions, lastIndex } = batch;
     this.#stateMachine.apply({ entries, sessions, lastIndex }, (outcome) => {
       if (this.#phase !== 'running') return;

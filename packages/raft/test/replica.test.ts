@@ -153,6 +153,33 @@ describe('a replica', () => {
     expect(storage.writes - before).toBe(1);
   });
 
+  it('lets the write of a follower begin before it applies earlier entries', () => {
+    const turn: (() => void)[] = [];
+    const storages = new Map(['a', 'b'].map((name) => [name, new HeldStorage()]));
+    const group = new TestGroup(['a', 'b'], {
+      storage: (name) => storages.get(name) as HeldStorage,
+      afterTurn: (run) => void turn.push(run),
+    });
+    const endTurn = (): void => {
+      for (const run of turn.splice(0)) run();
+    };
+    const leader = group.electLeader();
+    const follower = group.node(leader.name === 'a' ? 'b' : 'a');
+    const storage = storages.get(follower.name) as HeldStorage;
+    const first = group.propose(leader.name, 'first');
+    endTurn();
+    while (first.outcome === undefined) group.clock.advance(1);
+    storage.holds = true;
+    const before = storage.writes;
+    // Its message says that the first is committed.
+    group.propose(leader.name, 'second');
+    endTurn();
+    while (storage.writes === before) group.clock.advance(1);
+    expect(follower.ledger.lines).toEqual([]);
+    endTurn();
+    expect(follower.ledger.lines).toEqual(['first']);
+  });
+
   it('puts what arrives next to several that are proposed in one turn, and lets a lone one go on at once', () => {
     const polls: (() => void)[] = [];
     const turn: (() => void)[] = [];
