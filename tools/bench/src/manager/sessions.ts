@@ -92,8 +92,8 @@ export function sessionRows(
         allUs: used.reduce((sum, us) => sum + us, 0),
       };
     };
-    // The first runs warm up the processes.
-    for (const name of contenderNames) await run(contenders[name]);
+    // The first runs warm up the processes. The compiler takes some seconds.
+    for (const name of contenderNames) await run(contenders[name], 2 * runMs);
     if (profile !== undefined) await writeProfiles(profile, contenders, run);
     const samples: Readonly<Record<ContenderName, Sample[]>> = {
       requests: [],

@@ -399,8 +399,9 @@ class TransportBench {
 
   async #sample(pairs: ReadonlyMap<string, Pair>, loadCase: LoadCase): Promise<void> {
     const { warmMs, runMs, turns } = this.#options;
-    // The compiler shares its core with the process, and takes more than a second.
-    for (const pair of pairs.values()) await pair.run({ ...loadCase.load, warmMs: 0, runMs: 3 * runMs });
+    // The compiler shares its core with the process, and takes three seconds for code that is new.
+    const runs = loadCase.hasNewCode === true ? 6 : 3;
+    for (const pair of pairs.values()) await pair.run({ ...loadCase.load, warmMs: 0, runMs: runs * runMs });
     const load = {
       ...loadCase.load,
       warmMs: warmMs / turns,

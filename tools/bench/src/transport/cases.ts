@@ -15,6 +15,8 @@ export interface LoadCase {
   readonly load: Omit<Load, 'warmMs' | 'runMs'>;
   /** How many times as long as the others it runs. */
   readonly longer?: number;
+  /** It runs much code that the cases before it have not. */
+  readonly hasNewCode?: boolean;
   readonly readings: readonly Reading[];
 }
 
@@ -49,6 +51,7 @@ export const loadCases: readonly LoadCase[] = [
   {
     name: 'one-way',
     load: { kind: 'posts', payloadBytes: 256, inFlight: 0 },
+    hasNewCode: true,
     readings: [
       {
         case: 'one-way 256 B',
@@ -62,6 +65,7 @@ export const loadCases: readonly LoadCase[] = [
   {
     name: 'in-flight-64',
     load: { kind: 'requests', payloadBytes: 256, inFlight: 64 },
+    hasNewCode: true,
     readings: [
       {
         case: '64 requests in flight',
