@@ -18,7 +18,7 @@ import { bulkKey } from './peer/lifecycle/identity.ts';
 import { isShut } from './peer/lifecycle/state.ts';
 import { empty, type FrameListener, priorityIndex } from './peer/outgoing.ts';
 import type { Peer } from './peer/peer.ts';
-import { frameTypes } from './wire/frame.ts';
+import { flagBits, frameTypes } from './wire/frame.ts';
 
 /** What is known of the peers of a node. */
 export interface KnownPeers {
@@ -175,7 +175,8 @@ export class BulkConnections {
         if (isCurrent()) opening.isStale = true;
       },
     };
-    for (const priority of moved) session.send(frameTypes.void, priority, 0, 0, empty, listener);
+    for (const priority of moved)
+      session.send(frameTypes.void, priority | flagBits.acknowledgeNow, 0, 0, empty, listener);
   }
 
   /** Connects control again, so that new marking frames can be sent there. */

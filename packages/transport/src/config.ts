@@ -247,9 +247,11 @@ const defineSchema = () =>
       certificateWarnMs: ms(7 * 86_400_000, 0, 365 * 86_400_000).describe(
         'So long before a certificate or an authority ends, the log warns of it once an hour.',
       ),
-      ackDelayMs: ms(20, 0, 2000).describe(
-        'How long an acknowledgement may wait for other data to travel with. In a manager: 1500.',
-      ),
+      ackDelayMs: ms(20, 0, 2000)
+        .describe(
+          'How long an acknowledgement may wait for other data to travel with. In a manager: 1500, or 100 where a window or the bound of a queue is set.',
+        )
+        .meta({ advice: 'A message that needs the whole window may wait so long for the one before it.' }),
       youngCollections: z
         .boolean()
         .optional()

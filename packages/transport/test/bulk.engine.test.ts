@@ -101,6 +101,21 @@ describe('a connection for bulk', () => {
     ]);
   });
 
+  it('begins without waiting for a delayed acknowledgement', () => {
+    const lazy = { ...soon, ackDelayMs: 2000 };
+    const { world, a, heard } = stage(lazy, lazy);
+    const talk = new Talk(a, 'b');
+    let count = 0;
+    for (; !a.engine.channels().some(({ line }) => line === 'bulk'); count += 8) {
+      talk.post('Normal', 8);
+      world.run(10);
+    }
+    talk.post('Normal', 1);
+    world.run(1000);
+    expect(heard.lines.get('Normal')).toEqual(['control', 'bulk']);
+    expect(heard.numbers.get('Normal')).toHaveLength(count + 1);
+  });
+
   it('answers a question on the line on which it came, under the name of who asked', () => {
     const { world, a, b } = stage();
     new Talk(a, 'b').crowd(world);

@@ -107,6 +107,31 @@ describe('delivery over connections that break', () => {
     for (const { engine } of [a, b]) expect(engine.peers()).toMatchObject([{ unacknowledged: 0 }]);
   });
 
+  it.each(['a', 'b'])('does not make %s wait for a delayed acknowledgement when it closes', (closing) => {
+    const world = new EngineWorld(3);
+    const [a, b] = [world.boot('a', { ackDelayMs: 1500 }), world.boot('b', { ackDelayMs: 1500 })];
+    listen(b);
+    a.engine.post('b', type, number(0));
+    world.run(50);
+    expect([b.metrics.value('messages_received'), a.engine.peers()[0]?.unacknowledged]).toEqual([1, 1]);
+    let isClosed = false;
+    (closing === 'a' ? a : b).engine.close(() => (isClosed = true));
+    world.run(20);
+    expect([isClosed, a.metrics.value('messages_dropped')]).toEqual([true, 0]);
+  });
+
+  it('tells at once that handlers have made much room, however long acknowledgements may wait', () => {
+    const world = new EngineWorld(3);
+    const config = { ackDelayMs: 1500, streamWindowBytes: 65_536 };
+    const [a, b] = [world.boot('a', config), world.boot('b', config)];
+    b.engine.handle(type, (_bytes, _context, answer) => {
+      world.clock.setTimer(10, () => answer({ ok: true, value: undefined }));
+    });
+    for (let i = 0; i < 10; i++) a.engine.post('b', type, new Uint8Array(30_000));
+    world.run(200);
+    expect(b.metrics.value('messages_received')).toBe(10);
+  });
+
   it('drops what arrives again, when only the acknowledgement was lost', () => {
     const world = new EngineWorld(3);
     const [a, b] = [

@@ -49,37 +49,43 @@ it('lets more wait in the socket only for one priority, and while the path deliv
   expect(arrived).toBe(sent);
 });
 
-it('has 32 ms in flight for one priority, for which only the first Critical message waits', () => {
-  const world = new EngineWorld();
-  const [a, b] = [world.boot('a'), world.boot('b')];
-  const body = new Uint8Array(65_536);
-  let arrivedMs = 0;
-  b.engine.handle(type, (_bytes, { priority }, answer) => {
-    if (priority === 'Critical') arrivedMs = world.clock.nowMs();
-    answer({ ok: true, value: undefined });
-  });
-  Object.assign(world.network, { latencyMs: 0.1, bytesPerMs: 100_000, isDeep: true });
-  const fill = (forMs: number): void => {
-    for (let ms = 0; ms < forMs; ms += 0.5) {
-      while (a.engine.isReady('b')) a.engine.post('b', type, body);
-      world.run(0.5);
-    }
-  };
-  const criticalMs = (): number => {
-    const sentMs = world.clock.nowMs();
-    a.engine.post('b', type, number(1), 'Critical');
+it.each(['a Critical message', 'a ping', 'the answer to a ping'])(
+  'has 32 ms in flight for one priority, for which %s waits only once',
+  (what) => {
+    const world = new EngineWorld();
+    const [a, b] = [world.boot('a'), world.boot('b')];
+    const body = new Uint8Array(65_536);
+    let arrivedMs = 0;
+    b.engine.handle(type, (_bytes, { priority }, answer) => {
+      if (priority === 'Critical') arrivedMs = world.clock.nowMs();
+      answer({ ok: true, value: undefined });
+    });
+    Object.assign(world.network, { latencyMs: 0.1, bytesPerMs: 100_000, isDeep: true });
+    const fill = (forMs: number): void => {
+      for (let ms = 0; ms < forMs; ms += 0.5) {
+        while (a.engine.isReady('b')) a.engine.post('b', type, body);
+        world.run(0.5);
+      }
+    };
+    const criticalMs = (): number => {
+      const sentMs = world.clock.nowMs();
+      const arrived = (): void => void (arrivedMs = world.clock.nowMs());
+      if (what === 'a ping') a.engine.ping('b', 1000, arrived);
+      else if (what === 'the answer to a ping') b.engine.ping('a', 1000, arrived);
+      else a.engine.post('b', type, number(1), 'Critical');
+      fill(200);
+      return arrivedMs - sentMs;
+    };
     fill(200);
-    return arrivedMs - sentMs;
-  };
-  fill(200);
-  expect(a.engine.channels()[0]?.inFlightBytes).toBeGreaterThan(3_000_000);
-  const firstMs = criticalMs();
-  expect(firstMs).toBeGreaterThan(25);
-  expect(firstMs).toBeLessThan(36);
-  const secondMs = criticalMs();
-  expect(secondMs).toBeGreaterThan(0);
-  expect(secondMs).toBeLessThan(4);
-});
+    expect(a.engine.channels()[0]?.inFlightBytes).toBeGreaterThan(3_000_000);
+    const firstMs = criticalMs();
+    expect(firstMs).toBeGreaterThan(25);
+    expect(firstMs).toBeLessThan(36);
+    const secondMs = criticalMs();
+    expect(secondMs).toBeGreaterThan(0);
+    expect(secondMs).toBeLessThan(4);
+  },
+);
 
 it('writes a large message in one piece with the acknowledgement that is owed', () => {
   const world = new EngineWorld();

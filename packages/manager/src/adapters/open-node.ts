@@ -50,6 +50,15 @@ import { openRevocations } from './revocations.ts';
 import { Relays } from './relays.ts';
 import { scopedMetrics } from './scoped-metrics.ts';
 
+/** Where one of these is smaller than its default, a sender may have to wait for acknowledgements. */
+const senderBounds = [
+  'windowMessages',
+  'inFlightBytesMin',
+  'queueMessagesMax',
+  'queueBytesMax',
+  'streamWindowBytes',
+];
+
 /** What a node is made of, apart from its ports. */
 export interface NodeParts extends Pick<Environment, 'participants' | 'tracing'> {
   readonly nodeId: string;
@@ -133,7 +142,7 @@ async function openNode(
     const transport = await ports.startTransport(
       {
         // Acknowledgements travel with the heartbeats of the log, also while it rests, and wake nobody.
-        ackDelayMs: 1500,
+        ackDelayMs: senderBounds.some((name) => config.messaging[name] !== undefined) ? 100 : 1500,
         ...config.messaging,
         ...(config.relay === undefined ? {} : { relay: config.relay }),
         nodeId,

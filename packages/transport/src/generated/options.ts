@@ -107,7 +107,7 @@ export type TransportConfigInput = {
   pastSessionsMs?: TransportConfigInputValues['pastSessionsMs'];
   /** So long before a certificate or an authority ends, the log warns of it once an hour. Default `604800000` ms, 0 to 31536000000. */
   certificateWarnMs?: TransportConfigInputValues['certificateWarnMs'];
-  /** How long an acknowledgement may wait for other data to travel with. In a manager: 1500. Default `20` ms, 0 to 2000. */
+  /** How long an acknowledgement may wait for other data to travel with. In a manager: 1500, or 100 where a window or the bound of a queue is set. A message that needs the whole window may wait so long for the one before it. Default `20` ms, 0 to 2000. */
   ackDelayMs?: TransportConfigInputValues['ackDelayMs'];
   /** Asks V8 to collect young garbage early, once messages cause one full collection after the other. False turns that off for all transports of the thread. */
   youngCollections?: TransportConfigInputValues['youngCollections'];

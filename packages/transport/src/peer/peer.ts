@@ -110,9 +110,7 @@ export class Peer implements ConnectedPeer {
         parts.queued(this, priority);
         this.wake();
       },
-      consumed: () => {
-        if (this.connection !== null) this.#acknowledgeLater(this.connection);
-      },
+      consumed: () => this.acknowledge(),
       progressed: () => this.progressed(),
       flooded: (label, refusal) => this.connection?.flooded(label, refusal),
     });
@@ -151,6 +149,7 @@ export class Peer implements ConnectedPeer {
 
   /** Sends the ping of a call. If there is no connection yet, `attach` sends it. */
   ping(call: Call): void {
+    this.session.pinged(call.startedMs);
     this.connection?.ping(call.stream);
     this.wake();
   }
@@ -293,6 +292,7 @@ export class Peer implements ConnectedPeer {
     for (const call of this.calls.all()) call.close();
     this.#tellWaiting(error);
     if (this.connection === null) this.session.abandonQueued();
+    else this.acknowledge();
   }
 
   // What the peer sends.
@@ -327,12 +327,12 @@ export class Peer implements ConnectedPeer {
     return this.#assembly.place(laneOf(flags, isChunk ? typeId === 1 : isAnswerType(type)), length);
   }
 
-  /** To be called when everything that was read has been handled: sends an acknowledgement now or later. */
+  /** To be called when everything that was read has been handled, or a handler has finished: sends an acknowledgement now or later. */
   acknowledge(): void {
     const { session, connection } = this;
     if (connection === null) return;
     // The side that closes waits for it.
-    if (this.isLeaving) session.acknowledgeSoon();
+    if (this.isLeaving || this.#local.phase === 'draining') session.acknowledgeSoon();
     if (session.isAckUrgent) this.#parts.writes.hurry(connection);
     else if (session.isAckDue) this.#parts.writes.schedule(connection);
     else if (session.owesAck) this.#acknowledgeLater(connection);
@@ -378,7 +378,10 @@ export class Peer implements ConnectedPeer {
       this.#writeQueued();
     } else if (type === frameTypes.ping) {
       // A ping without a token is a keepalive, for which no caller waits.
-      if (stream !== 0) this.#pinged++;
+      if (stream !== 0) {
+        this.#pinged++;
+        session.pinged(connection.lastHeardMs);
+      }
       connection.answer(frameTypes.pong, undefined, stream);
       this.wake();
     } else if (type === frameTypes.pong) {

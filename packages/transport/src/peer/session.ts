@@ -296,16 +296,23 @@ export class PeerSession {
     this.sequence = unacknowledged.add(frame);
     this.framesSent += frame.messages;
     const priority = frame.flags & flagBits.priority;
-    if (priority !== this.#priority && this.#priority !== -1) {
-      this.#isMixed = true;
-      this.#mixedMs = nowMs;
-    }
+    if (priority !== this.#priority && this.#priority !== -1) this.#mix(nowMs);
     this.#priority = priority;
     // Critical frames that exceed the bound are not measured: they would show the time in a longer queue.
     if (!this.#isHeldBack && this.inFlight.wrote(this.sequence, bytes, acknowledgedBytes, nowMs))
       frame.flags |= flagBits.acknowledgeNow;
     if (this.#local.tracesFrames) this.#record('FRAME_SENT', this.sequence, frame);
     return frame;
+  }
+
+  /** A caller's ping, or its answer, has to wait behind what is in flight. It counts as another priority. */
+  pinged(nowMs: number): void {
+    if (this.unacknowledged.size > 0) this.#mix(nowMs);
+  }
+
+  #mix(nowMs: number): void {
+    this.#isMixed = true;
+    this.#mixedMs = nowMs;
   }
 
   /** How much may be in flight now. */
