@@ -167,6 +167,16 @@ describe('the send queue', () => {
     expect(low).toBeLessThan(650);
   });
 
+  it('does not count the chunks of a message that has left as those of the next', () => {
+    const queue = sendQueue();
+    for (const _ of [1, 2]) queue.push(item(2, 100_000));
+    const [ofFirst, , ofSecond] = [queue.next(), queue.next(), queue.next()];
+    queue.chunkAcknowledged(ofFirst as OutgoingFrame);
+    expect(queue.acknowledgedChunkBytes).toBe(0);
+    queue.chunkAcknowledged(ofSecond as OutgoingFrame);
+    expect(queue.acknowledgedChunkBytes).toBe(65_536);
+  });
+
   it('cuts what is large, and lets others between the pieces', () => {
     const queue = sendQueue();
     const large = item(2, 300_000);

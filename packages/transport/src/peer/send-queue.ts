@@ -59,10 +59,11 @@ export class SendQueue {
     return (this.#lanes[0] as Fifo<OutgoingFrame>).size > 0;
   }
 
-  /** A chunk has been acknowledged. */
-  chunkAcknowledged({ flags, typeId, length }: OutgoingFrame): void {
+  /** A chunk has been acknowledged. It counts only if it is of the message that is being sent, and not of an earlier one. */
+  chunkAcknowledged({ flags, typeId, bytes, from, length }: OutgoingFrame): void {
     const lane = (flags & flagBits.priority) + (typeId === 1 ? 4 : 0);
-    if ((this.#lanes[lane]?.peek()?.chunkedBytes ?? 0) === 0) return;
+    const head = this.#lanes[lane]?.peek();
+    if (head === undefined || head.chunkedBytes === 0 || bytes !== head.bytes || from < head.from) return;
     this.#acknowledgedChunks[lane] = (this.#acknowledgedChunks[lane] as number) + length;
     this.acknowledgedChunkBytes += length;
   }
