@@ -169,7 +169,8 @@ describe('the send queue', () => {
 
   it('does not count the chunks of a message that has left as those of the next', () => {
     const queue = sendQueue();
-    for (const _ of [1, 2]) queue.push(item(2, 100_000));
+    queue.push(item(2, 100_000));
+    queue.push(item(2, 100_000));
     const [ofFirst, , ofSecond] = [queue.next(), queue.next(), queue.next()];
     queue.chunkAcknowledged(ofFirst as OutgoingFrame);
     expect(queue.acknowledgedChunkBytes).toBe(0);
