@@ -148,7 +148,11 @@ class Wire {
 
   /** Both ends see a reset; what was under way is lost. */
   cut(): void {
-    for (const socket of this.#sockets) socket.resetAndDestroy();
+    for (const socket of this.#sockets) {
+      // Node 20 never closes a socket that is reset while it is ending, and then spins when the process exits.
+      if (socket.writableEnded) socket.destroy();
+      else socket.resetAndDestroy();
+    }
   }
 
   close(): Promise<void> {
