@@ -1,7 +1,7 @@
 /** Learns from the calls to peers, without probes: how long answers take, and which peers fail their work. */
 import type { Clock, TimerHandle } from '@cluster/core';
 import { Observers } from './core/observers.ts';
-import { type Distribution, RollingHistogram } from './core/rolling-histogram.ts';
+import type { Distribution } from './core/rolling-histogram.ts';
 import { WorkWatch } from './core/work-watch.ts';
 import type { SteadyTime } from './steady-time.ts';
 
@@ -18,7 +18,6 @@ export class LiveTraffic {
   readonly #clock: Clock;
   readonly #steady: SteadyTime;
   readonly #listener: TrafficListener;
-  readonly #times = new Map<string, RollingHistogram>();
   readonly #work = new WorkWatch();
   readonly #observers = new Observers();
   #doubted: ReadonlyMap<string, number> = new Map();
@@ -39,10 +38,10 @@ export class LiveTraffic {
 
   begin(peer: string): (ok: boolean | null) => void {
     const beganMs = this.#clock.nowMs();
-    const at = this.#work.begin(peer, beganMs);
+    // Looked up now: the end of the call must not add a peer that was forgotten meanwhile.
+    const calls = this.#work.of(peer);
+    const at = calls.begin(beganMs);
     const begun = this.#steady.begin(beganMs);
-    // Looked up now: the end of the call must not create a histogram of a peer that was forgotten meanwhile.
-    const times = this.#timesOf(peer);
     this.#timer ??= this.#clock.setTimer(judgeEveryMs, this.#judge);
     let isOver = false;
     return (ok) => {
@@ -50,14 +49,14 @@ export class LiveTraffic {
       isOver = true;
       const endedMs = this.#clock.nowMs();
       const tookMs = this.#steady.end(begun, endedMs);
-      this.#work.end(peer, at, ok);
+      calls.end(at, ok);
       // The time of a failure says nothing about the path.
-      if (ok === true) times.add(tookMs, endedMs);
+      if (ok === true) calls.times.add(tookMs, endedMs);
     };
   }
 
   distribution(peer: string): Distribution | null {
-    return this.#times.get(peer)?.distribution(this.#clock.nowMs()) ?? null;
+    return this.#work.distribution(peer, this.#clock.nowMs());
   }
 
   receiveReport(from: string, doubted: readonly string[]): void {
@@ -66,18 +65,11 @@ export class LiveTraffic {
   }
 
   forget(peer: string): void {
-    this.#times.delete(peer);
     this.#work.forget(peer);
   }
 
   stop(): void {
     this.#timer?.cancel();
-  }
-
-  #timesOf(peer: string): RollingHistogram {
-    let times = this.#times.get(peer);
-    if (times === undefined) this.#times.set(peer, (times = new RollingHistogram()));
-    return times;
   }
 
   readonly #judge = (): void => {

@@ -2,7 +2,7 @@
  * The parts of the manager, as ports of a few methods each. `src/adapters` implements them with the sibling packages, which the manager
  * itself does not know.
  */
-import type { Address, CallOptions, ClusterError } from '@cluster/core';
+import type { Address, CallOptions, ClusterError, Done } from '@cluster/core';
 import type { Coordination } from '@cluster/leases';
 import type { AppliedEntry, SessionMark } from '@cluster/transactions';
 import type { Deadline } from './deadline.ts';
@@ -115,6 +115,16 @@ export interface SendOptions {
   readonly traceparent?: string | undefined;
 }
 
+/** `request` and `handle` with callbacks, which are faster. All bytes are lent: whoever gets them may read them only until the call returns. */
+export interface DirectMessenger {
+  request(to: string, typeId: number, bytes: Uint8Array, options: SendOptions, done: Done<Uint8Array>): void;
+  /** Only nodes may send this type. The handler throws, or calls `answer` once. */
+  handle(
+    typeId: number,
+    handler: (bytes: Uint8Array, context: PeerContext, answer: Done<Uint8Array | undefined>) => void,
+  ): void;
+}
+
 /** The transport, as the manager uses it. */
 export interface MessengerComponent {
   readonly address: Address;
@@ -129,6 +139,8 @@ export interface MessengerComponent {
   ): void;
   /** The remote handler's answer. */
   request(to: string, typeId: number, bytes: Uint8Array, options: SendOptions): Promise<Uint8Array>;
+  /** Absent: only the methods with promises are used. */
+  readonly direct?: DirectMessenger | undefined;
   /** Resolves when the bytes have arrived, handled or not. */
   deliver(to: string, typeId: number, bytes: Uint8Array, options: SendOptions): Promise<void>;
   ping(to: string, options: SendOptions): Promise<number>;

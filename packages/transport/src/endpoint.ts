@@ -201,7 +201,8 @@ export class TransportEngine {
     const traced = options.traceparent === undefined ? null : withTrace(options.traceparent, bytes);
     const body = traced ?? bytes;
     const lane = priorityIndex[priority];
-    const call = this.#begin(to, body.length, { until, priority: lane, timeoutMs }, done);
+    const plan = { until, priority: lane, timeoutMs, borrows: options.lent === true };
+    const call = this.#begin(to, body.length, plan, done);
     if (call === null) return null;
     const flags = flagsOf(lane, traced !== null, options.compress === true);
     if (until === 'answer') call.send(frameTypes.request, flags, typeId, body);
@@ -213,7 +214,7 @@ export class TransportEngine {
   ping(to: string, timeoutMs: number, done: Done<number>): Call | null {
     const { clock } = this.#local;
     const startedMs = clock.nowMs();
-    const plan = { until: 'pong', priority: priorityIndex.Critical, timeoutMs } as const;
+    const plan = { until: 'pong', priority: priorityIndex.Critical, timeoutMs, borrows: false } as const;
     const call = this.#begin(to, 0, plan, (outcome) =>
       done(outcome.ok ? { ok: true, value: clock.nowMs() - startedMs } : outcome),
     );

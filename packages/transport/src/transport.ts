@@ -33,12 +33,19 @@ export type MessageHandler = (
 
 const noOptions: SendOptions = {};
 
+/** The engine of a transport, for callers that need neither promises nor checks of their arguments. */
+export let engineOf: (transport: Transport) => TransportEngine;
+
 /** Every call checks its arguments first: `TRANSPORT_ARGUMENT_INVALID` says that one is wrong, and that nothing was sent. */
 export class Transport {
   readonly #engine: TransportEngine;
   readonly #clock: Clock;
   readonly #events: EventHub<PeerEvent, EventsOverflow>;
   #local: Address | null = null;
+
+  static {
+    engineOf = (transport) => transport.#engine;
+  }
 
   /** Prefer `startTransport` of `@cluster/transport/node`. @throws ClusterError `TRANSPORT_CONFIG_INVALID`. */
   constructor(config: TransportConfigInput, ports: TransportPorts) {

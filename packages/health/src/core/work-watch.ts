@@ -7,6 +7,7 @@
  *
  * These counts change with every call. So they are kept in plain tables outside the recorded core, which only gets the verdicts.
  */
+import { type Distribution, RollingHistogram } from './rolling-histogram.ts';
 
 const secondMs = 1000;
 /** Only calls that began within so many seconds are judged. */
@@ -41,15 +42,31 @@ class PeerCalls {
     succeeded: 0,
     failed: 0,
   }));
+  /** How long the calls took that succeeded. */
+  readonly times = new RollingHistogram();
   lastMs = 0;
 
-  second(at: number): Second {
+  /** @returns the second in which it began, for {@link end}. */
+  begin(nowMs: number): number {
+    const at = Math.max(0, Math.floor(nowMs / secondMs));
     const second = this.seconds[at % secondsKept] as Second;
     if (second.at !== at) {
       second.at = at;
       second.begun = second.succeeded = second.failed = 0;
     }
-    return second;
+    second.begun++;
+    this.lastMs = nowMs;
+    return at;
+  }
+
+  /** @param ok null: the caller gave up, so the call does not count. */
+  end(at: number, ok: boolean | null): void {
+    const second = this.seconds[at % secondsKept] as Second;
+    // The call is so old that it was counted as overdue, and its counter is used for another second.
+    if (second.at !== at) return;
+    if (ok === null) second.begun--;
+    else if (ok) second.succeeded++;
+    else second.failed++;
   }
 
   outcomes(nowMs: number): Outcomes {
@@ -70,24 +87,15 @@ class PeerCalls {
 export class WorkWatch {
   readonly #peers = new Map<string, PeerCalls>();
 
-  /** @returns the second in which it began, for {@link end}. */
-  begin(peer: string, nowMs: number): number {
+  /** The calls to a peer, which is added if it is new. */
+  of(peer: string): PeerCalls {
     let calls = this.#peers.get(peer);
     if (calls === undefined) this.#peers.set(peer, (calls = new PeerCalls()));
-    const at = Math.max(0, Math.floor(nowMs / secondMs));
-    calls.second(at).begun++;
-    calls.lastMs = nowMs;
-    return at;
+    return calls;
   }
 
-  /** @param ok null: the caller gave up, so the call does not count. */
-  end(peer: string, at: number, ok: boolean | null): void {
-    const second = this.#peers.get(peer)?.seconds[at % secondsKept];
-    // The call is so old that it was counted as overdue, and its counter is used for another second.
-    if (second?.at !== at) return;
-    if (ok === null) second.begun--;
-    else if (ok) second.succeeded++;
-    else second.failed++;
+  distribution(peer: string, nowMs: number): Distribution | null {
+    return this.#peers.get(peer)?.times.distribution(nowMs) ?? null;
   }
 
   forget(peer: string): void {

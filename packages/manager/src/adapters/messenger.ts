@@ -1,7 +1,8 @@
 import type { Transport } from '@cluster/transport';
+import { engineOf } from '@cluster/transport/internal';
 import type { MessengerComponent, SendOptions } from '../components.ts';
 import { managerError } from '../errors.ts';
-import { type MetricsRegistry, withFirstAbort } from '@cluster/core';
+import { complete, type Done, type MetricsRegistry, toPromise, withFirstAbort } from '@cluster/core';
 import { controlTypeIds, messageTypeIds } from '../messages/messages.ts';
 import type { IsFar } from './directory.ts';
 import type { Loopback } from './loopback.ts';
@@ -66,6 +67,28 @@ export function messengerComponent(
   };
 
   const { requestTimeoutMs } = transport;
+  const request: MessengerComponent['request'] = (
+    to,
+    typeId,
+    bytes,
+    { failFast, priority, signal, timeoutMs, traceparent },
+  ) => {
+    if (loopback?.isFor(to) === true)
+      return loopback.request(typeId, bytes, { signal, timeoutMs: timeoutMs ?? requestTimeoutMs });
+    const compress = isFar?.(to) === true ? compressible.has(typeId) : undefined;
+    const isPlain = (priority ?? signal ?? timeoutMs ?? traceparent ?? compress) === undefined;
+    const options = isPlain ? undefined : { priority, signal, timeoutMs, traceparent, compress };
+    const answer =
+      failFast === true
+        ? requestOrLose(to, typeId, bytes, options)
+        : transport.request(to, typeId, bytes, options);
+    // The first message shows whether the peer can still be reached.
+    if (closedIdle.has(to)) answer.catch(() => closedIdle.delete(to));
+    return answer;
+  };
+  const requestFor = (done: Done<Uint8Array>, ...sent: Parameters<typeof request>): void =>
+    void complete(() => request(...sent), done);
+
   return {
     address: transport.local,
     requestTimeoutMs,
@@ -73,19 +96,25 @@ export function messengerComponent(
       transport.handle(typeId, handler, { roles, lent, compress: compressible.has(typeId) && isFar });
       loopback?.handle(typeId, roles, handler);
     },
-    request: (to, typeId, bytes, { failFast, priority, signal, timeoutMs, traceparent }) => {
-      if (loopback?.isFor(to) === true)
-        return loopback.request(typeId, bytes, { signal, timeoutMs: timeoutMs ?? requestTimeoutMs });
-      const compress = isFar?.(to) === true ? compressible.has(typeId) : undefined;
-      const isPlain = (priority ?? signal ?? timeoutMs ?? traceparent ?? compress) === undefined;
-      const options = isPlain ? undefined : { priority, signal, timeoutMs, traceparent, compress };
-      const answer =
-        failFast === true
-          ? requestOrLose(to, typeId, bytes, options)
-          : transport.request(to, typeId, bytes, options);
-      // The first message shows whether the peer can still be reached.
-      if (closedIdle.has(to)) answer.catch(() => closedIdle.delete(to));
-      return answer;
+    request,
+    direct: {
+      request: (to, typeId, bytes, options, done) => {
+        const { failFast, priority, signal, timeoutMs } = options;
+        const isPlain = signal === undefined && failFast !== true && !compressible.has(typeId);
+        if (!isPlain || loopback?.isFor(to) === true || closedIdle.has(to))
+          requestFor(done, to, typeId, bytes, options);
+        else engineOf(transport).call(to, typeId, bytes, { priority, timeoutMs, lent: true }, done);
+      },
+      handle: (typeId, handler) => {
+        engineOf(transport).handle(typeId, handler, { roles: ['node'], lent: true });
+        loopback?.handle(typeId, ['node'], (bytes, context) =>
+          toPromise((done) =>
+            handler(bytes, context, (outcome) =>
+              done(outcome.ok ? { ok: true, value: outcome.value?.slice() } : outcome),
+            ),
+          ),
+        );
+      },
     },
     deliver: (to, typeId, bytes, { priority, signal, timeoutMs }) => {
       if (loopback?.isFor(to) !== true)

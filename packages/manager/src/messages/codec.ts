@@ -2,7 +2,7 @@
  * Messages as bytes: records of the codec of the transport, so that a message contains neither field names nor a map. Then the
  * schema of the kind decides whether what was decoded is a message.
  */
-import { checkInput, describeError, failureSchema } from '@cluster/core';
+import { BlockCopier, checkInput, describeError, failureSchema } from '@cluster/core';
 import * as z from 'zod';
 import { managerError } from '../errors.ts';
 import { CustomCodec } from './custom-codec.ts';
@@ -63,6 +63,7 @@ export class MessageCodec {
   readonly #bytesMax: number;
   readonly #packer: RecordPacker;
   readonly #custom = new CustomCodec();
+  readonly #copier = new BlockCopier();
 
   constructor({ bytesMax = 16 * 1024 * 1024 }: MessageCodecOptions = {}) {
     this.#bytesMax = bytesMax;
@@ -71,17 +72,18 @@ export class MessageCodec {
 
   /** @throws ClusterError `MANAGER_MESSAGE_INVALID` when the message does not fit its schema or the bound. */
   encode(message: ClusterMessageInput): Uint8Array {
-    return this.pack(message).slice();
+    return this.pack(message, 0, true).slice();
   }
 
   /**
    * Encodes a message into a block that others share: for bytes that are soon copied elsewhere.
    * @param headBytes so many bytes before the message are for the caller to fill.
+   * @param isLent the caller needs the bytes only until the next message is encoded.
    * @throws ClusterError as `encode`.
    */
-  pack(message: ClusterMessageInput, headBytes = 0): Uint8Array {
+  pack(message: ClusterMessageInput, headBytes = 0, isLent = false): Uint8Array {
     const known = message.kind === 'Custom' ? this.#custom.encode(message, headBytes) : null;
-    if (known !== null && known.length <= this.#bytesMax) return known;
+    if (known !== null && known.length <= this.#bytesMax) return isLent ? known : this.#copier.copy(known);
     const kind = kinds.get(message.kind);
     if (kind === undefined)
       throw managerError('MANAGER_MESSAGE_INVALID', `There is no kind ${message.kind}.`);

@@ -10,7 +10,6 @@ interface Head {
 }
 
 const topicsMax = 64;
-const blockBytes = 8192;
 /** Larger messages take long to copy, whatever is done besides. */
 const bodyBytesMax = 1024;
 /** Where the length of the topic is: behind the number of the structure and the kind. */
@@ -22,11 +21,11 @@ export class CustomCodec {
   readonly #heads = new Map<string, Uint8Array>();
   /** What has come in, by length and last letter of the topic. */
   readonly #known: (Head | undefined)[] = Array.from({ length: topicsMax });
-  #block = new Uint8Array(0);
-  #used = 0;
+  readonly #block = new Uint8Array(2 * bodyBytesMax);
+  #last = this.#block;
 
   /**
-   * Null: the topic is new, or the message is large or has to be checked.
+   * The bytes are valid until the next message is encoded. Null: the topic is new, or the message is large or has to be checked.
    * @param headBytes so many bytes before the message are for the caller to fill.
    */
   encode(message: Extract<ClusterMessageInput, { kind: 'Custom' }>, headBytes: number): Uint8Array | null {
@@ -35,16 +34,9 @@ export class CustomCodec {
     if (head === undefined || !(body instanceof Uint8Array) || body.length > bodyBytesMax) return null;
     for (const field in message) if (field !== 'kind' && field !== 'topic' && field !== 'body') return null;
     const { length } = body;
-    const size = headBytes + head.length + 3 + length;
-    if (this.#used + size > this.#block.length) {
-      this.#block = new Uint8Array(blockBytes);
-      this.#used = 0;
-    }
     const block = this.#block;
-    const from = this.#used;
-    let at = from + headBytes;
-    block.set(head, at);
-    at += head.length;
+    let at = headBytes + head.length;
+    block.set(head, headBytes);
     if (length < 256) block[at++] = bin8;
     else {
       block[at++] = bin16;
@@ -52,8 +44,8 @@ export class CustomCodec {
     }
     block[at++] = length;
     block.set(body, at);
-    this.#used = at + length;
-    return block.subarray(from, this.#used);
+    if (this.#last.length !== at + length) this.#last = block.subarray(0, at + length);
+    return this.#last;
   }
 
   /** Null: it has to be decoded and checked. @param start where the message begins. */

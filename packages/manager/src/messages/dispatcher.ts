@@ -1,11 +1,20 @@
 /** Typed messages over the transport: registers their handlers, and sends them. */
-import { type CallOptions, type Clock, type ClusterError, failureOf, isPromise } from '@cluster/core';
+import {
+  type CallOptions,
+  type Clock,
+  type ClusterError,
+  complete,
+  type Done,
+  failureOf,
+  isPromise,
+} from '@cluster/core';
 import type { ByteResponder, MessengerComponent, PathsComponent, PeerContext } from '../components.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { Priority } from '../types.ts';
 import type { MessageCodec } from './codec.ts';
 import { CallsUnderWay } from './calls-under-way.ts';
 import { fanOut } from './fan-out.ts';
+import { handlerError } from './record-codec.ts';
 import { unlessSilent } from './silence.ts';
 import {
   clientKinds,
@@ -89,6 +98,12 @@ const sendBytes = (
     ? messenger.deliver(to, typeId, bytes, options)
     : messenger.request(to, typeId, bytes, options);
 
+const sendFor = (done: Done<Uint8Array | void>, ...sent: Parameters<typeof sendBytes>): void =>
+  void complete(() => sendBytes(...sent), done);
+
+/** The options of a call that was given none. */
+export const noOptions: SendMessageOptions = {};
+
 export class Dispatcher {
   readonly #codec: MessageCodec;
   readonly #clock: Clock;
@@ -140,6 +155,10 @@ export class Dispatcher {
     this.#messenger = messenger;
     this.#beginCall = beginCall;
     for (const kind of messageKinds) {
+      if (kind === 'Custom' && messenger.direct !== undefined) {
+        messenger.direct.handle(messageTypeIds.Custom, this.#receiveCustom);
+        continue;
+      }
       const isForClients = clientKinds.includes(kind);
       const roles = isForClients ? (['node', 'client'] as const) : (['node'] as const);
       // Messages of clients may have to wait for their turn.
@@ -154,29 +173,45 @@ export class Dispatcher {
   }
 
   /** Resolves to what the remote handler returned, if anything. @param isCounted the node finishes this call before it goes. */
-  async send(
+  send(
     to: string,
     message: ClusterMessageInput,
-    options: SendMessageOptions = {},
+    options: SendMessageOptions = noOptions,
     isCounted = false,
   ): Promise<ClusterMessage | undefined> {
-    if (this.#messenger === null) throw managerError('MANAGER_NOT_RUNNING', 'There is no transport.');
-    const bytes = this.#codec.pack(message);
-    // A request for changes is answered only when there are some, so its time says nothing about the peer.
-    const end = message.kind === 'ReplicationLog' ? undefined : this.#beginCall?.(to);
-    const ended = isCounted ? this.#underWay.begin() : undefined;
-    try {
-      const answer = this.decodeAnswer(
-        await sendBytes(this.#messenger, to, messageTypeIds[message.kind], bytes, options),
-      );
-      end?.(answer?.kind !== 'QueryResult' || isNoFaultOf(answer.failure));
-      return answer;
-    } catch (error) {
-      end?.(asClusterError(error).fault === 'caller' ? null : false);
-      throw error;
-    } finally {
+    return new Promise((resolve, reject) => {
+      const messenger = this.#messenger;
+      if (messenger === null) throw managerError('MANAGER_NOT_RUNNING', 'There is no transport.');
+      const direct = options.ack === 'received' ? undefined : messenger.direct;
+      const bytes = this.#codec.pack(message, 0, direct !== undefined);
+      const typeId = messageTypeIds[message.kind];
+      // A request for changes is answered only when there are some, so its time says nothing about the peer.
+      const end = message.kind === 'ReplicationLog' ? undefined : this.#beginCall?.(to);
+      const done = this.#settling(resolve, reject, end, isCounted ? this.#underWay.begin() : undefined);
+      if (direct === undefined) sendFor(done, messenger, to, typeId, bytes, options);
+      else direct.request(to, typeId, bytes, options, done);
+    });
+  }
+
+  /** A separate method, so that a call that waits does not hold its message in memory. */
+  #settling(
+    resolve: (answer: ClusterMessage | undefined) => void,
+    reject: (error: unknown) => void,
+    end: ((ok: boolean | null) => void) | undefined,
+    ended: (() => void) | undefined,
+  ): Done<Uint8Array | void> {
+    return (outcome) => {
+      try {
+        if (!outcome.ok) throw outcome.error;
+        const answer = this.decodeAnswer(outcome.value);
+        end?.(answer?.kind !== 'QueryResult' || isNoFaultOf(answer.failure));
+        resolve(answer);
+      } catch (error) {
+        end?.(asClusterError(error).fault === 'caller' ? null : false);
+        reject(error);
+      }
       ended?.();
-    }
+    };
   }
 
   /**
@@ -215,8 +250,8 @@ export class Dispatcher {
   }
 
   /** An answer is the number of its kind, then the message. It is empty when the handler returned nothing. */
-  encodeAnswer(message: ClusterMessageInput): Uint8Array {
-    const answer = this.#codec.pack(message, 1);
+  encodeAnswer(message: ClusterMessageInput, isLent = false): Uint8Array {
+    const answer = this.#codec.pack(message, 1, isLent);
     answer[0] = messageTypeIds[message.kind];
     return answer;
   }
@@ -228,8 +263,7 @@ export class Dispatcher {
     return this.#codec.decode(kind, bytes, 1);
   }
 
-  /** No promise is created for a handler that needs none. */
-  #receive(kind: MessageKind, bytes: Uint8Array, context: PeerContext): ReturnType<ByteResponder> {
+  #handle(kind: MessageKind, bytes: Uint8Array, context: PeerContext): Answer {
     let message: ClusterMessage;
     try {
       message = this.#codec.decode(kind, bytes);
@@ -241,12 +275,37 @@ export class Dispatcher {
     const handler = own ?? this.#builtIn.get(kind);
     if (handler === undefined)
       throw managerError('MANAGER_NO_HANDLER', `This node has no handler for ${kind}.`);
-    const answer = this.#serve(
-      message,
-      context,
-      () => handler(message, context.from, context),
-      own === undefined,
-    );
+    return this.#serve(message, context, () => handler(message, context.from, context), own === undefined);
+  }
+
+  /** As `#receive`, without a second promise. */
+  readonly #receiveCustom = (
+    bytes: Uint8Array,
+    context: PeerContext,
+    done: Done<Uint8Array | undefined>,
+  ): void => {
+    const answer = this.#handle('Custom', bytes, context);
+    if (!isPromise(answer)) return done({ ok: true, value: this.#respond(answer, true) });
+    const end = this.#underWay.begin();
+    const fail = (error: unknown): void => {
+      end();
+      done({ ok: false, error: handlerError(error) });
+    };
+    answer.then((message) => {
+      let value: Uint8Array | undefined;
+      try {
+        value = this.#respond(message, true);
+      } catch (error) {
+        return fail(error);
+      }
+      end();
+      done({ ok: true, value });
+    }, fail);
+  };
+
+  /** No promise is created for a handler that needs none. */
+  #receive(kind: MessageKind, bytes: Uint8Array, context: PeerContext): ReturnType<ByteResponder> {
+    const answer = this.#handle(kind, bytes, context);
     if (!isPromise(answer)) return this.#respond(answer);
     // Whoever asks for changes waits until there are some, and can go on elsewhere.
     const end = kind === 'ReplicationLog' ? undefined : this.#underWay.begin();
@@ -262,10 +321,10 @@ export class Dispatcher {
     );
   }
 
-  #respond(answer: ClusterMessageInput | void): Uint8Array | undefined {
+  #respond(answer: ClusterMessageInput | void, isLent = false): Uint8Array | undefined {
     if (answer === undefined) return undefined;
     try {
-      return this.encodeAnswer(answer);
+      return this.encodeAnswer(answer, isLent);
     } catch (error) {
       if (answer.kind !== 'QueryResult') throw error;
       // A result that cannot be sent would be the same at every node. Without an answer, the sender would ask them all until its time is up.

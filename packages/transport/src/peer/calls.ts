@@ -41,6 +41,8 @@ export interface SendOptions {
 export interface CallOptions extends Omit<SendOptions, 'signal'> {
   /** `answer` (default): the peer's handler ends the call; `arrival`: the acknowledgement does. */
   readonly until?: 'answer' | 'arrival' | undefined;
+  /** The answer is read before the callback returns, so it need not be copied. */
+  readonly lent?: boolean | undefined;
 }
 
 export interface CallPlan {
@@ -49,6 +51,8 @@ export interface CallPlan {
   /** As the frame header has it. */
   readonly priority: number;
   readonly timeoutMs: number;
+  /** The option `lent`. */
+  readonly borrows: boolean;
 }
 
 /** A message that waits for its answer. */

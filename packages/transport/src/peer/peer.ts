@@ -561,7 +561,7 @@ export class Peer implements ConnectedPeer {
     if (call?.plan.until !== 'answer') return;
     if (type === frameTypes.response) {
       this.#local.metrics.requestDuration.observe(nowMs - call.startedMs);
-      call.succeed(retain(payload));
+      call.succeed(call.plan.borrows ? payload : retain(payload));
     } else {
       const { code, message } = decodeRemoteError(payload);
       call.fail(new RemoteHandlerError(this.session.peer, code, message));
