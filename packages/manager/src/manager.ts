@@ -49,7 +49,12 @@ import { toNodeInfo } from './members/node-info.ts';
 import { PartitionWatch } from './members/partition-watch.ts';
 import type { RosterChanges } from './members/roster.ts';
 import { type Survival, survivalOf } from './members/survival.ts';
-import type { BroadcastOutcome, MessageHandler, SendMessageOptions } from './messages/dispatcher.ts';
+import {
+  type BroadcastOutcome,
+  type MessageHandler,
+  noOptions,
+  type SendMessageOptions,
+} from './messages/dispatcher.ts';
 import { type ClusterMessage, type ClusterMessageInput, type MessageKind } from './messages/messages.ts';
 import type { ProposeOptions, ProposeResult, ReadOptions, RouteOptions } from './queries/options.ts';
 import type { QueryOptions } from './queries/query-service.ts';
@@ -60,7 +65,6 @@ import { statementSpan, withNodeId } from './tracing/statement-span.ts';
 import { callSpan, type Span, type SpanAttributes, type Tracing } from './tracing/tracing.ts';
 import type { ClusterEvent, LifecycleState, NodeInfo, PathMatrix, RoutingStrategy } from './types.ts';
 
-const noOptions = {};
 const noEndpoint = (): never => {
   throw managerError('MANAGER_NO_ENDPOINT', 'No node is alive and connected that could serve it.');
 };
@@ -119,13 +123,10 @@ export class PortableManager implements AsyncDisposable {
       () => runtime.own.transactionEnded(),
       (work) => this.#traced(() => callSpan('transaction'), work),
     );
-    this.sessions = new SessionAccess((call) => this.#nodeSessions(call).service, {
-      during: (work) =>
-        this.#traced(
-          () => callSpan('session'),
-          () => runtime.underWay.during(work),
-        ),
-    });
+    this.sessions = new SessionAccess(
+      (call) => this.#nodeSessions(call).service,
+      environment.tracing && ((work) => this.#traced(() => callSpan('session'), work)),
+    );
     this.leases = new LeaseAccess((call) => {
       this.#lifecycle.assertOpen(call);
       if (runtime.coordination !== null) return runtime.coordination.leases;
@@ -389,10 +390,20 @@ export class PortableManager implements AsyncDisposable {
     message: ClusterMessageInput,
     options: SendMessageOptions = noOptions,
   ): Promise<ClusterMessage | undefined> {
+    // The usual call has a quick check of its own.
+    const isUsual = options === noOptions && message?.kind === 'Custom' && rules.name.accepts(nodeId);
+    if (isUsual && this.#environment.tracing === undefined && this.#lifecycle.isOpen)
+      return this.#runtime.dispatcher.send(nodeId, message, options, true);
+    return this.#sendChecked(nodeId, message, options);
+  }
+
+  #sendChecked(
+    nodeId: string,
+    message: ClusterMessageInput,
+    options: SendMessageOptions,
+  ): Promise<ClusterMessage | undefined> {
     return rejecting(() => {
-      // The usual call has a quick check of its own.
-      const isUsual = options === noOptions && message?.kind === 'Custom' && rules.name.accepts(nodeId);
-      if (!isUsual) calls.check('sendMessage', { nodeId, message }, options);
+      calls.check('sendMessage', { nodeId, message }, options);
       const services = this.#node.services('sendMessage');
       throwIfAborted(options.signal);
       const { dispatcher, underWay } = this.#runtime;

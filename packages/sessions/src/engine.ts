@@ -156,9 +156,9 @@ export class SessionEngine {
       table: this.table,
       afterTurn: options.afterTurn,
       send: channel.call,
-      receive: (slot, request, from, reply) => {
+      receive: (slot, request, from, reply, nowMs) => {
         this.#homes?.count(slot, self);
-        return this.slots.receive(slot, request, from, reply);
+        return this.slots.receive(slot, request, from, reply, nowMs);
       },
     });
     this.table.onChange((slot, { value }, before) => {
@@ -221,9 +221,9 @@ export class SessionEngine {
     this.#need = null;
   }
 
-  call(request: SessionRequest, listener: CallListener): OutgoingCall {
+  call(request: SessionRequest, listener: CallListener, nowMs?: number): OutgoingCall {
     this.follow();
-    return this.caller.call(request, listener);
+    return this.caller.call(request, listener, nowMs);
   }
 
   /**

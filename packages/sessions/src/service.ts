@@ -7,7 +7,7 @@ import {
   nodeOfLease,
   type RecordsView,
 } from '@cluster/leases';
-import { sessionCalls } from './calls/call-arguments.ts';
+import { noOptions, sessionCalls } from './calls/call-arguments.ts';
 import { randomCaller } from './calls/call-numbers.ts';
 import type { CallListener } from './calls/caller.ts';
 import { EventStreams, type ListenOptions, type SessionEvent } from './calls/event-stream.ts';
@@ -69,6 +69,8 @@ export interface SessionServiceOptions {
   readonly isAlive: (nodeId: string) => boolean;
   readonly timeoutMs: number;
   readonly idleMs: number;
+  /** Called when a call begins. What it returns is called when the call has ended. */
+  readonly beginCall?: (() => () => void) | undefined;
 }
 
 const pauseMs = 50;
@@ -85,8 +87,8 @@ export class SessionService implements Sessions {
     const shared = {
       ...options,
       caller: randomCaller(),
-      send: (request: SessionRequest, listener: CallListener) => {
-        const call = engine.call(request, listener);
+      send: (request: SessionRequest, listener: CallListener, nowMs?: number) => {
+        const call = engine.call(request, listener, nowMs);
         return () => engine.caller.cancel(call);
       },
     };
@@ -103,7 +105,7 @@ export class SessionService implements Sessions {
   }
 
   /** Throws at once if the arguments are wrong. */
-  call(sessionId: string, request: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
+  call(sessionId: string, request: Uint8Array, options = noOptions): Promise<Uint8Array> {
     return this.#calls.call(sessionId, request, options);
   }
 

@@ -42,3 +42,21 @@ test('sessions that have never answered take no room', () => {
   expect(() => numbers.begin('c', 0)).toThrow(expect.objectContaining({ code: 'MANAGER_OVERLOADED' }));
   expect(numbers.begin('a', 0)).toMatchObject({ epoch: 1 });
 });
+
+test('a session that is called just before it would be forgotten is remembered', () => {
+  const numbers = new CallNumbers({ sessionsMax: 10, keptMs });
+  numbers.end('s', numbers.begin('s', 5000).number, answer(5));
+  numbers.begin('t', 6000);
+  const { number } = numbers.begin('s', 6999);
+  expect(numbers.begin('s', 7000)).toMatchObject({ floor: number, epoch: 5 });
+});
+
+test.each([1, 5000])('each of %i sessions keeps its epoch, and takes no room once it has ended', (count) => {
+  const numbers = new CallNumbers({ sessionsMax: count, keptMs });
+  const ids = Array.from({ length: count }, (_, at) => `s${at}`);
+  for (const epoch of [3, 4])
+    for (const id of ids) numbers.end(id, numbers.begin(id, 0).number, answer(epoch, 3));
+  expect(new Set(ids.map((id) => numbers.epochOf(id)))).toEqual(new Set([4]));
+  numbers.forget('s0');
+  expect(numbers.begin('other', 0)).toMatchObject({ epoch: 0 });
+});

@@ -40,6 +40,8 @@ export interface NodeSessionsOptions {
   readonly withoutRecordsMs: NodeReplacementOptions['withoutRecordsMs'];
   /** The deadline of calls that name none. */
   readonly timeoutMs: number;
+  /** Counts a call that the node finishes before it goes. @returns what to call at its end. */
+  readonly beginCall: () => () => void;
   readonly members: () => readonly MemberView[];
   readonly node: (id: string) => NodeInfo;
   /** `''`: not known. */
@@ -106,6 +108,7 @@ export class NodeSessions {
       channel,
       timeoutMs,
       idleMs,
+      beginCall: options.beginCall,
     });
     for (const reconciler of sessionReconcilers({
       clock,

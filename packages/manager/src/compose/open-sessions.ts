@@ -46,6 +46,7 @@ export function openSessions({
     coordination,
     messenger: components.messenger,
     guard: runtime.guard,
+    beginCall: () => runtime.underWay.begin(),
     config: sessionsConfigSchema.parse(config.sessions ?? {}),
     lifeTtlMs: settings.lifeTtlMs,
     withoutRecordsMs: settings.etcd === undefined ? withoutRecordsMs : Infinity,

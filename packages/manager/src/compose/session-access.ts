@@ -9,16 +9,20 @@ import {
   type Sessions,
   type SessionService,
 } from '@cluster/sessions';
-import type { CallsUnderWay } from '../messages/calls-under-way.ts';
+
+type Traced = (work: () => Promise<Uint8Array>) => Promise<Uint8Array>;
 
 export class SessionAccess implements Sessions {
   readonly #running: (what: string) => SessionService;
-  readonly #underWay: Pick<CallsUnderWay, 'during'>;
+  readonly #traced: Traced | undefined;
 
-  /** @param running throws where sessions cannot be used now. */
-  constructor(running: (what: string) => SessionService, underWay: Pick<CallsUnderWay, 'during'>) {
+  /**
+   * @param running throws where sessions cannot be used now.
+   * @param traced makes a span of a call. Undefined: nothing is traced.
+   */
+  constructor(running: (what: string) => SessionService, traced: Traced | undefined) {
     this.#running = running;
-    this.#underWay = underWay;
+    this.#traced = traced;
   }
 
   serve(open: OpenSession): void {
@@ -28,7 +32,8 @@ export class SessionAccess implements Sessions {
   call(sessionId: string, request: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
     try {
       const service = this.#running('sessions.call');
-      return this.#underWay.during(() => service.call(sessionId, request, options));
+      if (this.#traced === undefined) return service.call(sessionId, request, options);
+      return this.#traced(() => service.call(sessionId, request, options));
     } catch (error) {
       return Promise.reject(sessionCalls.mistake('sessions.call', { sessionId, request }, options) ?? error);
     }

@@ -4,13 +4,10 @@ import { requestBytesMax } from '../limits.ts';
 import { sessionIdLengthMax } from '../slots/slot-of.ts';
 
 // UTF-8 replaces half of a surrogate pair by another character, so the owner would look for another session.
-const loneSurrogate = /\p{Surrogate}/u;
+const isSessionId = (value: unknown): boolean =>
+  typeof value === 'string' && value !== '' && value.length <= sessionIdLengthMax && value.isWellFormed();
 const sessionId: ValueRule = {
-  accepts: (value) =>
-    typeof value === 'string' &&
-    value !== '' &&
-    value.length <= sessionIdLengthMax &&
-    !loneSurrogate.test(value),
+  accepts: isSessionId,
   expected: `well-formed text of 1 to ${sessionIdLengthMax} characters`,
 };
 const request: ValueRule = {
@@ -36,18 +33,16 @@ export const sessionCalls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
   },
 });
 
-const usualId = /^[ -~]+$/;
+/** The options of a call that was given none. */
+export const noOptions: CallOptions = {};
 
 /** A fast check that accepts nearly all calls. What it does not accept may be right, too, and has to be checked by the rules. */
 export function isUsualCall(id: unknown, body: unknown, options: CallOptions): boolean {
   for (const name in options) if (name !== 'timeoutMs') return false;
   return (
-    typeof id === 'string' &&
-    id.length <= sessionIdLengthMax &&
-    usualId.test(id) &&
+    isSessionId(id) &&
     body instanceof Uint8Array &&
     body.length <= requestBytesMax &&
-    typeof options?.timeoutMs === 'number' &&
-    options.timeoutMs > 0
+    (options === noOptions || (typeof options?.timeoutMs === 'number' && options.timeoutMs > 0))
   );
 }

@@ -36,18 +36,21 @@ export interface CallNumbersOptions {
   readonly keptMs: number;
 }
 
-/** A session with requests under way. */
+/** A session with requests under way, or one of the few that a process calls. */
 interface CalledSession {
   epoch: number;
   /** Numbers of the requests under way, ascending. */
   readonly underWay: number[];
 }
 
+/** While no more sessions are remembered, each keeps its object between its calls. */
+const objectsKept = 4096;
+
 /** Numbers the calls of a process, so that each runs only once. */
 export class CallNumbers {
   readonly #options: CallNumbersOptions;
   /**
-   * The called sessions: while there are requests under way an object, else only the epoch, because there may be a million. `#recent` is filled
+   * The called sessions: an object, or only the epoch, because there may be a million. `#recent` is filled
    * for `keptMs`, then becomes `#earlier`, and is dropped after `keptMs` more.
    */
   #recent = new Map<string, CalledSession | number>();
@@ -67,7 +70,8 @@ export class CallNumbers {
       this.#recent = new Map();
       this.#rotatedMs = nowMs;
     }
-    const known = this.#recent.get(sessionId) ?? this.#earlier.get(sessionId);
+    const recent = this.#recent.get(sessionId);
+    const known = recent ?? this.#earlier.get(sessionId);
     if (known === undefined && this.#recent.size + this.#earlier.size >= this.#options.sessionsMax)
       throw sessionsError(
         'MANAGER_OVERLOADED',
@@ -76,6 +80,7 @@ export class CallNumbers {
     const number = ++this.#last;
     if (typeof known === 'object') {
       known.underWay.push(number);
+      if (recent === undefined && this.#earlier.delete(sessionId)) this.#recent.set(sessionId, known);
       return { number, floor: known.underWay[0] as number, epoch: known.epoch };
     }
     const epoch = known ?? 0;
@@ -91,7 +96,7 @@ export class CallNumbers {
   /** The session has ended, so its state cannot be lost any more. */
   forget(sessionId: string): void {
     const session = this.#recent.get(sessionId) ?? this.#earlier.get(sessionId);
-    if (typeof session === 'object') session.epoch = 0;
+    if (typeof session === 'object' && session.underWay.length > 0) session.epoch = 0;
     else {
       this.#recent.delete(sessionId);
       this.#earlier.delete(sessionId);
@@ -106,7 +111,9 @@ export class CallNumbers {
     const { underWay } = session;
     if (answer !== null) learnEpoch(session, answer);
     if (underWay.length > 1) return void underWay.splice(underWay.indexOf(number), 1);
+    underWay.pop();
     if (recent === undefined) this.#earlier.delete(sessionId);
+    else if (session.epoch > 0 && this.#recent.size <= objectsKept) return;
     // Without an answer from this session there is nothing to remember.
     if (session.epoch > 0) this.#recent.set(sessionId, session.epoch);
     else this.#recent.delete(sessionId);

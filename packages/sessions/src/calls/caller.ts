@@ -28,7 +28,13 @@ export interface CallerOptions {
   /** Sends requests to another node. */
   readonly send: SendMessage;
   /** Hands a request to a session of this node. False: this node does not serve the slot. */
-  readonly receive: (slot: number, request: SessionRequest, from: string, reply: Reply) => boolean;
+  readonly receive: (
+    slot: number,
+    request: SessionRequest,
+    from: string,
+    reply: Reply,
+    nowMs?: number,
+  ) => boolean;
 }
 
 /** Is told how a request ended: with an answer of the owner, or with an error if there was no answer. */
@@ -125,9 +131,8 @@ export class Caller {
   }
 
   /** The listener is called once, or not at all after `cancel`. The body of the request must not change until then. */
-  call(request: SessionRequest, listener: CallListener): OutgoingCall {
-    const { clock, table } = this.#options;
-    const nowMs = clock.nowMs();
+  call(request: SessionRequest, listener: CallListener, nowMs = this.#options.clock.nowMs()): OutgoingCall {
+    const { table } = this.#options;
     const dueMs = nowMs + request.timeoutMs;
     const call = new OutgoingCall(table.slotOf(request.sessionId), request, dueMs, listener);
     if (this.#stopped !== null) {
@@ -198,8 +203,9 @@ export class Caller {
     // The body of this answer is a view into the session's memory, so it has to be copied.
     const reply: Reply = (kind, answerEpoch, body) =>
       this.#answered(call, attempt, kind, answerEpoch, new Uint8Array(body));
-    const own = { ...request, epoch, isRepeated, timeoutMs };
-    if (!receive(call.slot, own, request.actor ?? this.#actor, reply)) this.#sendLater(call);
+    const isUnchanged = epoch === request.epoch && attempt === 1 && nowMs + request.timeoutMs === call.dueMs;
+    const own = isUnchanged ? request : { ...request, epoch, isRepeated, timeoutMs };
+    if (!receive(call.slot, own, request.actor ?? this.#actor, reply, nowMs)) this.#sendLater(call);
   }
 
   /** @param answer null: the request was unfinished when others from the same message were answered. */

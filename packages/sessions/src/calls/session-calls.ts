@@ -24,7 +24,11 @@ import { type AnswerEpochs, CallNumbers } from './call-numbers.ts';
 import type { CallListener } from './caller.ts';
 
 /** Sends a request until it is answered. @returns a function that gives the request up. */
-export type SendSessionRequest = (request: SessionRequest, listener: CallListener) => () => void;
+export type SendSessionRequest = (
+  request: SessionRequest,
+  listener: CallListener,
+  nowMs?: number,
+) => () => void;
 
 export interface SessionCallsOptions {
   readonly clock: Clock;
@@ -36,6 +40,8 @@ export interface SessionCallsOptions {
   readonly send: SendSessionRequest;
   /** The requests that wait for a call that is made now. */
   readonly callers?: () => readonly CallingRequest[];
+  /** Called when a call begins. What it returns is called when the call has ended. */
+  readonly beginCall?: (() => () => void) | undefined;
 }
 
 /** Sends the requests of this process. */
@@ -77,8 +83,9 @@ export class SessionCalls {
     throwIfAborted(signal);
     if (timeoutMs <= 0)
       throw sessionsError('MANAGER_SESSION_TIMEOUT', 'The time for the call is up.', { retry: 'safe' });
-    const { clock, caller, send } = this.#options;
-    const { number, floor, epoch } = this.#numbers.begin(sessionId, clock.nowMs());
+    const { clock, caller, send, beginCall } = this.#options;
+    const nowMs = clock.nowMs();
+    const { number, floor, epoch } = this.#numbers.begin(sessionId, nowMs);
     const request: SessionRequest = {
       sessionId,
       caller,
@@ -95,16 +102,19 @@ export class SessionCalls {
       extras,
     };
     return new Promise((resolve, reject) => {
-      const pending = new PendingCall(this.#numbers, request, resolve, reject);
-      const cancel = send(request, pending);
+      const pending = new PendingCall(this.#numbers, request, resolve, reject, beginCall?.());
+      const cancel = send(request, pending, nowMs);
       if (signal !== undefined) pending.endWith(signal, cancel);
     });
   }
 }
 
-/** Copies an answer that is a small part of a large buffer. Else a caller that keeps the answer would keep the whole buffer in memory. */
+/** Copies an answer that is a small part of a large buffer. Else a caller that keeps the answer would keep the whole buffer in memory.
+ * Such a part always follows a header. `buffer` is read only then, because that is slow for a small array of its own. */
 const withoutLargeBuffer = (answer: Uint8Array): Uint8Array =>
-  answer.buffer.byteLength > answer.length + BlockCopier.blockBytes ? new Uint8Array(answer) : answer;
+  answer.byteOffset > 0 && answer.buffer.byteLength > answer.length + BlockCopier.blockBytes
+    ? new Uint8Array(answer)
+    : answer;
 
 /** A call that has no answer yet. It is a class instead of closures to save memory, because there may be many. */
 class PendingCall implements CallListener {
@@ -112,6 +122,7 @@ class PendingCall implements CallListener {
   readonly #request: SessionRequest;
   readonly #resolve: (answer: Uint8Array) => void;
   readonly #reject: (error: ClusterError) => void;
+  readonly #ended: (() => void) | undefined;
   #removeAbortListener: (() => void) | null = null;
   #isOver = false;
 
@@ -120,11 +131,13 @@ class PendingCall implements CallListener {
     request: SessionRequest,
     resolve: (answer: Uint8Array) => void,
     reject: (error: ClusterError) => void,
+    ended: (() => void) | undefined,
   ) {
     this.#numbers = numbers;
     this.#request = request;
     this.#resolve = resolve;
     this.#reject = reject;
+    this.#ended = ended;
   }
 
   endWith(signal: AbortSignal, cancel: () => void): void {
@@ -157,6 +170,7 @@ class PendingCall implements CallListener {
     const { sessionId, number } = this.#request;
     this.#numbers.end(sessionId, number, answer);
     this.#removeAbortListener?.();
+    this.#ended?.();
   }
 }
 

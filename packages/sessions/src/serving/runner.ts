@@ -92,7 +92,7 @@ export class SessionRunner {
   }
 
   /** Handles a request to a session of a slot that this lease owns. @param from the caller, `node/<id>` or `client/<id>`. */
-  receive(slot: OwnedSlot, request: SessionRequest, from: string, reply: Reply): void {
+  receive(slot: OwnedSlot, request: SessionRequest, from: string, reply: Reply, nowMs: number): void {
     const { epoch, since } = slot.record;
     if (request.isGivenUp) return this.#cancelRequest(slot, request, from, reply);
     if (request.epoch === 0) return reply(answerKinds.epoch, epoch, noBytes);
@@ -125,7 +125,6 @@ export class SessionRunner {
       refuse(session, request) ??
       (hasEnded && !usage.hasRoomForSession(opener) ? full() : null);
     if (refusal !== null) return reply(answerKinds.refused, epoch, encodeFailure(refusal));
-    const nowMs = this.#options.clock.nowMs();
     const dueMs = nowMs + Math.min(request.timeoutMs, repeatMsMax);
     const circle = circleOf(session, request);
     if (circle !== null && session.handler?.reentrant === true) {
@@ -356,12 +355,13 @@ export class SessionRunner {
 
   #settled(running: Running, answer: Uint8Array | null, error: unknown): void {
     const { slot, session, pending } = running;
+    const nowMs = this.#options.clock.nowMs();
     this.#running.delete(running);
     // It may have waited in a circle.
-    if (this.#options.clock.nowMs() - (pending.startedMs ?? 0) > circleMs) this.#options.running.carryAll();
+    if (nowMs - (pending.startedMs ?? 0) > circleMs) this.#options.running.carryAll();
     if (pending.isOver) return;
     if (answer === null && error !== null) this.#fail(slot, session, pending, error);
-    else this.#finish(slot, session, pending, answer as Uint8Array);
+    else this.#finish(slot, session, pending, answer as Uint8Array, nowMs);
   }
 
   #open(slot: OwnedSlot, session: Session): NonNullable<Session['handler']> {
@@ -372,7 +372,13 @@ export class SessionRunner {
     return handler;
   }
 
-  #finish(slot: OwnedSlot, session: Session, pending: PendingRequest, answer: Uint8Array): void {
+  #finish(
+    slot: OwnedSlot,
+    session: Session,
+    pending: PendingRequest,
+    answer: Uint8Array,
+    nowMs?: number,
+  ): void {
     if (pending.inner?.some((inner) => inner.answer === null) === true) {
       pending.result = answer;
       return;
@@ -393,7 +399,7 @@ export class SessionRunner {
       );
       return this.#fail(slot, session, pending, error);
     }
-    this.#withAnswer(slot, session, pending, state, answerKinds.answered, answer);
+    this.#withAnswer(slot, session, pending, state, answerKinds.answered, answer, nowMs);
   }
 
   /** Closes the session, which will be opened again as it was last saved. The failure is stored as the answer, so a repetition does not run. */
@@ -427,10 +433,11 @@ export class SessionRunner {
     state: Uint8Array | null,
     kind: StoredAnswer['kind'],
     body: Uint8Array,
+    nowMs = this.#options.clock.nowMs(),
   ): void {
-    const { clock, usage, copy } = this.#options;
+    const { usage, copy } = this.#options;
     const { caller, number, floor } = pending.request;
-    const atSeconds = Math.floor(clock.nowMs() / 1000);
+    const atSeconds = Math.floor(nowMs / 1000);
     const before = session.memory.length;
     for (const { request, answer } of pending.inner ?? [])
       if (answer !== null)

@@ -153,10 +153,16 @@ export class Slots {
   }
 
   /** Handles a request to a session. False: this lease does not own the slot, as far as it knows. */
-  receive(slot: number, request: SessionRequest, from: string, reply: Reply): boolean {
+  receive(
+    slot: number,
+    request: SessionRequest,
+    from: string,
+    reply: Reply,
+    nowMs = this.#options.clock.nowMs(),
+  ): boolean {
     const owned = this.#owned[slot];
     if (owned === undefined) return false;
-    this.#runner.receive(owned, request, from, reply);
+    this.#runner.receive(owned, request, from, reply, nowMs);
     return true;
   }
 
