@@ -14,6 +14,9 @@ export const nodeIdSchema = z
   .string()
   .regex(/^[A-Za-z0-9._-]{1,128}$/, 'must be 1 to 128 letters, digits, dots, underscores or hyphens');
 
+/** The log is in memory, too, and a start reads it: about 40 MB and a second for so many entries. */
+export const defaultSnapshotEntriesMax = 200_000;
+
 /** The settings of a replica, as a schema of zod. */
 export const raftConfigSchema = z
   .strictObject({
@@ -143,7 +146,8 @@ export const raftConfigSchema = z
     }),
     snapshotEntries: z.int().min(1).max(100_000_000).default(50_000).meta({
       unit: 'entries',
-      advice: 'A snapshot is taken after so many entries. A start applies about as many at most.',
+      advice:
+        'A snapshot is taken after so many entries. A start applies about as many at most. Left out: a large state waits for up to 200,000, until they have four times its size.',
     }),
     snapshotBytes: bytes.default(64 * mebi).meta({
       unit: 'bytes',

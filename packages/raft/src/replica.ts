@@ -31,7 +31,7 @@ import type {
 import { memberInvalid } from './call-errors.ts';
 import { Calls, type ProposalResult, refuse } from './calls.ts';
 import { ClockWatch } from './clock-watch.ts';
-import { nodeIdSchema, type RaftConfig, raftConfigSchema } from './config.ts';
+import { defaultSnapshotEntriesMax, nodeIdSchema, type RaftConfig, raftConfigSchema } from './config.ts';
 import type { RaftConfigInput } from './generated/options.ts';
 import type { MemberChange } from './core/configuration-changes.ts';
 import { RaftCore } from './core/raft-core.ts';
@@ -107,7 +107,9 @@ export class RaftReplica {
     this.#clockWatch = wallClock === undefined ? null : new ClockWatch(clock, wallClock, spanMs);
     const { preVote, leaseReads, rests: mayRest = false } = this.config;
     const rests = mayRest && preVote && !leaseReads && ports.channel.onPeerLost !== undefined;
-    const coreConfig = { ...this.config, takesSnapshots: this.#snapshots !== null, rests, asksForAll: true };
+    const snapshotEntriesMax = config.snapshotEntries ?? defaultSnapshotEntriesMax;
+    const takesSnapshots = this.#snapshots !== null;
+    const coreConfig = { ...this.config, takesSnapshots, snapshotEntriesMax, rests, asksForAll: true };
     this.core = new RaftCore(coreConfig, ports.seed, rules);
     this.#calls = new Calls({
       config: this.config,

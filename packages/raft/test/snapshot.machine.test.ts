@@ -83,6 +83,24 @@ describe('a node that takes a snapshot', () => {
     expect(node.of('takeSnapshot')).toHaveLength(2);
   });
 
+  it.each([
+    { bytes: 1, snapshotEntriesMax: 20, entries: 5 },
+    { bytes: 3000, snapshotEntriesMax: 20, entries: 12 },
+    { bytes: 1e9, snapshotEntriesMax: 20, entries: 20 },
+    { bytes: 1e9, snapshotEntriesMax: 5, entries: 5 },
+  ])(
+    'takes the next after $entries entries of 1 KB, if the last has $bytes bytes',
+    ({ bytes, snapshotEntriesMax, entries }) => {
+      const node = alone({ snapshotEntries: 5, snapshotEntriesMax });
+      ask(node);
+      node.input({ type: 'IMAGE_TAKEN' });
+      node.input({ type: 'SNAPSHOT_SAVED', id: { ...snapshotOf(4, 2), bytes } });
+      node.clear();
+      for (let i = 0; i < 25; i++) node.propose('x'.repeat(1000));
+      expect(node.of('takeSnapshot')).toMatchObject([{ meta: { index: 4 + entries } }]);
+    },
+  );
+
   it('does not try again by itself at once when one has failed', () => {
     const node = alone({ snapshotEntries: 5 });
     node.propose('x');

@@ -2,11 +2,17 @@
 import type { Shared } from './state.ts';
 import type { LogBase, SnapshotId } from './types.ts';
 
+/** The log may grow to this many times the size of the last snapshot. Then snapshots take a fifth of what the disk writes (thesis 5.1.3). */
+const expansion = 4;
+
 /** Whether so much has been applied since the last snapshot that the next one is due. */
 export function hasGrown({ log, config }: Shared, appliedIndex: number, latest: SnapshotId | null): boolean {
   const since = Math.max(latest?.index ?? 0, log.base.index);
-  if (appliedIndex - since >= config.snapshotEntries) return true;
-  return log.bytesAfter(since) - log.bytesAfter(appliedIndex) >= config.snapshotBytes;
+  const { snapshotEntries, snapshotEntriesMax = snapshotEntries, snapshotBytes } = config;
+  const entries = appliedIndex - since;
+  const bytes = log.bytesAfter(since) - log.bytesAfter(appliedIndex);
+  if (entries >= snapshotEntriesMax || bytes >= snapshotBytes) return true;
+  return entries >= snapshotEntries && bytes >= expansion * (latest?.bytes ?? 0);
 }
 
 /**

@@ -40,6 +40,8 @@ export interface CoreConfig {
   /** The state machine can make images, and there is a storage for snapshots. */
   readonly takesSnapshots: boolean;
   readonly snapshotEntries: number;
+  /** A large state waits for up to so many entries. Absent: it does not wait. */
+  readonly snapshotEntriesMax?: number;
   readonly snapshotBytes: number;
   readonly logTailEntries: number;
   readonly logTailBytes: number;
