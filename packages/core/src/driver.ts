@@ -175,7 +175,8 @@ export class Driver<I extends Typed, E extends Typed> {
         tracer.within(seq, () => core.handle(input, nowMs, this.#sink));
         view = this.#viewChange();
       } finally {
-        const [machines, effects] = [this.#machines, this.#effects];
+        const machines = this.#machines;
+        const effects = this.#effects;
         tracer.step(
           { kind: 'step', seq, t: nowMs, node, core: name, input, cause, machines, effects },
           { message, view },

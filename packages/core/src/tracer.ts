@@ -81,7 +81,8 @@ export class Tracer {
    * @param message the one that is delivered.
    */
   within(cause: number | null, body: () => void, message: number | null = null): void {
-    const [outerCause, outerMessage] = [this.#cause, this.#message];
+    const outerCause = this.#cause;
+    const outerMessage = this.#message;
     this.#cause = cause;
     this.#message = message;
     try {

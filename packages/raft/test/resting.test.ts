@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Bench, BenchCluster } from './support/bench.ts';
 
 const names = ['a', 'b', 'c'];
@@ -28,6 +28,18 @@ describe('a group without work', () => {
     const leader = group.elect('a');
     group.pass(2400);
     expect([...leader.timers.keys()]).toEqual(['heartbeat']);
+  });
+
+  it('asks as often to go on, and wakes its leader only for that', () => {
+    const group = new BenchCluster(names, { rests: true });
+    const leader = group.elect('a');
+    group.pass(3000);
+    const inputs = vi.spyOn(leader.core, 'handle');
+    group.pass(21_000);
+    const timersMs = inputs.mock.calls.filter(([{ type }]) => type === 'TIMER').map(([, nowMs]) => nowMs);
+    expect(new Set(timersMs.slice(1).map((ms, at) => ms - (timersMs[at] as number)))).toEqual(
+      new Set([1050]),
+    );
   });
 
   it('hands over the leadership', () => {

@@ -91,6 +91,14 @@ export class Leading {
     this.#armHeartbeat(out);
   }
 
+  /** Called after any other input. With the last answer the rest goes on, so the leader need not wake up to count them. */
+  goOnResting(nowMs: number, out: Out): void {
+    const { replication, resting } = this.#parts;
+    if (!resting.isRenewed || nowMs >= replication.silentUntilMs) return;
+    replication.silentUntilMs += resting.goOn(out) ?? 0;
+    this.#armHeartbeat(out, replication.silentUntilMs - nowMs);
+  }
+
   #armHeartbeat(out: Out, delayMs = this.#parts.shared.config.heartbeatMs): void {
     out.emit({ type: 'setTimer', timer: heartbeatTimer, delayMs });
   }

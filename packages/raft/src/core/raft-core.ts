@@ -209,6 +209,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     if (this.#parts.shared.isLeader) {
       this.#parts.registration.advance(nowMs, out);
       if (isWork(input, this.#parts.shared.peers)) this.#parts.leading.work(nowMs, out);
+      else if (input.type === 'MESSAGE') this.#parts.leading.goOnResting(nowMs, out);
       if (this.#parts.resting.isResting !== wasResting)
         this.#raise({ type: wasResting ? 'REST_ENDED' : 'REST_BEGAN' }, nowMs, out);
     }

@@ -77,8 +77,14 @@ export class Resting {
     if (round === this.#round) this.#answered?.add(from);
   }
 
+  /** A rest was under way, and all members have agreed to the next one. */
+  get isRenewed(): boolean {
+    const answered = this.#answered;
+    return this.#isResting && answered !== null && this.#shared.peers.every((id) => answered.has(id));
+  }
+
   /**
-   * Called when a heartbeat is due.
+   * Called when a heartbeat is due, or the rest is renewed.
    *
    * @returns how long the group rests without it, in ms; null if it does not rest.
    */
