@@ -200,6 +200,12 @@ const shape = z.strictObject({
     .describe(
       '`resolve`: of two members with one name, the one that fewer others know stops, as in Serf. `report`: the conflict is only told.',
     ),
+  lazyCoordinates: z
+    .boolean()
+    .optional()
+    .describe(
+      'Sends and updates a network coordinate only once another member has sent one. Left out: false; in a manager, which needs none, true.',
+    ),
   forgottenMax: whole(0, 100_000, 256)
     .describe(
       'How many addresses of forgotten members are still tried every reconnectPeriodMs, so that a partition of any length heals. Beyond it, the oldest is dropped.',

@@ -898,6 +898,22 @@ describe('a pool of ours in the simulated world', () => {
     expect(first?.estimateRttMs('stranger')).toBeUndefined();
   });
 
+  it('has lazy coordinates only once a member joins that uses them', () => {
+    const { world, engines } = pool(2, 7, { lazyCoordinates: true });
+    world.runFor(10_000);
+    expect(engines.map((engine) => engine.estimateRttMs('n0', 'n1'))).toEqual([undefined, undefined]);
+    let joiner: SwimEngine | undefined;
+    world.spawn('eager', ({ host, clock, datagrams, streams, seed }) => {
+      const config = parseSwimConfig({ name: 'eager', bind: { host, port: 7946 } });
+      const engine = new SwimEngine(config, { clock, datagrams, streams, seed });
+      joiner = engine;
+      engine.start(() => engine.join([{ host: world.addressOf('n0'), port: 7946 }], () => undefined));
+      return { stop: () => engine.stop() };
+    });
+    world.runFor(30_000);
+    expect(joiner?.estimateRttMs('n0', 'n1')).toBeGreaterThan(0);
+  });
+
   it('has no Serf layer where it is switched off', () => {
     const { engines } = pool(2, 6, { serf: { enabled: false } });
     expect(engines[0]?.members()).toHaveLength(2);

@@ -334,6 +334,7 @@ function membershipSettings(
     // The name belongs to the process that the transport admits by its certificate: see introductions.ts.
     nameConflict: 'report',
     datacenterTag: tagNames.datacenter,
+    lazyCoordinates: true,
     ...config.swim,
     name: nodeId,
     // Gossip only binds to addresses; only seeds may be names.

@@ -51,7 +51,7 @@ export type RaftConfigInput = {
   proposalTimeoutMs?: RaftConfigInputValues['proposalTimeoutMs'];
   /** Commands that the state machine gets at once. A single larger one still gets through. Default `1048576` bytes, 1024 to 268435456. */
   applyBytesMax?: RaftConfigInputValues['applyBytesMax'];
-  /** A snapshot is taken after so many entries. A start applies about as many at most. Default `50000` entries, 1 to 100000000. */
+  /** A snapshot is taken after so many entries. A start applies about as many at most. Left out: a large state waits for up to 200,000, until they have four times its size. Default `50000` entries, 1 to 100000000. */
   snapshotEntries?: RaftConfigInputValues['snapshotEntries'];
   /** As snapshotEntries, by size. Keep it near the size of the state or above. Otherwise the disk writes snapshots all the time. Default `67108864` bytes, 1024 to 268435456. */
   snapshotBytes?: RaftConfigInputValues['snapshotBytes'];

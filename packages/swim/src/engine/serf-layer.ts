@@ -64,6 +64,7 @@ export class SerfLayer {
   readonly #handlers = new Map<string, QueryHandler>();
   readonly #open = new Map<string, QuerySink>();
   readonly #log: LogOnce;
+  #sendsCoordinate: boolean;
   #nextQuery = 1;
   #address: Address | null = null;
 
@@ -72,6 +73,7 @@ export class SerfLayer {
     const { seed, clock, tracer } = ports;
     this.#context = context;
     this.#listener = listener;
+    this.#sendsCoordinate = config.lazyCoordinates !== true;
     this.#internal = new InternalQueries({
       keys,
       named: (name) => members().find((member) => member.name === name && name !== config.name),
@@ -121,7 +123,9 @@ export class SerfLayer {
   /** A ping was answered. The payload of the ack may be the other member's coordinate. */
   handlePingAnswer(name: string, roundTripMs: number, payload: Uint8Array): void {
     const coordinate = decodeCoordinate(payload);
-    if (coordinate !== null) this.#driver.dispatch({ type: 'MEASURED', name, coordinate, roundTripMs });
+    if (coordinate === null) return;
+    this.#sendsCoordinate = true;
+    this.#driver.dispatch({ type: 'MEASURED', name, coordinate, roundTripMs });
   }
 
   coordinate(member: string): Coordinate | undefined {
@@ -205,6 +209,7 @@ export class SerfLayer {
       case 'sendTo':
         return dispatch({ ...effect, type: 'USER_SEND' });
       case 'coordinateMoved':
+        if (!this.#sendsCoordinate) return;
         return dispatch({ type: 'ACK_PAYLOAD_SET', payload: encodeCoordinate(effect.coordinate) });
       case 'declareLeft':
         return dispatch({ type: 'DECLARED_LEFT', name: effect.member });

@@ -130,6 +130,8 @@ export type SwimConfigInput = {
   rejoinAfterLeave?: SwimConfigInputValues['rejoinAfterLeave'];
   /** `resolve`: of two members with one name, the one that fewer others know stops, as in Serf. `report`: the conflict is only told. Default `"resolve"`. */
   nameConflict?: SwimConfigInputValues['nameConflict'];
+  /** Sends and updates a network coordinate only once another member has sent one. Left out: false; in a manager, which needs none, true. */
+  lazyCoordinates?: SwimConfigInputValues['lazyCoordinates'];
   /** How many addresses of forgotten members are still tried every reconnectPeriodMs, so that a partition of any length heals. Beyond it, the oldest is dropped. 0 where machines that died never come back. Default `256`, 0 to 100000. */
   forgottenMax?: SwimConfigInputValues['forgottenMax'];
   /** A member may come back at another address after it was dead for so long. One that had left may as soon as nobody answers at its old address. Default `30000` ms, 0 to 2592000000. */
