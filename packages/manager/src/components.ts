@@ -123,6 +123,8 @@ export interface DirectMessenger {
     typeId: number,
     handler: (bytes: Uint8Array, context: PeerContext, answer: Done<Uint8Array | undefined>) => void,
   ): void;
+  /** What the sender is told of what a handler has thrown. */
+  errorOf(thrown: unknown): ClusterError;
 }
 
 /** The transport, as the manager uses it. */

@@ -105,7 +105,7 @@ export class SessionService implements Sessions {
   }
 
   /** Throws at once if the arguments are wrong. */
-  call(sessionId: string, request: Uint8Array, options = noOptions): Promise<Uint8Array> {
+  call(sessionId: string, request: Uint8Array, options: CallOptions = noOptions): Promise<Uint8Array> {
     return this.#calls.call(sessionId, request, options);
   }
 

@@ -51,7 +51,7 @@ export class RollingHistogram {
   /** Ignores a value that is no time. */
   add(ms: number, nowMs: number): void {
     if (!(ms >= 0 && ms < Infinity)) return;
-    this.#advanceTo(nowMs);
+    if (nowMs >= (this.#current + 1) * this.#sliceMs) this.#advanceTo(nowMs);
     const slice = this.#slices[this.#current % slicesKept] as Slice;
     const bucket = bucketOf(ms);
     slice.counts[bucket] = (slice.counts[bucket] as number) + 1;

@@ -1,5 +1,5 @@
 import type { Transport } from '@cluster/transport';
-import { engineOf } from '@cluster/transport/internal';
+import { engineOf, handlerError } from '@cluster/transport/internal';
 import type { MessengerComponent, SendOptions } from '../components.ts';
 import { managerError } from '../errors.ts';
 import { complete, type Done, type MetricsRegistry, toPromise, withFirstAbort } from '@cluster/core';
@@ -98,9 +98,11 @@ export function messengerComponent(
     },
     request,
     direct: {
+      errorOf: handlerError,
       request: (to, typeId, bytes, options, done) => {
-        const { failFast, priority, signal, timeoutMs } = options;
-        const isPlain = signal === undefined && failFast !== true && !compressible.has(typeId);
+        const { failFast, priority, signal, timeoutMs, traceparent } = options;
+        const isPlain =
+          (signal ?? traceparent) === undefined && failFast !== true && !compressible.has(typeId);
         if (!isPlain || loopback?.isFor(to) === true || closedIdle.has(to))
           requestFor(done, to, typeId, bytes, options);
         else engineOf(transport).call(to, typeId, bytes, { priority, timeoutMs, lent: true }, done);

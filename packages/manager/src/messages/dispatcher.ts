@@ -7,14 +7,20 @@ import {
   type Done,
   failureOf,
   isPromise,
+  type Outcome,
 } from '@cluster/core';
-import type { ByteResponder, MessengerComponent, PathsComponent, PeerContext } from '../components.ts';
+import type {
+  ByteResponder,
+  DirectMessenger,
+  MessengerComponent,
+  PathsComponent,
+  PeerContext,
+} from '../components.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { Priority } from '../types.ts';
 import type { MessageCodec } from './codec.ts';
 import { CallsUnderWay } from './calls-under-way.ts';
 import { fanOut } from './fan-out.ts';
-import { handlerError } from './record-codec.ts';
 import { unlessSilent } from './silence.ts';
 import {
   clientKinds,
@@ -156,7 +162,7 @@ export class Dispatcher {
     this.#beginCall = beginCall;
     for (const kind of messageKinds) {
       if (kind === 'Custom' && messenger.direct !== undefined) {
-        messenger.direct.handle(messageTypeIds.Custom, this.#receiveCustom);
+        this.#handleDirectly(messenger.direct, kind);
         continue;
       }
       const isForClients = clientKinds.includes(kind);
@@ -279,29 +285,30 @@ export class Dispatcher {
   }
 
   /** As `#receive`, without a second promise. */
-  readonly #receiveCustom = (
-    bytes: Uint8Array,
-    context: PeerContext,
-    done: Done<Uint8Array | undefined>,
-  ): void => {
-    const answer = this.#handle('Custom', bytes, context);
-    if (!isPromise(answer)) return done({ ok: true, value: this.#respond(answer, true) });
-    const end = this.#underWay.begin();
-    const fail = (error: unknown): void => {
-      end();
-      done({ ok: false, error: handlerError(error) });
-    };
-    answer.then((message) => {
-      let value: Uint8Array | undefined;
+  #handleDirectly(direct: DirectMessenger, kind: MessageKind): void {
+    const outcomeOf = (answer: ClusterMessageInput | void): Outcome<Uint8Array | undefined> => {
       try {
-        value = this.#respond(message, true);
+        return { ok: true, value: this.#respond(answer, true) };
       } catch (error) {
-        return fail(error);
+        return { ok: false, error: direct.errorOf(error) };
       }
-      end();
-      done({ ok: true, value });
-    }, fail);
-  };
+    };
+    direct.handle(messageTypeIds[kind], (bytes, context, reply) => {
+      const answer = this.#handle(kind, bytes, context);
+      if (!isPromise(answer)) return reply(outcomeOf(answer));
+      const end = this.#underWay.begin();
+      answer.then(
+        (message) => {
+          end();
+          return reply(outcomeOf(message));
+        },
+        (error: unknown) => {
+          end();
+          reply({ ok: false, error: direct.errorOf(error) });
+        },
+      );
+    });
+  }
 
   /** No promise is created for a handler that needs none. */
   #receive(kind: MessageKind, bytes: Uint8Array, context: PeerContext): ReturnType<ByteResponder> {

@@ -56,6 +56,7 @@ const traced: ReadonlyMap<number, string> = new Map([
 /** Passes spans on: a message tells who has caused it, and its handler runs in a span of its own. */
 export const tracedMessenger = (messenger: MessengerComponent, tracing: Tracing): MessengerComponent => ({
   ...messenger,
+  // It would pass no span on.
   direct: undefined,
   request: (to, typeId, bytes, options) =>
     messenger.request(
