@@ -222,9 +222,9 @@ it('an idle node is woken by few timers', async () => {
   await world.pass(30_000);
   fired = 0;
   await world.pass(60_000);
-  // Gossip takes one a second, and the log's leader two.
+  // Gossip takes one a second, and so does the log's leader.
   expect(fired / 60 / voters.length).toBeGreaterThan(1.6);
-  expect(fired / 60 / voters.length).toBeLessThan(3.5);
+  expect(fired / 60 / voters.length).toBeLessThan(3);
 });
 
 it('the log does not rest if a program has listened since before the start', async () => {
