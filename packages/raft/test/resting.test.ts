@@ -83,6 +83,21 @@ describe('a group without work', () => {
     expect(leader.nowMs - heardMs).toBeGreaterThan(3900);
   });
 
+  it('ends when its leader has stood still between a request and the answers', () => {
+    const group = new BenchCluster(names, { rests: true });
+    const leader = group.elect('a');
+    group.pass(2400);
+    leader.clear();
+    leader.pass((leader.timers.get('heartbeat') ?? 0) - leader.nowMs);
+    const requests = leader.sent('rest');
+    expect(requests).toHaveLength(2);
+    leader.nowMs += 600;
+    for (const from of ['b', 'c'])
+      leader.receive(from, { type: 'rested', term: 1, round: requests[0]?.round ?? 0 });
+    leader.pass(1);
+    expect(leader.sent('append')).toHaveLength(2);
+  });
+
   it('gives a leader that wakes up the time to hear from a majority', () => {
     const group = new BenchCluster(names, { rests: true });
     const leader = group.elect('a');
