@@ -244,7 +244,7 @@ export const walConfigSchema = z.strictObject({
     .int()
     .min(4 * kibi)
     .max(kibi * mebi)
-    .default(64 * mebi)
+    .default(16 * mebi)
     .meta({
       unit: 'bytes',
       advice: 'Size of one file of the log. Smaller files are dropped sooner, larger ones made more rarely.',

@@ -78,7 +78,7 @@ type WalConfigInputValues = z.input<typeof walConfigSchema>;
 export type WalConfigInput = {
   /** The log's folder on its disk. Default `"wal"`. */
   directory?: WalConfigInputValues['directory'];
-  /** Size of one file of the log. Smaller files are dropped sooner, larger ones made more rarely. Default `67108864` bytes, 4096 to 1073741824. */
+  /** Size of one file of the log. Smaller files are dropped sooner, larger ones made more rarely. Default `16777216` bytes, 4096 to 1073741824. */
   segmentBytes?: WalConfigInputValues['segmentBytes'];
   /** Files of the log are preallocated in steps of this size. Default `4194304` bytes, 4096 to 1073741824. */
   growthBytes?: WalConfigInputValues['growthBytes'];

@@ -10,7 +10,7 @@ import { type Chain, readRecords, type RecordVisitor, segmentNumber } from './fo
 import type { Flush } from './flushing.ts';
 import { Groups } from './groups.ts';
 import { type ScannedSegment, scanSegment } from './segment-scan.ts';
-import { spareName } from './spare.ts';
+import { spareNames } from './spare.ts';
 
 export interface Segment {
   readonly number: number;
@@ -104,7 +104,7 @@ function* listSegments(disk: Disk, directory: string): Task<readonly Segment[]> 
   const names = yield* wait<readonly string[]>((done) => disk.list(directory, done));
   const segments: Segment[] = [];
   for (const name of names) {
-    if (name === spareName) yield* wait<void>((done) => disk.remove(`${directory}/${name}`, done));
+    if (spareNames.includes(name)) yield* wait<void>((done) => disk.remove(`${directory}/${name}`, done));
     const number = segmentNumber(name);
     if (number === undefined) continue;
     const path = `${directory}/${name}`;

@@ -155,7 +155,7 @@ function* findSoundFrame(reader: WindowReader, from: number, sequence: number): 
   return null;
 }
 
-/** Whether all bytes are zero. A segment may end with 64 MiB of zeros, so aligned bytes are compared four at a time. */
+/** Whether all bytes are zero. A segment may end with many MiB of zeros, so aligned bytes are compared four at a time. */
 function isZero(bytes: Uint8Array): boolean {
   const wordsEnd = bytes.byteOffset % 4 === 0 ? bytes.length - (bytes.length % 4) : 0;
   const words = new Uint32Array(bytes.buffer, wordsEnd === 0 ? 0 : bytes.byteOffset, wordsEnd / 4);

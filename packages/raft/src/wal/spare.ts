@@ -1,90 +1,110 @@
 /**
- * A segment that is not needed any more becomes the next one. Its blocks are allocated already, and it is overwritten
- * with zeros while commits go on. So a commit waits for neither.
+ * Segments that are not needed any more become the next ones. Their blocks are allocated already, and they are
+ * overwritten with zeros while commits go on. So a commit waits for neither.
  *
- * The spare segment belongs to no log until it gets a segment's name, and is removed when the log is opened. Its old
+ * A spare segment belongs to no log until it gets a segment's name, and is removed when the log is opened. Its old
  * data has to be overwritten on the disk before that. Otherwise old bytes would follow a torn frame where zeros are
  * expected, and the frame would look damaged.
  */
 import { type Disk, type DiskFile, type Done, runTask, type Task, wait } from '@cluster/core';
 import { type Flush, writeDurably } from './flushing.ts';
 
-export const spareName = 'spare';
+/** As many as a snapshot frees at most by default: `snapshotBytes` are four times `segmentBytes`. */
+export const spareNames: readonly string[] = ['spare', 'spare-2', 'spare-3', 'spare-4'];
 
 const pieceBytes = 256 * 1024;
 const zeros = new Uint8Array(pieceBytes);
 
-export class SpareSegment {
+interface Spare {
+  readonly path: string;
+  /** `renamed`: a crash may still bring back its old name. `old`: that name is gone, and its data is not. */
+  state: 'none' | 'renamed' | 'old' | 'preparing' | 'ready';
+  bytes: number;
+}
+
+export class SpareSegments {
   readonly #disk: Disk;
-  readonly #path: string;
+  readonly #spares: readonly Spare[];
   readonly #bytesMax: number;
   readonly #flush: Flush;
-  #state: 'none' | 'old' | 'preparing' | 'ready' = 'none';
-  #bytes = 0;
   #isClosing = false;
   #closed: Done<void> | null = null;
 
-  /** @param bytesMax the spare segment is cut to this size. */
+  /** @param bytesMax a spare segment is cut to this size. */
   constructor(disk: Disk, directory: string, bytesMax: number, flush: Flush) {
     this.#disk = disk;
-    this.#path = `${directory}/${spareName}`;
+    this.#spares = spareNames.map((name) => ({ path: `${directory}/${name}`, state: 'none', bytes: 0 }));
     this.#bytesMax = bytesMax;
     this.#flush = flush;
   }
 
   /**
-   * Makes the segment at `path` the spare one, or removes it if there is a spare one already. The caller then has to
-   * sync the folder.
+   * Makes the segment at `path` a spare one, or removes it if there are enough already. The caller then has to sync
+   * the folder.
    */
   *keep(path: string): Task<void> {
-    if (this.#state !== 'none' || this.#isClosing)
+    const spare = this.#find('none');
+    if (spare === undefined || this.#isClosing)
       return yield* wait<void>((done) => this.#disk.remove(path, done));
-    yield* wait<void>((done) => this.#disk.rename(path, this.#path, done));
-    this.#state = 'old';
+    yield* wait<void>((done) => this.#disk.rename(path, spare.path, done));
+    spare.state = 'renamed';
   }
 
-  /** Begins to overwrite the spare segment, if there is one. Its old name has to be gone from the disk. */
+  /** Begins to overwrite the segments that were kept. Their old names have to be gone from the disk. */
   prepare(): void {
-    if (this.#state !== 'old' || this.#isClosing) return;
-    this.#state = 'preparing';
-    runTask(this.#zero(), (outcome) => {
-      this.#state = outcome.ok && outcome.value ? 'ready' : 'none';
-      this.#closed?.({ ok: true, value: undefined });
-    });
+    for (const spare of this.#spares) if (spare.state === 'renamed') spare.state = 'old';
+    this.#prepareNext();
   }
 
   /**
-   * Gives the spare segment this name, if it is ready. The caller then has to sync the folder.
+   * Gives a spare segment this name, if one is ready. The caller then has to sync the folder.
    *
-   * @returns its size; null if it is not ready.
+   * @returns its size; null if none is ready.
    */
   *become(path: string): Task<number | null> {
-    if (this.#state !== 'ready') return null;
-    this.#state = 'none';
-    yield* wait<void>((done) => this.#disk.rename(this.#path, path, done));
-    return this.#bytes;
+    const spare = this.#find('ready');
+    if (spare === undefined) return null;
+    spare.state = 'none';
+    yield* wait<void>((done) => this.#disk.rename(spare.path, path, done));
+    return spare.bytes;
   }
 
   /** Completes when no disk operation is under way any more. */
   close(done: Done<void>): void {
     this.#isClosing = true;
-    if (this.#state === 'preparing') this.#closed = done;
-    else done({ ok: true, value: undefined });
+    if (this.#find('preparing') === undefined) done({ ok: true, value: undefined });
+    else this.#closed = done;
+  }
+
+  #find(state: Spare['state']): Spare | undefined {
+    return this.#spares.find((spare) => spare.state === state);
+  }
+
+  /** One at a time, so that commits share the disk with one writer only. */
+  #prepareNext(): void {
+    const spare = this.#find('old');
+    if (spare === undefined || this.#find('preparing') !== undefined || this.#isClosing) return;
+    spare.state = 'preparing';
+    runTask(this.#zero(spare), (outcome) => {
+      spare.state = outcome.ok && outcome.value ? 'ready' : 'none';
+      this.#closed?.({ ok: true, value: undefined });
+      this.#prepareNext();
+    });
   }
 
   /**
-   * Overwrites the spare segment.
+   * Overwrites a spare segment.
    *
    * @returns whether all of it is zeros. A segment that cannot be written is removed when the log is next opened, or
    * earlier.
    */
-  *#zero(): Task<boolean> {
-    const file = yield* wait<DiskFile>((done) => this.#disk.open(this.#path, { create: false }, done));
+  *#zero(spare: Spare): Task<boolean> {
+    const file = yield* wait<DiskFile>((done) => this.#disk.open(spare.path, { create: false }, done));
     try {
-      this.#bytes = Math.min(yield* wait<number>((done) => file.size(done)), this.#bytesMax);
-      yield* wait<void>((done) => file.truncate(this.#bytes, done));
-      for (let at = 0; at < this.#bytes && !this.#isClosing; at += pieceBytes) {
-        const piece = zeros.subarray(0, Math.min(pieceBytes, this.#bytes - at));
+      spare.bytes = Math.min(yield* wait<number>((done) => file.size(done)), this.#bytesMax);
+      yield* wait<void>((done) => file.truncate(spare.bytes, done));
+      for (let at = 0; at < spare.bytes && !this.#isClosing; at += pieceBytes) {
+        const piece = zeros.subarray(0, Math.min(pieceBytes, spare.bytes - at));
         yield* writeDurably(file, at, piece, () => this.#flush('spareZeros', file.path));
       }
     } finally {

@@ -7,7 +7,7 @@
  * after a failed sync is unknown.
  *
  * When a write has moved a group's base, segments whose entries are all covered by snapshots are removed, oldest first.
- * One of them is kept to become the next segment.
+ * Some of them are kept to become the next segments.
  */
 import {
   type ClusterError,
@@ -27,7 +27,7 @@ import { type WalConfig, walConfigSchema } from '../config.ts';
 import type { WalConfigInput } from '../generated/options.ts';
 import { groupInUse, storageClosed, storageFailed } from '../errors.ts';
 import type { LogStorage, LogWrite, RecoveredLog } from '../ports.ts';
-import { ObsoleteSegments, type GroupWrite } from './obsolete-segments.ts';
+import { ObsoleteSegments, type GroupWrite, type HighestIndexes } from './obsolete-segments.ts';
 import {
   type Chain,
   segmentHeaderBytes,
@@ -39,7 +39,7 @@ import {
 import type { Groups } from './groups.ts';
 import { type Flush, writeDurably } from './flushing.ts';
 import { type OpenSegment, recoverWal, type Segment } from './recovery.ts';
-import { SpareSegment } from './spare.ts';
+import { SpareSegments } from './spare.ts';
 
 /** Where the log is, and how it is written. */
 export interface WriteAheadLogOptions extends WalConfigInput {
@@ -68,7 +68,7 @@ export class WriteAheadLog implements LogStorage {
   readonly #config: WalConfig;
   readonly #flush: Flush;
   readonly #afterTurn: (run: () => void) => void;
-  readonly #spare: SpareSegment;
+  readonly #spares: SpareSegments;
   readonly #bytesWritten: Counter | undefined;
   readonly #flushes: Counter | undefined;
   #writer = new ByteWriter(64 * 1024);
@@ -103,7 +103,7 @@ export class WriteAheadLog implements LogStorage {
       onFlush?.(purpose, path);
     };
     const { directory, segmentBytes } = this.#config;
-    this.#spare = new SpareSegment(disk, directory, segmentBytes, this.#flush);
+    this.#spares = new SpareSegments(disk, directory, segmentBytes, this.#flush);
   }
 
   /** Paths of the segments, oldest first. */
@@ -199,11 +199,11 @@ export class WriteAheadLog implements LogStorage {
     if (count === 0) return;
     yield* this.#commit(this.#obsolete.groupStates());
     for (const { path } of this.#segments.splice(0, count)) {
-      yield* this.#spare.keep(path);
+      yield* this.#spares.keep(path);
       this.#flush('removedName', this.#config.directory);
       yield* wait<void>((done) => this.#disk.syncDirectory(this.#config.directory, done));
     }
-    this.#spare.prepare();
+    this.#spares.prepare();
   }
 
   /** The queued writes that share the next frame: all of them, up to the size limit. */
@@ -261,11 +261,11 @@ export class WriteAheadLog implements LogStorage {
 
   *#makeSegment(number: number): Task<OpenSegment> {
     const path = `${this.#config.directory}/${segmentName(number)}`;
-    const size = (yield* this.#spare.become(path)) ?? 0;
+    const size = (yield* this.#spares.become(path)) ?? 0;
     const file = yield* wait<DiskFile>((done) => this.#disk.open(path, { create: true }, done));
-    const segment = { number, path, highest: new Map() };
-    this.#segments.push(segment);
-    return { ...segment, file, end: 0, size };
+    const highest: HighestIndexes = new Map();
+    this.#segments.push({ number, path, highest });
+    return { number, path, highest, file, end: 0, size };
   }
 
   /** Allocates space ahead of the frames: a sync that does not have to record a new file length takes a third less time. */
@@ -291,7 +291,7 @@ export class WriteAheadLog implements LogStorage {
       this.#isClosed = true;
       for (const done of this.#closers.splice(0)) done(outcome);
     };
-    this.#spare.close(() => {
+    this.#spares.close(() => {
       if (current === null) closed({ ok: true, value: undefined });
       else current.file.close(closed);
     });
