@@ -106,14 +106,16 @@ export class ByteWriter {
   #advance(count: number): number {
     const at = this.#length;
     const end = at + count;
-    if (end > this.#bytes.length) {
-      const larger = new Uint8Array(Math.max(end, this.#bytes.length * 2));
-      larger.set(this.#bytes.subarray(0, at));
-      this.#bytes = larger;
-      this.#view = new DataView(larger.buffer);
-    }
+    if (end > this.#bytes.length) this.#grow(end);
     this.#length = end;
     return at;
+  }
+
+  #grow(bytesMin: number): void {
+    const larger = new Uint8Array(Math.max(bytesMin, this.#bytes.length * 2));
+    larger.set(this.view());
+    this.#bytes = larger;
+    this.#view = new DataView(larger.buffer);
   }
 }
 

@@ -11,6 +11,8 @@ import type { ChangeOptions, ProposeOptions, RaftEvent, RaftStatus, ReadOptions 
 import type { RaftPorts } from './ports.ts';
 import { RaftReplica } from './replica.ts';
 
+const noOptions = {};
+
 /** How long a call may take, and a signal that ends it earlier. */
 export interface WaitOptions {
   /** Default: `proposalTimeoutMs`. */
@@ -73,7 +75,10 @@ export class Raft {
    * @throws ClusterError `RAFT_NO_LEADER`, `RAFT_TIMEOUT`, `RAFT_ABORTED`, `RAFT_OUTCOME_UNKNOWN`, `RAFT_BUSY`,
    * `RAFT_COMMAND_TOO_LARGE`, `RAFT_SESSION_EXPIRED`, `RAFT_SEQUENCE_TOO_OLD`, `RAFT_SESSION_INVALID`, `RAFT_STOPPED`
    */
-  propose(command: Uint8Array, options: ProposeOptions & WaitOptions = {}): Promise<ProposalResult> {
+  propose(command: Uint8Array, options: ProposeOptions & WaitOptions = noOptions): Promise<ProposalResult> {
+    // The usual call has a short way, because there may be 100,000 a second.
+    if (options === noOptions && command instanceof Uint8Array)
+      return toPromise((done) => this.#replica.propose(command, options, done));
     return this.#call(calls.mistake('propose', { command }, options), options, (done) =>
       this.#replica.propose(command, options, done),
     );

@@ -335,12 +335,11 @@ export class Peer implements ConnectedPeer {
     if (this.isLeaving || this.#local.phase === 'draining') session.acknowledgeSoon();
     if (session.isAckUrgent) this.#parts.writes.hurry(connection);
     else if (session.isAckDue) this.#parts.writes.schedule(connection);
-    else if (session.owesAck) this.#acknowledgeLater(connection);
+    else if (session.owesAck && this.#ackTimer === null) this.#acknowledgeLater(connection);
   }
 
   /** Acknowledges, or announces room, within `ackDelayMs` unless something is sent anyway. */
   #acknowledgeLater({ lastHeardMs }: Connection): void {
-    if (this.#ackTimer !== null) return;
     this.#isAckTimerBusy = lastHeardMs - this.#ackTimerSetMs < 2 * this.#local.config.ackDelayMs;
     this.#ackTimerSetMs = lastHeardMs;
     this.#ackTimer = this.#local.clock.setTimer(this.#local.config.ackDelayMs, () => {
