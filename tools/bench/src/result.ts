@@ -1,5 +1,5 @@
 /** What a benchmark says: the same shape for all, for people as a table, for machines as one line of JSON. */
-import { type Interval, pairedRatio, quartiles, summarize } from './statistics.ts';
+import { type Interval, pairedRatio, quartiles, type Ratio, summarize } from './statistics.ts';
 
 export interface BenchRow {
   readonly case: string;
@@ -9,6 +9,8 @@ export interface BenchRow {
   /** What the bare means would give: the least work that does the job. Null where nothing bare could be measured. */
   readonly limit: number | null;
   readonly peers: Readonly<Record<string, number>>;
+  /** Where ours and a peer were measured in pairs: how many times as good ours is, with the quartiles. */
+  readonly peerRatios?: Readonly<Record<string, Ratio>>;
   /** How much of the limit ours reaches; 1 = at the limit, whichever direction is better. */
   readonly ratioToLimit: number | null;
   /** Where ours and the limit were measured in pairs: the quartiles of the ratio; beside another checkout, the interval of its median. */
@@ -86,6 +88,9 @@ export function benchTable({ rows, limitName = 'baseline' }: BenchResult): strin
     ...peers.map((peer) => {
       const value = row.peers[peer];
       if (value === undefined) return '';
+      const paired = row.peerRatios?.[peer];
+      if (paired !== undefined)
+        return `${figure(value)} (ours ${paired.median.toFixed(2)}x, ${range(paired.interval)})`;
       const times = row.higherIsBetter ? row.ours / value : value / row.ours;
       return Number.isFinite(times) ? `${figure(value)} (ours ${times.toFixed(1)}x)` : figure(value);
     }),
@@ -114,8 +119,10 @@ export function renderBench(result: BenchResult): string {
 function ratio({ ratioToLimit: share, ratioInterval: interval }: BenchRow): string {
   if (share === null) return '-';
   if (interval === undefined) return share.toFixed(2);
-  return `${share.toFixed(2)} (${interval[0].toFixed(2)}-${interval[1].toFixed(2)})`;
+  return `${share.toFixed(2)} (${range(interval)})`;
 }
+
+const range = ([low, high]: readonly [number, number]): string => `${low.toFixed(2)}-${high.toFixed(2)}`;
 
 /** Three significant digits. */
 export const figure = (value: number): string =>

@@ -41,6 +41,7 @@ describe('the rows of bench raft', () => {
       'linearizable reads, 8 clients, CPU of all servers',
     ]);
     expect(rows[0]).toMatchObject({ ours: 200, limit: 400, ratioToLimit: 0.5, peers: { etcd: 50 } });
+    expect(rows[0]?.peerRatios).toEqual({ etcd: { median: 4, interval: [3, 5] } });
     expect(rows[4]).toMatchObject({ ours: 30, limit: 60, ratioToLimit: 0.5 });
     expect(rows[5]).toMatchObject({ ours: 10, limit: null, ratioToLimit: null, peers: { etcd: 20 } });
   });

@@ -69,7 +69,16 @@ describe('a table', () => {
     const text = renderBench({
       name: 'raft',
       config: {},
-      rows: [{ ...row, limit: 2000, peers: { etcd: 500 }, ratioToLimit: 0.62, ratioInterval: [0.6, 0.65] }],
+      rows: [
+        {
+          ...row,
+          limit: 2000,
+          peers: { etcd: 500, libraft: 4000 },
+          peerRatios: { libraft: { median: 0.3, interval: [0.25, 0.35] } },
+          ratioToLimit: 0.62,
+          ratioInterval: [0.6, 0.65],
+        },
+      ],
     });
     const line = text.split('\n').find((one) => one.startsWith('| puts')) ?? '';
     expect(cellsOf(line)).toEqual([
@@ -80,6 +89,7 @@ describe('a table', () => {
       '2000',
       '0.62 (0.60-0.65)',
       '500 (ours 2.5x)',
+      '4000 (ours 0.30x, 0.25-0.35)',
     ]);
   });
 

@@ -1,7 +1,7 @@
 /**
- * The limit: what any replicated log has to do, and no protocol. A leader that was chosen beforehand hands each write on to two
- * followers over the same mutual TLS, all three append to a preallocated file and share a flush among what has come in
- * meanwhile, and the client is answered when two of three have it on their disk.
+ * The limit: what any replicated store in Node has to do, and no protocol. A fixed leader passes batches of puts on to two followers
+ * over the same mutual TLS. All three append them to a preallocated file, and apply them to the same state machine as ours. A
+ * client is answered when two of three have its put on their disks. There are no checksums, promises or snapshots.
  */
 import { constants, openSync, write, writeFileSync } from 'node:fs';
 import type { Address } from '@cluster/core';
@@ -9,7 +9,7 @@ import { serveParent } from '../process/remote.ts';
 import { rawTls } from '../transport/contenders/raw.ts';
 import { framesOver } from '../transport/contenders/raw-server.ts';
 import type { Link, Place } from '../transport/contender.ts';
-import { decode, encode, kinds } from '../transport/message.ts';
+import { bareHeadBytes, KeyValues } from './key-value.ts';
 
 export interface BareOptions {
   readonly place: Place;
@@ -19,39 +19,40 @@ export interface BareOptions {
 
 const preallocatedBytes = 256 * 1024 * 1024;
 
-/** Appends; calls back with how many records are on the disk. */
+/** Appends; calls back with how many batches are on the disk. */
 class GroupFile {
   readonly #file: number;
-  readonly #durable: (records: number) => void;
+  readonly #durable: (batches: number) => void;
   #pending: Uint8Array[] = [];
-  #records = 0;
+  #batches = 0;
   #offset = 0;
   #busy = false;
 
-  constructor(path: string, durable: (records: number) => void) {
+  constructor(path: string, durable: (batches: number) => void) {
     writeFileSync(path, Buffer.alloc(preallocatedBytes), { flush: true });
     // A write returns when it is on the disk, which saves a second call.
     this.#file = openSync(path, constants.O_WRONLY | constants.O_DSYNC);
     this.#durable = durable;
   }
 
-  append(record: Uint8Array): void {
-    this.#pending.push(record);
-    this.#records++;
+  append(batch: Uint8Array): void {
+    this.#pending.push(batch);
+    this.#batches++;
     this.#flush();
   }
 
   #flush(): void {
     if (this.#busy || this.#pending.length === 0) return;
     this.#busy = true;
-    const block = Buffer.concat(this.#pending);
+    const [first] = this.#pending;
+    const block = this.#pending.length === 1 ? (first as Uint8Array) : Buffer.concat(this.#pending);
     this.#pending = [];
-    const records = this.#records;
+    const batches = this.#batches;
     if (this.#offset + block.length > preallocatedBytes) this.#offset = 0;
     const written = (error: Error | null): void => {
       if (error !== null) throw error;
       this.#busy = false;
-      this.#durable(records);
+      this.#durable(batches);
       this.#flush();
     };
     write(this.#file, block, 0, block.length, this.#offset, written);
@@ -59,45 +60,66 @@ class GroupFile {
   }
 }
 
+const values = new KeyValues({ images: false });
+
+/** @returns the numbers of the puts in a batch, which are their answers. */
+function apply({ buffer, byteOffset, length }: Uint8Array): readonly Uint8Array[] {
+  // Parts of a Buffer take longer to make.
+  const batch = new Uint8Array(buffer, byteOffset, length);
+  const view = new DataView(buffer, byteOffset, length);
+  const answers: Uint8Array[] = [];
+  for (let at = 0; at < batch.length;) {
+    const end = at + bareHeadBytes + view.getUint32(at + 4, true);
+    values.put(batch.subarray(at + bareHeadBytes, end));
+    answers.push(batch.subarray(at, at + 4));
+    at = end;
+  }
+  return answers;
+}
+
 serveParent({
   follow: async ({ place, file }: BareOptions): Promise<Address> => {
     const frames = await framesOver(place);
-    const log = new GroupFile(file, (records) => frames.broadcast(count(records)));
-    frames.receive = (bytes) => log.append(new Uint8Array(bytes));
+    const log = new GroupFile(file, (batches) => frames.broadcast(count(batches)));
+    frames.receive = (batch) => {
+      log.append(batch);
+      apply(batch);
+    };
     return frames.address;
   },
   lead: async ({ place, file, followers }: BareOptions): Promise<Address> => {
     const durable = [0, 0, 0];
-    const waiting: { id: number; k: string }[] = [];
+    const uncommitted: Uint8Array[] = [];
+    const puts: Uint8Array[] = [];
     let answered = 0;
     const frames = await framesOver(place);
-    const advance = (server: number, records: number): void => {
-      durable[server] = records;
-      const committed = [...durable].sort((a, b) => a - b)[1] ?? 0;
-      for (; answered < committed; answered++) {
-        const { id, k } = waiting.shift() as { id: number; k: string };
-        frames.broadcast(encode({ t: kinds.reply, id, k, p: new Uint8Array(0) }));
-      }
+    const advance = (server: number, batches: number): void => {
+      durable[server] = batches;
+      const committed = durable.toSorted((a, b) => a - b)[1] ?? 0;
+      for (; answered < committed; answered++)
+        for (const answer of apply(uncommitted.shift() as Uint8Array)) frames.broadcast(answer);
     };
     const links: Link[] = await Promise.all(
       followers.map((address, i) =>
         rawTls.connect(place, address, (bytes) => advance(i + 1, Buffer.from(bytes).readUInt32LE())),
       ),
     );
-    const log = new GroupFile(file, (records) => advance(0, records));
-    frames.receive = (bytes) => {
-      const { id, k } = decode(bytes);
-      waiting.push({ id, k });
-      const record = new Uint8Array(bytes);
-      for (const link of links) link.ask(record);
-      log.append(record);
+    const log = new GroupFile(file, (batches) => advance(0, batches));
+    const replicate = (): void => {
+      const batch = Buffer.concat(puts.splice(0));
+      uncommitted.push(batch);
+      for (const link of links) link.ask(batch);
+      log.append(batch);
+    };
+    frames.receive = (put) => {
+      if (puts.push(put) === 1) setImmediate(replicate);
     };
     return frames.address;
   },
 });
 
-function count(records: number): Uint8Array {
+function count(batches: number): Uint8Array {
   const bytes = Buffer.allocUnsafeSlow(4);
-  bytes.writeUInt32LE(records);
+  bytes.writeUInt32LE(batches);
   return bytes;
 }

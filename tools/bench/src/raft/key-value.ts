@@ -2,11 +2,15 @@
 import type { StateMachine } from '@cluster/raft';
 import { KeyValueImages } from './key-value-images.ts';
 
-export function putCommand(key: string, value: Uint8Array): Uint8Array {
-  const bytes = Buffer.allocUnsafe(1 + key.length + value.length);
-  bytes[0] = key.length;
-  bytes.write(key, 1, 'latin1');
-  bytes.set(value, 1 + key.length);
+/** Before a command for the baseline come the number of the put and the length of the command. */
+export const bareHeadBytes = 8;
+
+/** @param headBytes so many bytes are left free before the command. */
+export function putCommand(key: string, value: Uint8Array, headBytes = 0): Buffer {
+  const bytes = Buffer.allocUnsafe(headBytes + 1 + key.length + value.length);
+  bytes[headBytes] = key.length;
+  bytes.write(key, headBytes + 1, 'latin1');
+  bytes.set(value, headBytes + 1 + key.length);
   return bytes;
 }
 
@@ -25,16 +29,18 @@ export class KeyValues implements StateMachine {
     return this.#values.get(key) ?? done;
   }
 
+  put(command: Uint8Array): void {
+    const valueAt = 1 + (command[0] ?? 0);
+    const key = Buffer.from(command.buffer, command.byteOffset + 1, valueAt - 1).toString('latin1');
+    this.images?.puts(key);
+    this.#values.set(key, command.subarray(valueAt));
+  }
+
   restore: StateMachine['restore'] = (answer) =>
     answer({ ok: true, value: { appliedIndex: 0, sessions: [] } });
 
   apply: StateMachine['apply'] = ({ entries }, answer) => {
-    for (const { command } of entries) {
-      const valueAt = 1 + (command[0] ?? 0);
-      const key = Buffer.from(command.buffer, command.byteOffset + 1, valueAt - 1).toString('latin1');
-      this.images?.puts(key);
-      this.#values.set(key, command.subarray(valueAt));
-    }
+    for (const { command } of entries) this.put(command);
     answer({ ok: true, value: entries.map(() => done) });
   };
 }

@@ -1,5 +1,5 @@
 import { type BenchRow, type Expectation, pairedRow } from '../result.ts';
-import { ascending, medianInterval, quantile, quartiles, summarize } from '../statistics.ts';
+import { ascending, medianInterval, pairedRatio, quantile, quartiles, summarize } from '../statistics.ts';
 import type { RaftLoadResult } from './client-program.ts';
 import { type PutPeerName, putPeerNames } from './peers/all.ts';
 
@@ -44,16 +44,19 @@ export function loadRows(
 ): BenchRow[] {
   const row = (what: string, key: string, { name, unit, higherIsBetter, read }: Figure): BenchRow => {
     const of = (store: StoreName): number[] => (samples.get(`${store} ${key}`) ?? []).map(read);
-    const peers = (['etcd', ...putPeerNames] as const).map((peer) => [peer, of(peer)] as const);
-    return pairedRow({
+    const peers = (['etcd', ...putPeerNames] as const).filter((peer) => of(peer).length > 0);
+    const byPeer = <T>(value: (runs: readonly number[]) => T): Record<string, T> =>
+      Object.fromEntries(peers.map((peer) => [peer, value(of(peer))]));
+    const paired = pairedRow({
       case: what + name,
       unit,
       higherIsBetter,
       ours: of('ours'),
       limit: of(limitName),
-      peers: Object.fromEntries(peers.filter(([, values]) => values.length > 0)),
+      peers: byPeer((runs) => runs),
       interval: limitName === 'beside' ? medianInterval : quartiles,
     });
+    return { ...paired, peerRatios: byPeer((runs) => pairedRatio(of('ours'), runs, higherIsBetter)) };
   };
   const rowsOf = (kind: 'put' | 'read', what: string): BenchRow[] =>
     clients.flatMap((count) =>

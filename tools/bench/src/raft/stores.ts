@@ -4,8 +4,7 @@ import { type Address, formatAddress } from '@cluster/core';
 import { startTransport } from '@cluster/transport/node';
 import type { Place } from '../transport/contender.ts';
 import { rawTls } from '../transport/contenders/raw.ts';
-import { decode, encode, kinds } from '../transport/message.ts';
-import { putCommand } from './key-value.ts';
+import { bareHeadBytes, putCommand } from './key-value.ts';
 import { isPutPeer, type PutPeerName, putPeers } from './peers/all.ts';
 import { requestTypes } from './request-types.ts';
 
@@ -100,7 +99,7 @@ async function openBare({ place, servers }: StoreOptions): Promise<Store> {
   const waiting = new Map<number, Done>();
   const [address] = Object.values(servers) as [Address];
   const link = await rawTls.connect(place, address, (bytes) => {
-    const { id } = decode(bytes);
+    const id = Buffer.prototype.readUInt32LE.call(bytes, 0);
     waiting.get(id)?.(true);
     waiting.delete(id);
   });
@@ -108,7 +107,10 @@ async function openBare({ place, servers }: StoreOptions): Promise<Store> {
   return {
     put: (_server, key, value, done) => {
       waiting.set(++ids, done);
-      link.ask(encode({ t: kinds.request, id: ids, k: key, p: value }));
+      const put = putCommand(key, value, bareHeadBytes);
+      put.writeUInt32LE(ids, 0);
+      put.writeUInt32LE(put.length - bareHeadBytes, 4);
+      link.ask(put);
     },
     read: (_server, _key, done) => done(false),
   };
