@@ -127,6 +127,7 @@ export class Applying {
       assert(entry !== undefined, 'an applied entry is in the log');
       if (isAwaited(entry)) settle(entry, verdictOn(entry, planned, results));
     }
+    this.#shared.log.applied(this.appliedIndex);
   }
 
   #plan(entries: readonly Entry[]): Extract<RaftEffect, { type: 'apply' }> {

@@ -1,8 +1,10 @@
 /**
  * The log in memory: all entries after its base. The base moves up as snapshots cover more entries. Memory and disk
  * hold the same entries. When snapshots are taken, and how many entries stay in the log after one, limits both.
+ * Applied entries are kept as bytes.
  */
 import { assert } from '@cluster/core';
+import { isPackable, PackedEntries } from './packed-entries.ts';
 import type { Entry, LogBase } from './types.ts';
 
 /** The part of the log that checkers may read. */
@@ -29,12 +31,20 @@ export interface LogCheckpoint {
 }
 
 const fromTheStart: LogBase = { index: 0, term: 0 };
+/** So many applied entries stay objects, because the last ones are looked at often. */
+const recentEntries = 8;
 
 export class RaftLog implements LogView {
   #base = fromTheStart;
-  #entries: Entry[] = [];
+  // The two arrays may be longer. They keep their size, because to grow again after each snapshot would leave much garbage.
+  #count = 0;
+  // A number is the place of an entry in `#packed`.
+  #entries: (Entry | number)[] = [];
   // For each entry, the total bytes of all entries up to and including it.
   #bytes: number[] = [];
+  #packed = new PackedEntries();
+  // The entries up to this index have been packed, as far as they are fit for it.
+  #packedIndex = 0;
 
   /** The last entry before the log begins. */
   get base(): LogBase {
@@ -46,23 +56,26 @@ export class RaftLog implements LogView {
   }
 
   get lastIndex(): number {
-    return this.#base.index + this.#entries.length;
+    return this.#base.index + this.#count;
   }
 
   get lastTerm(): number {
-    return this.#entries.at(-1)?.term ?? this.#base.term;
+    return this.termAt(this.lastIndex) as number;
   }
 
   get bytes(): number {
-    return this.#bytes.at(-1) ?? 0;
+    return this.#bytesUpTo(this.lastIndex);
   }
 
   termAt(index: number): number | undefined {
-    return index === this.#base.index ? this.#base.term : this.#entries[this.#at(index)]?.term;
+    if (index === this.#base.index) return this.#base.term;
+    const entry = this.#keptAt(index);
+    return typeof entry === 'number' ? this.#packed.termAt(entry) : entry?.term;
   }
 
   entryAt(index: number): Entry | undefined {
-    return this.#entries[this.#at(index)];
+    const entry = this.#keptAt(index);
+    return typeof entry === 'number' ? this.#packed.entryAt(entry, index) : entry;
   }
 
   /**
@@ -79,19 +92,28 @@ export class RaftLog implements LogView {
   }
 
   append(entries: readonly Entry[]): void {
-    let total = this.#bytes.at(-1) ?? 0;
+    let { lastTerm, bytes } = this;
     for (const entry of entries) {
       assert(entry.index === this.lastIndex + 1, 'entries join the log without a gap');
-      assert(entry.term >= this.lastTerm, 'terms never decrease along the log');
-      this.#entries.push(entry);
-      this.#bytes.push((total += entryBytes(entry)));
+      assert(entry.term >= lastTerm, 'terms never decrease along the log');
+      lastTerm = entry.term;
+      this.#entries[this.#count] = entry;
+      this.#bytes[this.#count++] = bytes += entryBytes(entry);
+    }
+  }
+
+  /** The entries up to this index are applied. They never change any more, and are seldom read. */
+  applied(index: number): void {
+    for (; this.#packedIndex < index - recentEntries; this.#packedIndex++) {
+      const at = this.#packedIndex - this.#base.index;
+      const entry = this.#entries[at] as Entry;
+      if (isPackable(entry)) this.#entries[at] = this.#packed.add(entry);
     }
   }
 
   truncateAfter(index: number): void {
-    assert(index >= this.#base.index, 'what a snapshot covers is never cut off');
-    this.#entries.length = index - this.#base.index;
-    this.#bytes.length = index - this.#base.index;
+    assert(index >= this.#packedIndex, 'what is applied is never cut off');
+    this.#shortenTo(index - this.#base.index);
   }
 
   /**
@@ -99,13 +121,22 @@ export class RaftLog implements LogView {
    * entry at `base` (thesis 5.1).
    */
   rebase(base: LogBase): void {
-    const kept = this.has(base.index, base.term) ? this.#entries.slice(base.index - this.#base.index) : [];
-    this.restore({ base, entries: kept });
+    if (!this.has(base.index, base.term)) return this.restore({ base, entries: [] });
+    const dropped = base.index - this.#base.index;
+    const droppedBytes = this.#bytesUpTo(base.index);
+    for (let at = dropped; at < this.#count; at++) {
+      this.#entries[at - dropped] = this.#entries[at] as Entry | number;
+      this.#bytes[at - dropped] = (this.#bytes[at] as number) - droppedBytes;
+    }
+    this.#shortenTo(this.#count - dropped);
+    this.#base = base;
+    this.#packed.dropUpTo(base.index);
+    this.#packedIndex = Math.max(this.#packedIndex, base.index);
   }
 
   /** Bytes of the entries after this index. */
   bytesAfter(after: number): number {
-    return (this.#bytes.at(-1) ?? 0) - this.#bytesUpTo(after);
+    return this.bytes - this.#bytesUpTo(after);
   }
 
   /** Entries from `from` to at most `to`, at most `bytesMax` together, but at least one entry. */
@@ -115,7 +146,7 @@ export class RaftLog implements LogView {
     const limit = this.#at(Math.min(to, this.lastIndex)) + 1;
     let end = start + 1;
     while (end < limit && (this.#bytes[end] ?? 0) - before <= bytesMax) end++;
-    return this.#entries.slice(start, Math.min(end, limit));
+    return this.#between(start, Math.min(end, limit));
   }
 
   /**
@@ -132,14 +163,37 @@ export class RaftLog implements LogView {
   }
 
   checkpoint(): LogCheckpoint {
-    return { base: this.#base, entries: [...this.#entries] };
+    return { base: this.#base, entries: this.#between(0, this.#count) };
   }
 
   restore({ base, entries }: LogCheckpoint): void {
     this.#base = base;
+    this.#count = 0;
     this.#entries = [];
     this.#bytes = [];
+    this.#packed = new PackedEntries();
+    this.#packedIndex = base.index;
     this.append(entries);
+  }
+
+  #shortenTo(count: number): void {
+    this.#entries.fill(0, count, this.#count);
+    this.#count = count;
+  }
+
+  #keptAt(index: number): Entry | number | undefined {
+    return this.#holds(index) ? this.#entries[this.#at(index)] : undefined;
+  }
+
+  #holds(index: number): boolean {
+    return index > this.#base.index && index <= this.lastIndex;
+  }
+
+  #between(start: number, end: number): readonly Entry[] {
+    const entries = this.#entries.slice(start, end);
+    const first = this.firstIndex + start;
+    if (first > this.#packedIndex) return entries as Entry[];
+    return entries.map((_, at) => this.entryAt(first + at) as Entry);
   }
 
   #at(index: number): number {
@@ -147,6 +201,6 @@ export class RaftLog implements LogView {
   }
 
   #bytesUpTo(index: number): number {
-    return this.#bytes[this.#at(index)] ?? 0;
+    return this.#holds(index) ? (this.#bytes[this.#at(index)] as number) : 0;
   }
 }
