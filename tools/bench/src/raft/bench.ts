@@ -24,6 +24,7 @@ import {
   type EtcdOptions,
   issueServers,
   type OurCluster,
+  type OurOptions,
   serverNames,
   startBare,
   startEtcd,
@@ -50,7 +51,7 @@ import { keepLoaded, steadyExpectations, steadyRows, type SteadyRun } from './st
 const equalTimings = { heartbeatMs: 50, electionMs: 250 } as const;
 const warmUpClients = { many: 32, few: 4 } as const;
 
-const takesReads = (name: StoreName): boolean => name !== 'bare' && !isPutPeer(name);
+const takesReads = (name: StoreName): boolean => name !== 'bare' && name !== 'slots' && !isPutPeer(name);
 
 /** Whether its servers are slow until they have compiled their code. */
 const compiles = (name: StoreName): boolean => !['etcd', 'libraft', 'Tarantool'].includes(name);
@@ -149,11 +150,12 @@ class RaftBench {
     const { beside } = this.#programs;
     const clusters = new Map<StoreName, Cluster>([
       ['ours', await this.#ours()],
-      beside === null ? ['bare', await this.#bare()] : ['beside', await this.#ours(null, beside)],
+      beside === null ? ['bare', await this.#bare()] : ['beside', await this.#ours({ program: beside })],
     ]);
     if (this.#hasEtcd) clusters.set('etcd', await this.#etcd());
     for (const name of this.#putPeers)
       clusters.set(name, await startPeer(this.#place, putPeers[name], await this.#folder(name)));
+    if (clusters.has('libraft')) clusters.set('slots', await this.#ours({ hasSlots: true }));
     const client = await this.#client(clusters);
     for (const [name, cluster] of clusters) await this.#warmUp(client, name, cluster);
     for (const kind of ['put', 'read'] as const) {
@@ -258,7 +260,9 @@ class RaftBench {
   async #stage(network: Network | null): Promise<FailoverScene> {
     const client = this.#startClient(network);
     const ask = (server: Address): Promise<EtcdStatus> => client.call('etcdStatus', server);
-    const clusters = new Map<StoreName, Cluster>([['ours', await this.#ours(network)]]);
+    const clusters = new Map<StoreName, Cluster>([
+      ['ours', await this.#ours({ surroundings: inside(network) })],
+    ]);
     if (this.#hasEtcd) clusters.set('etcd', await this.#etcd({ equal: true, network, ask }));
     await this.#open(client, clusters);
     return {
@@ -366,21 +370,21 @@ class RaftBench {
   async #open(client: Remote, clusters: ReadonlyMap<StoreName, Cluster>): Promise<void> {
     for (const [name, cluster] of clusters) {
       const { servers } = cluster;
-      const kind = name === 'beside' ? 'ours' : name;
+      const kind = name === 'beside' || name === 'slots' ? 'ours' : name;
       await client.call('open', { name, kind, place: this.#identities['client'], servers });
       await cluster.leader();
     }
   }
 
-  async #ours(network: Network | null = null, program = this.#programs.server): Promise<OurCluster> {
+  async #ours(differences: Partial<OurOptions> = {}): Promise<OurCluster> {
     const folder = await this.#folder('ours');
     return await startOurs({
       place: this.#place,
-      surroundings: inside(network),
-      program,
+      program: this.#programs.server,
       identities: this.#identities,
       folder,
       settings: this.#options.settings,
+      ...differences,
     });
   }
 

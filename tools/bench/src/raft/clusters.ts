@@ -82,6 +82,8 @@ export interface OurOptions {
   readonly folder: string;
   /** What differs from the defaults. */
   readonly settings: Readonly<Record<string, number>>;
+  /** With the state machine of libraft's server. */
+  readonly hasSlots?: boolean;
 }
 
 /** Each server in a process of its own, over mutual TLS, with every default but `settings`. */
@@ -92,6 +94,7 @@ export async function startOurs({
   identities,
   folder,
   settings,
+  hasSlots,
 }: OurOptions): Promise<OurCluster> {
   const remotes = new Map<string, Remote>();
   const servers: Record<string, Address> = {};
@@ -104,7 +107,7 @@ export async function startOurs({
   };
   const remoteOf = (name: string): Remote => remotes.get(name) as Remote;
   const enter = (name: string): Promise<void> =>
-    remoteOf(name).call('join', { addresses: servers, dataDir: join(folder, name), settings });
+    remoteOf(name).call('join', { addresses: servers, dataDir: join(folder, name), settings, hasSlots });
   await Promise.all(serverNames.map(listen));
   await Promise.all(serverNames.map(enter));
   const askAll = (): Promise<RaftStatus[]> =>

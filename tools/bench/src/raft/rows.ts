@@ -8,8 +8,8 @@ export interface RaftRunResult extends RaftLoadResult {
   readonly cpuUs: number;
 }
 
-/** `beside`: ours of another checkout. */
-export type StoreName = 'ours' | 'bare' | 'etcd' | 'beside' | PutPeerName;
+/** `beside`: ours of another checkout. `slots`: ours with the state machine of libraft's server. */
+export type StoreName = 'ours' | 'bare' | 'etcd' | 'beside' | 'slots' | PutPeerName;
 
 /** By `store kind clients`, or `store first` for new servers: the results of the rounds. */
 export type RaftSamples = Map<string, RaftRunResult[]>;
@@ -24,6 +24,16 @@ interface Figure {
   readonly higherIsBetter: boolean;
   readonly read: (result: RaftRunResult) => number;
 }
+
+interface Contenders {
+  readonly ours: StoreName;
+  readonly limit: StoreName | null;
+  readonly peers: readonly StoreName[];
+}
+
+const withSlots: Contenders = { ours: 'slots', limit: null, peers: ['libraft'] };
+
+const clientsOf = (count: number): string => `${count} ${count === 1 ? 'client' : 'clients'}`;
 
 const figures = (unit: string): readonly Figure[] => [
   { name: '', unit: `${unit}/s`, higherIsBetter: true, read: ({ perSecond }) => perSecond },
@@ -42,35 +52,43 @@ export function loadRows(
   firstCase: string,
   limitName: StoreName,
 ): BenchRow[] {
-  const row = (what: string, key: string, { name, unit, higherIsBetter, read }: Figure): BenchRow => {
+  const usual: Contenders = { ours: 'ours', limit: limitName, peers: ['etcd', ...putPeerNames] };
+  const row = (what: string, key: string, figure: Figure, who = usual): BenchRow => {
+    const { name, unit, higherIsBetter, read } = figure;
     const of = (store: StoreName): number[] => (samples.get(`${store} ${key}`) ?? []).map(read);
-    const peers = (['etcd', ...putPeerNames] as const).filter((peer) => of(peer).length > 0);
+    const peers = who.peers.filter((peer) => of(peer).length > 0);
     const byPeer = <T>(value: (runs: readonly number[]) => T): Record<string, T> =>
       Object.fromEntries(peers.map((peer) => [peer, value(of(peer))]));
     const paired = pairedRow({
       case: what + name,
       unit,
       higherIsBetter,
-      ours: of('ours'),
-      limit: of(limitName),
+      ours: of(who.ours),
+      limit: who.limit === null ? [] : of(who.limit),
       peers: byPeer((runs) => runs),
       interval: limitName === 'beside' ? medianInterval : quartiles,
     });
-    return { ...paired, peerRatios: byPeer((runs) => pairedRatio(of('ours'), runs, higherIsBetter)) };
+    return { ...paired, peerRatios: byPeer((runs) => pairedRatio(of(who.ours), runs, higherIsBetter)) };
   };
   const rowsOf = (kind: 'put' | 'read', what: string): BenchRow[] =>
     clients.flatMap((count) =>
-      figures(`${kind}s`).map((figure) =>
-        row(`${what}, ${count} ${count === 1 ? 'client' : 'clients'}`, `${kind} ${count}`, figure),
-      ),
+      figures(`${kind}s`).map((figure) => row(`${what}, ${clientsOf(count)}`, `${kind} ${count}`, figure)),
     );
-  const first = row(firstCase, 'first', figures('puts')[0] as Figure);
-  return [...rowsOf('put', 'puts'), first, ...rowsOf('read', 'linearizable reads')];
+  const rate = figures('puts')[0] as Figure;
+  const alike = (samples.has('slots first') ? clients : []).map((count) =>
+    row(`puts into slots, ${clientsOf(count)}`, `put ${count}`, rate, withSlots),
+  );
+  return [
+    ...rowsOf('put', 'puts'),
+    row(firstCase, 'first', rate),
+    ...alike,
+    ...rowsOf('read', 'linearizable reads'),
+  ];
 }
 
 /** Of the others it is not asked. */
 export function loadExpectations(samples: RaftSamples): Expectation[] {
-  const ours = [...samples].filter(([key]) => key.startsWith('ours ')).flatMap(([, results]) => results);
+  const ours = [...samples].filter(([key]) => /^(ours|slots) /.test(key)).flatMap(([, results]) => results);
   return [{ what: 'ours accepted every put and every read', held: ours.every(({ failed }) => failed === 0) }];
 }
 
