@@ -135,14 +135,16 @@ export const u32At = (bytes: Uint8Array, at: number): number =>
 export class ByteReader {
   #bytes: Uint8Array;
   #lends: boolean;
-  #at = 0;
+  #at: number;
   #failed = false;
 
   /**
    * @param lends whether blobs are views of the bytes instead of copies. Keeping such a blob keeps all of the bytes in
    * memory.
+   * @param at where to begin.
    */
-  constructor(bytes: Uint8Array, lends = false) {
+  constructor(bytes: Uint8Array, lends = false, at = 0) {
+    this.#at = at;
     this.#bytes = bytes;
     this.#lends = lends;
   }

@@ -1,7 +1,7 @@
 /**
  * The steps of a busy replica as bytes, for the ring of a live node's trace. Such a step has several objects for each
  * of hundreds of proposals. If the ring kept those, they would grow old, and cost a quarter of the replica's time.
- * What the log holds anyway, its entries and commands, is not copied.
+ * Entries and commands, which several steps share, are not copied.
  */
 import type { PackedStep, TimerEffect, TimerInput } from '@cluster/core';
 import { ByteReader, ByteWriter } from './bytes.ts';

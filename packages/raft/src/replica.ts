@@ -130,7 +130,8 @@ export class RaftReplica {
       tracer: ports.tracer,
       view: raftView(this.core),
       pack: packStep,
-      saved: () => ({ settings: coreConfig, state: this.core.saved() }),
+      // Those who watch a node are not shown its commands.
+      saved: () => ({ settings: coreConfig, state: this.core.saved(false) }),
     });
   }
 

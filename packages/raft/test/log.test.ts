@@ -42,6 +42,16 @@ function allocatedBy(work: () => void): number {
   return bytes;
 }
 
+function watchedLog() {
+  const log = new RaftLog();
+  const snapshot = (): void => log.rebase({ index: log.lastIndex, term: 1 });
+  const allocatedFor = (count: number): number => {
+    log.append(Array.from({ length: count }, (_, at) => command(log.lastIndex + 1 + at, 10_000)));
+    return allocatedBy(() => log.applied(log.lastIndex));
+  };
+  return { log, snapshot, allocatedFor };
+}
+
 describe('the log in memory', () => {
   it.each([1, 2, 3])('gives back what a list would, whatever happens to it (seed %i)', (seed) => {
     const prng = Prng.fromSeed(seed, 'log');
@@ -99,6 +109,14 @@ describe('the log in memory', () => {
     expect(letGo.map(({ index }) => index)).toEqual([1, 2, 4]);
   });
 
+  it('leaves packed commands out of a checkpoint that does not need them', () => {
+    const log = new RaftLog();
+    const entries = Array.from({ length: 10 }, (_, at) => command(at + 1, 5, at + 1));
+    log.append(entries);
+    log.applied(10);
+    expect(log.checkpoint(false).entries).toEqual([command(0, 0, 1), command(0, 0, 2), ...entries.slice(2)]);
+  });
+
   it('gives out commands that stay as they are when their page is used again', () => {
     const log = new RaftLog();
     const [first] = fill(log, 100, 10_000);
@@ -109,12 +127,7 @@ describe('the log in memory', () => {
   });
 
   it('uses the pages again that a snapshot frees, until the next snapshot', () => {
-    const log = new RaftLog();
-    const snapshot = (): void => log.rebase({ index: log.lastIndex, term: 1 });
-    const allocatedFor = (count: number): number => {
-      log.append(Array.from({ length: count }, (_, at) => command(log.lastIndex + 1 + at, 10_000)));
-      return allocatedBy(() => log.applied(log.lastIndex));
-    };
+    const { snapshot, allocatedFor } = watchedLog();
     expect(allocatedFor(9)).toBeLessThan(20_000);
     expect(allocatedFor(300)).toBeGreaterThan(3_000_000);
     snapshot();
@@ -123,6 +136,19 @@ describe('the log in memory', () => {
     expect(allocatedFor(20)).toBe(0);
     snapshot();
     expect(allocatedFor(300)).toBeGreaterThan(2_500_000);
+  });
+
+  it('gives back its spare pages after ten seconds without an entry', () => {
+    const { log, snapshot, allocatedFor } = watchedLog();
+    allocatedFor(600);
+    snapshot();
+    for (const nowMs of [50_000, 59_999]) log.releaseUnused(nowMs);
+    expect(allocatedFor(100)).toBe(0);
+    for (const nowMs of [60_000, 69_999]) log.releaseUnused(nowMs);
+    expect(allocatedFor(100)).toBe(0);
+    for (const nowMs of [70_000, 80_000]) log.releaseUnused(nowMs);
+    expect(allocatedFor(100)).toBeGreaterThan(500_000);
+    expect(shown(log.entryAt(601))).toBe(shown(command(601, 10_000)));
   });
 
   it('goes on when a program has given the memory of a command to another thread', () => {

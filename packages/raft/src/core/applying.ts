@@ -127,7 +127,8 @@ export class Applying {
       assert(entry !== undefined, 'an applied entry is in the log');
       if (isAwaited(entry)) settle(entry, verdictOn(entry, planned, results));
     }
-    this.#shared.log.applied(this.appliedIndex);
+    // Without snapshots, no page would be used again, and a backup would have to unpack a log of any length.
+    if (this.#shared.config.takesSnapshots) this.#shared.log.applied(this.appliedIndex);
   }
 
   #plan(entries: readonly Entry[]): Extract<RaftEffect, { type: 'apply' }> {

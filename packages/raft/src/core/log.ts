@@ -33,6 +33,8 @@ export interface LogCheckpoint {
 const fromTheStart: LogBase = { index: 0, term: 0 };
 /** So many applied entries stay objects, because the last ones are looked at often. */
 const recentEntries = 8;
+/** A log that gets no entry for so long gives back its spare memory. */
+const idleMs = 10_000;
 
 export class RaftLog implements LogView {
   #base = fromTheStart;
@@ -43,8 +45,10 @@ export class RaftLog implements LogView {
   // For each entry, the total bytes of all entries up to and including it.
   #bytes: number[] = [];
   #packed = new PackedEntries();
-  // The entries up to this index have been packed, as far as they are fit for it.
+  // Entries after this index are objects, and have not been offered to `#packed` yet.
   #packedIndex = 0;
+  // The last index, and since when it has been that.
+  #seen = { index: 0, sinceMs: 0 };
 
   /** The last entry before the log begins. */
   get base(): LogBase {
@@ -111,8 +115,17 @@ export class RaftLog implements LogView {
     }
   }
 
+  /** To be called now and then. */
+  releaseUnused(nowMs: number): void {
+    if (this.#seen.index !== this.lastIndex) this.#seen = { index: this.lastIndex, sinceMs: nowMs };
+    if (nowMs - this.#seen.sinceMs < idleMs) return;
+    this.#packed.dropSpare();
+    this.#entries.length = this.#bytes.length = this.#count;
+  }
+
   truncateAfter(index: number): void {
-    assert(index >= this.#packedIndex, 'what is applied is never cut off');
+    assert(index >= this.#base.index, 'what a snapshot covers is never cut off');
+    this.#packedIndex = Math.min(this.#packedIndex, index);
     this.#shortenTo(index - this.#base.index);
   }
 
@@ -162,8 +175,17 @@ export class RaftLog implements LogView {
     return null;
   }
 
-  checkpoint(): LogCheckpoint {
-    return { base: this.#base, entries: this.#between(0, this.#count) };
+  /** @param hasCommands false: packed entries show only their term and kind, which takes next to no time. */
+  checkpoint(hasCommands = true): LogCheckpoint {
+    const base = this.#base;
+    if (hasCommands) return { base, entries: this.#between(0, this.#count) };
+    let blank: Entry = { index: 0, term: 0, kind: 'command', session: null, command: new Uint8Array(0) };
+    const entries = this.#entries.slice(0, this.#count).map((entry) => {
+      if (typeof entry !== 'number') return entry;
+      const term = this.#packed.termAt(entry);
+      return term === blank.term ? blank : (blank = { ...blank, term });
+    });
+    return { base, entries };
   }
 
   restore({ base, entries }: LogCheckpoint): void {
@@ -172,8 +194,9 @@ export class RaftLog implements LogView {
     this.#entries = [];
     this.#bytes = [];
     this.#packed = new PackedEntries();
-    this.#packedIndex = base.index;
     this.append(entries);
+    // These objects are old already, and to pack them all would hold up a start.
+    this.#packedIndex = this.lastIndex;
   }
 
   #shortenTo(count: number): void {

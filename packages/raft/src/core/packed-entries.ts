@@ -7,16 +7,18 @@ import { readEntry, writeEntryBody } from '../entry-codec.ts';
 import type { Entry } from './types.ts';
 
 const pageBytes = 256 * 1024;
-/** The first page grows to its size, because a process may have many logs with few entries. */
+/** A page begins so small unless the one before it is full, because a process may have many logs with few entries. */
 const firstBytes = 1024;
 /** To copy larger commands gains nothing. */
 const commandBytesMax = 16 * 1024;
-// term, kind, session and length
-const headBytesMax = 29;
+// kind, session and length
+const headBytesMax = 21;
 
+/** Entries of one term. */
 interface Page {
   readonly slot: number;
   readonly bytes: ByteWriter;
+  term: number;
   lastIndex: number;
 }
 
@@ -30,52 +32,60 @@ export class PackedEntries {
   /** The pages with entries, the oldest first. */
   readonly #used: Page[] = [];
   #spare: Page[] = [];
+  /** The page that was read last. Commands are views of a copy, because whoever gets one may keep it for longer than the page. */
+  #read: { readonly page: Page; readonly copy: Uint8Array } | null = null;
 
   /** @param entry comes after all that are here. @returns its place. */
   add(entry: Entry): number {
     let page = this.#used[this.#used.length - 1];
-    if (page === undefined || page.bytes.length + headBytesMax + entry.command.length > pageBytes)
-      page = this.#nextPage();
+    const isFull = page !== undefined && page.bytes.length + headBytesMax + entry.command.length > pageBytes;
+    if (isFull || page?.term !== entry.term) page = this.#nextPage(isFull ? pageBytes : firstBytes);
     const place = page.slot * pageBytes + page.bytes.length;
-    page.bytes.u64(entry.term);
     writeEntryBody(page.bytes, entry);
+    page.term = entry.term;
     page.lastIndex = entry.index;
     return place;
   }
 
   termAt(place: number): number {
-    return this.#readerAt(place).u64();
+    return this.#pageOf(place).term;
   }
 
-  /** The command is a copy: whoever gets it may keep it for longer than its page. */
   entryAt(place: number, index: number): Entry {
-    const reader = this.#readerAt(place);
-    return readEntry(reader, index, reader.u64());
+    const page = this.#pageOf(place);
+    const at = place % pageBytes;
+    if (this.#read?.page !== page || at >= this.#read.copy.length)
+      this.#read = { page, copy: page.bytes.take() };
+    return readEntry(new ByteReader(this.#read.copy, true, at), index, page.term);
   }
 
   /** Pages without a later entry become spare. Those that nobody has needed since the last call are let go. */
   dropUpTo(index: number): void {
-    for (const { slot } of this.#spare) this.#slots[slot] = undefined;
+    this.dropSpare();
     const kept = this.#used.findIndex(({ lastIndex }) => lastIndex > index);
     this.#spare = this.#used.splice(0, kept === -1 ? Infinity : kept);
   }
 
-  #nextPage(): Page {
-    const page = this.#spare.pop() ?? this.#newPage();
+  dropSpare(): void {
+    for (const { slot } of this.#spare) this.#slots[slot] = undefined;
+    this.#spare = [];
+    this.#read = null;
+  }
+
+  #nextPage(capacity: number): Page {
+    const page = this.#spare.pop() ?? this.#newPage(capacity);
     page.bytes.reset();
     this.#used.push(page);
     return page;
   }
 
-  #newPage(): Page {
+  #newPage(capacity: number): Page {
     const free = this.#slots.indexOf(undefined);
     const slot = free === -1 ? this.#slots.length : free;
-    const bytes = new ByteWriter(slot === 0 ? firstBytes : pageBytes);
-    return (this.#slots[slot] = { slot, bytes, lastIndex: 0 });
+    return (this.#slots[slot] = { slot, bytes: new ByteWriter(capacity), term: 0, lastIndex: 0 });
   }
 
-  #readerAt(place: number): ByteReader {
-    const { bytes } = this.#slots[Math.floor(place / pageBytes)] as Page;
-    return new ByteReader(bytes.view().subarray(place % pageBytes));
+  #pageOf(place: number): Page {
+    return this.#slots[Math.floor(place / pageBytes)] as Page;
   }
 }

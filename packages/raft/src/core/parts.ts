@@ -97,9 +97,9 @@ export class Parts {
     this.messageHandler = new MessageHandler(this, raise);
   }
 
-  checkpoint(): PartsCheckpoint {
+  checkpoint(hasCommands: boolean): PartsCheckpoint {
     return {
-      shared: this.shared.checkpoint(),
+      shared: this.shared.checkpoint(hasCommands),
       election: this.election.checkpoint(),
       following: this.following.checkpoint(),
       replication: this.replication.checkpoint(),

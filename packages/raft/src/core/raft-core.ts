@@ -338,6 +338,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   }
 
   #fire(timer: string, nowMs: number, out: Out): void {
+    this.#parts.shared.log.releaseUnused(nowMs);
     const isTaken =
       this.#parts.leading.fire(timer, nowMs, out) ||
       this.#parts.replication.fire(timer, out) ||
@@ -493,9 +494,16 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     return this.log.bytes;
   }
 
-  /** The checkpoint before it is packed, which takes long for a large log. */
-  saved(): CoreCheckpoint {
-    return { role: this.#started ? this.#role.checkpoint() : null, parts: this.#parts.checkpoint() };
+  /**
+   * The checkpoint before it is packed, which takes long for a large log.
+   *
+   * @param hasCommands false: applied commands may show only their term and kind.
+   */
+  saved(hasCommands = true): CoreCheckpoint {
+    return {
+      role: this.#started ? this.#role.checkpoint() : null,
+      parts: this.#parts.checkpoint(hasCommands),
+    };
   }
 
   checkpoint(): Uint8Array {

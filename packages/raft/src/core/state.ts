@@ -242,7 +242,7 @@ export class Shared {
     else this.durability.defer(to, message);
   }
 
-  checkpoint(): SharedCheckpoint {
+  checkpoint(hasCommands: boolean): SharedCheckpoint {
     const { term, vote, role, leaderId, leaderContactMs, commitIndex, holdsProposals, holdsApplying } = this;
     return {
       term,
@@ -254,7 +254,7 @@ export class Shared {
       holdsProposals,
       holdsApplying,
       ...(this.staysAwake && { staysAwake: true }),
-      log: this.log.checkpoint(),
+      log: this.log.checkpoint(hasCommands),
       durability: this.durability.checkpoint(),
       membership: this.membership.checkpoint(),
       recognition: this.recognition.checkpoint(),
