@@ -122,8 +122,11 @@ describe('the log in memory', () => {
     const [first] = fill(log, 100, 10_000);
     const kept = log.entryAt(1);
     log.rebase({ index: 100, term: 1 });
-    fill(log, 200, 10_000);
+    const later = fill(log, 200, 10_000);
     expect(shown(kept)).toBe(shown(first));
+    // The first page has become the fourth.
+    const there = later.filter(({ index }) => index >= 180 && index < 200);
+    expect(there.map(({ index }) => shown(log.entryAt(index)))).toEqual(there.map(shown));
   });
 
   it('uses the pages again that a snapshot frees, until the next snapshot', () => {
