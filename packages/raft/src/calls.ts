@@ -8,7 +8,8 @@
  * then always need two rounds, where one is enough.
  *
  * For the same reason, several proposals in one turn are taken as the beginning of a larger group, which reaches a busy
- * node in more than one piece. They wait a moment for the rest to arrive. A single proposal does not wait.
+ * node in more than one piece. They wait a moment for the rest to arrive (see `ReturningCallers`). A single proposal
+ * does not wait.
  */
 import { type Clock, type ClusterError, type Done, NumberedTable, type TimerHandle } from '@cluster/core';
 import type { RaftConfig } from './config.ts';
@@ -26,6 +27,7 @@ import type {
 import { answerError, changeError, transferError } from './call-errors.ts';
 import * as errors from './errors.ts';
 import type { RaftMetrics } from './metrics.ts';
+import { ReturningCallers, returnMs } from './returning-callers.ts';
 
 /** The place of a command in the log, and its result from the state machine. */
 export interface ProposalResult {
@@ -49,8 +51,8 @@ export interface CallsOptions {
   readonly isWriting: () => boolean;
   /** Runs a function after the present turn of the event loop. */
   readonly afterTurn: (run: () => void) => void;
-  /** Runs a function after everything that has arrived by now has been received. */
-  readonly afterPoll: (run: () => void) => void;
+  /** Runs a function after everything that has arrived by now has been received. Without it, proposals never wait for others. */
+  readonly afterPoll: ((run: () => void) => void) | undefined;
 }
 
 // Limit for the commands that the core gets at once. The rest follows in further batches.
@@ -62,6 +64,7 @@ export class Calls {
   // Calls without a result: leadership transfers and membership changes.
   readonly #leaderCalls = new Map<number, Done<void>>();
   readonly #snapshots = new Map<number, Done<number>>();
+  readonly #returning = new ReturningCallers();
   #queue: Proposal[] = [];
   #reads: ReadCall[] = [];
   #pumpTimer: TimerHandle | null = null;
@@ -104,11 +107,12 @@ export class Calls {
   }
 
   #endTurn(): void {
-    const { dispatch, isWriting, afterPoll } = this.#options;
+    const { clock, dispatch, isWriting, afterPoll } = this.#options;
     this.#turnEndIsDue = false;
     if (this.#reads.length > 0) dispatch({ type: 'READ', reads: this.#reads.splice(0) });
     if (this.#pollIsDue) return;
-    if (this.#queue.length < 2 || isWriting()) return this.pump();
+    if (this.#queue.length < 2 || afterPoll === undefined || isWriting()) return this.pump();
+    if (this.#returning.awaits(this.#queue.length, clock.nowMs())) return this.#pumpWithin(returnMs);
     this.#pollIsDue = true;
     afterPoll(() => {
       this.#pollIsDue = false;
@@ -210,17 +214,12 @@ export class Calls {
    * no longer than a heartbeat.
    */
   pump(force = false): void {
-    if (this.#queue.length === 0) return;
     const { config, clock, dispatch, isWriting } = this.#options;
-    if (!force && isWriting()) {
-      this.#pumpTimer ??= clock.setTimer(config.heartbeatMs, () => {
-        this.#pumpTimer = null;
-        this.pump(true);
-      });
-      return;
-    }
+    if (this.#queue.length > 0 && !force && isWriting()) return this.#pumpWithin(config.heartbeatMs);
     this.#pumpTimer?.cancel();
     this.#pumpTimer = null;
+    if (this.#queue.length === 0) return;
+    this.#returning.began(this.#queue.length, clock.nowMs());
     let bytes = 0;
     let count = 0;
     for (const { command } of this.#queue) {
@@ -232,13 +231,22 @@ export class Calls {
     this.pump(force);
   }
 
+  #pumpWithin(delayMs: number): void {
+    this.#pumpTimer ??= this.#options.clock.setTimer(delayMs, () => {
+      this.#pumpTimer = null;
+      this.pump(true);
+    });
+  }
+
   respond(ref: number, answer: Answer): void {
     const waiting = this.#waiting.take(ref);
     if (waiting === undefined) return;
     const { config, clock, metrics } = this.#options;
     const isRead = waiting.kind === 'read';
     if (answer.status === 'applied') {
-      (isRead ? metrics.readMs : metrics.proposalMs).observe(clock.nowMs() - waiting.startedMs);
+      const tookMs = clock.nowMs() - waiting.startedMs;
+      (isRead ? metrics.readMs : metrics.proposalMs).observe(tookMs);
+      if (!isRead) this.#returning.answered(tookMs);
       const { index, term, result } = answer;
       return waiting.done({ ok: true, value: { index, term, result } });
     }

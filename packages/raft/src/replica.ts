@@ -118,7 +118,7 @@ export class RaftReplica {
       dispatch: (input) => this.#dispatch(input),
       isWriting: () => this.#writes > 0 && this.core.role === 'leader',
       afterTurn: this.#afterTurn,
-      afterPoll: ports.afterPoll ?? ((run) => run()),
+      afterPoll: ports.afterPoll,
     });
     this.#driver = new Driver<RaftInput, RaftEffect>({
       node: this.config.nodeId,
