@@ -51,7 +51,7 @@ import { keepLoaded, steadyExpectations, steadyRows, type SteadyRun } from './st
 const equalTimings = { heartbeatMs: 50, electionMs: 250 } as const;
 const warmUpClients = { many: 32, few: 4 } as const;
 
-const takesReads = (name: StoreName): boolean => name !== 'bare' && name !== 'slots' && !isPutPeer(name);
+const takesReads = (name: StoreName): boolean => ['ours', 'beside', 'etcd'].includes(name);
 
 /** Whether its servers are slow until they have compiled their code. */
 const compiles = (name: StoreName): boolean => !['etcd', 'libraft', 'Tarantool'].includes(name);
@@ -150,12 +150,17 @@ class RaftBench {
     const { beside } = this.#programs;
     const clusters = new Map<StoreName, Cluster>([
       ['ours', await this.#ours()],
-      beside === null ? ['bare', await this.#bare()] : ['beside', await this.#ours({ program: beside })],
+      beside === null
+        ? ['bare', await this.#bare('bare')]
+        : ['beside', await this.#ours({ program: beside })],
     ]);
     if (this.#hasEtcd) clusters.set('etcd', await this.#etcd());
     for (const name of this.#putPeers)
       clusters.set(name, await startPeer(this.#place, putPeers[name], await this.#folder(name)));
-    if (clusters.has('libraft')) clusters.set('slots', await this.#ours({ hasSlots: true }));
+    if (clusters.has('libraft')) {
+      clusters.set('slots', await this.#ours({ hasSlots: true }));
+      clusters.set('complete', await this.#bare('complete'));
+    }
     const client = await this.#client(clusters);
     for (const [name, cluster] of clusters) await this.#warmUp(client, name, cluster);
     for (const kind of ['put', 'read'] as const) {
@@ -397,10 +402,10 @@ class RaftBench {
     return await startEtcd({ place: this.#place, surroundings: inside(network), ask, folder, timings });
   }
 
-  async #bare(): Promise<Cluster> {
-    const folder = await this.#folder('bare');
+  async #bare(kind: 'bare' | 'complete'): Promise<Cluster> {
+    const folder = await this.#folder(kind);
     const { bare: program } = this.#programs;
-    return await startBare({ place: this.#place, program, identities: this.#identities, folder });
+    return await startBare({ place: this.#place, program, identities: this.#identities, folder }, kind);
   }
 
   async #folder(name: string): Promise<string> {

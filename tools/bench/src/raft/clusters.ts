@@ -273,8 +273,11 @@ export interface BareOptions {
 }
 
 /** The first leads, for good. */
-export async function startBare({ place, program, identities, folder }: BareOptions): Promise<Cluster> {
-  const remotes = serverNames.map((name) => place.start(`bare ${name}`, program, [], { core: null }));
+export async function startBare(
+  { place, program, identities, folder }: BareOptions,
+  kind: 'bare' | 'complete' = 'bare',
+): Promise<Cluster> {
+  const remotes = serverNames.map((name) => place.start(`${kind} ${name}`, program, [kind], { core: null }));
   const options = (name: string, followers: readonly Address[]): unknown => ({
     place: identities[name],
     file: join(folder, `${name}.log`),

@@ -8,8 +8,11 @@ export interface RaftRunResult extends RaftLoadResult {
   readonly cpuUs: number;
 }
 
-/** `beside`: ours of another checkout. `slots`: ours with the state machine of libraft's server. */
-export type StoreName = 'ours' | 'bare' | 'etcd' | 'beside' | 'slots' | PutPeerName;
+/**
+ * `complete`: the bare loop with checksums, snapshots and promises. `beside`: ours of another checkout. `slots`: ours with the state
+ * machine of libraft's server.
+ */
+export type StoreName = 'ours' | 'bare' | 'complete' | 'etcd' | 'beside' | 'slots' | PutPeerName;
 
 /** By `store kind clients`, or `store first` for new servers: the results of the rounds. */
 export type RaftSamples = Map<string, RaftRunResult[]>;
@@ -30,8 +33,6 @@ interface Contenders {
   readonly limit: StoreName | null;
   readonly peers: readonly StoreName[];
 }
-
-const withSlots: Contenders = { ours: 'slots', limit: null, peers: ['libraft'] };
 
 const clientsOf = (count: number): string => `${count} ${count === 1 ? 'client' : 'clients'}`;
 
@@ -75,13 +76,15 @@ export function loadRows(
       figures(`${kind}s`).map((figure) => row(`${what}, ${clientsOf(count)}`, `${kind} ${count}`, figure)),
     );
   const rate = figures('puts')[0] as Figure;
-  const alike = (samples.has('slots first') ? clients : []).map((count) =>
-    row(`puts into slots, ${clientsOf(count)}`, `put ${count}`, rate, withSlots),
-  );
+  const besideLibraft = (ours: StoreName, what: string): BenchRow[] =>
+    (samples.has(`${ours} first`) ? clients : []).map((count) =>
+      row(`${what}, ${clientsOf(count)}`, `put ${count}`, rate, { ours, limit: null, peers: ['libraft'] }),
+    );
   return [
     ...rowsOf('put', 'puts'),
     row(firstCase, 'first', rate),
-    ...alike,
+    ...besideLibraft('slots', 'puts into slots'),
+    ...besideLibraft('complete', 'the complete baseline in place of ours'),
     ...rowsOf('read', 'linearizable reads'),
   ];
 }

@@ -16,14 +16,15 @@ export interface Store {
 }
 
 export interface StoreOptions {
-  readonly kind: 'ours' | 'etcd' | 'bare' | PutPeerName;
+  readonly kind: 'ours' | 'etcd' | 'bare' | 'complete' | PutPeerName;
   readonly place: Place;
   readonly servers: Readonly<Record<string, Address>>;
 }
 
 export async function openStore(options: StoreOptions): Promise<Store> {
   const { kind, servers } = options;
-  if (!isPutPeer(kind)) return { ours: openOurs, etcd: openEtcd, bare: openBare }[kind](options);
+  if (!isPutPeer(kind))
+    return { ours: openOurs, etcd: openEtcd, bare: openBare, complete: openBare }[kind](options);
   const put = await putPeers[kind].connect(Object.values(servers)[0] as Address);
   return {
     put: (_server, key, value, done) => put(key, value, done),
@@ -95,7 +96,7 @@ async function openEtcd({ servers }: StoreOptions): Promise<Store> {
   };
 }
 
-async function openBare({ place, servers }: StoreOptions): Promise<Store> {
+async function openBare({ kind, place, servers }: StoreOptions): Promise<Store> {
   const waiting = new Map<number, Done>();
   const [address] = Object.values(servers) as [Address];
   const link = await rawTls.connect(place, address, (bytes) => {
@@ -106,7 +107,8 @@ async function openBare({ place, servers }: StoreOptions): Promise<Store> {
   let ids = 0;
   return {
     put: (_server, key, value, done) => {
-      waiting.set(++ids, done);
+      if (kind === 'bare') waiting.set(++ids, done);
+      else void tell(done, new Promise((resolve) => void waiting.set(++ids, resolve)));
       const put = putCommand(key, value, bareHeadBytes);
       put.writeUInt32LE(ids, 0);
       put.writeUInt32LE(put.length - bareHeadBytes, 4);
