@@ -96,6 +96,19 @@ describe('what may be under way', () => {
     expect(path.fill(1000)).toBeGreaterThan(95_000);
   });
 
+  it('stays wide for one priority after a pause of the receiver, and not on a path that has become slow', () => {
+    const inFlight = new InFlight(limits);
+    let [sequence, total, nowMs] = [0, 0, 0];
+    const round = (bytes: number, ms: number): number => {
+      inFlight.wrote(++sequence, bytes, total, nowMs);
+      inFlight.acknowledged(sequence + 1, (total += bytes), (nowMs += ms));
+      return inFlight.wideBytes;
+    };
+    expect(round(1_000_000, 10)).toBe(3_200_000);
+    expect(round(100_000, 40)).toBeGreaterThan(2_000_000);
+    expect(round(3_000_000, 3000)).toBe(32_000);
+  });
+
   it('measures nothing where little is under way, and one frame at a time', () => {
     const inFlight = new InFlight(limits);
     expect(inFlight.wrote(1, 0, 0, 0)).toBe(false);

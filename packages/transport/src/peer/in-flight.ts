@@ -14,7 +14,8 @@
  *   can double in each round until the path is full.
  *
  * While all frames have one priority, none could overtake another. Then the bound is wider, so that the sender goes on
- * while the receiver collects garbage, compiles, or waits for a processor.
+ * while the receiver collects garbage, compiles, or waits for a processor. Such a pause makes one round slow. So this
+ * bound does not fall below a floor, which sinks with time.
  *
  * Rejected alternatives: windows that only grow (as at QUIC's receivers), because after one good moment they allow a
  * long queue for ever; and measuring round trips with pings alone, because those are sent only while nothing else is.
@@ -34,6 +35,8 @@ const roundTripValidMs = 10_000;
 const elapsedMsMin = 0.05;
 /** The wide bound: so many times `inFlightDelayMs`, but no more than the buffers of Linux hold. */
 const wide = { delays: 32, bytesMax: 4 * 1024 * 1024 } as const;
+/** Its floor: a share of its highest value, because single samples are too high. It halves in this time. */
+const floor = { share: 0.75, halfLifeMs: 200 } as const;
 
 export class InFlight {
   readonly #limits: InFlightLimits;
@@ -45,6 +48,9 @@ export class InFlight {
   #rate = wideZero;
   #rateBefore = wideZero;
   #rounds = 0;
+  /** The floor of `wideBytes`, and when it was worked out. */
+  #floorBytes = wideZero;
+  #floorAtMs = wideZero;
   #roundTripMs = Infinity;
   #roundTripAtMs = wideZero;
   /** The shortest round trip is too old: the bound is at its minimum until a new one has been measured. */
@@ -111,8 +117,11 @@ export class InFlight {
     const rate = this.#isStale ? 0 : Math.max(this.#rate, this.#rateBefore);
     this.boundBytes = Math.max(inFlightBytesMin, Math.ceil(rate * (2 * this.#roundTripMs + inFlightDelayMs)));
     // Of the last round, because a high rate is remembered as long as the bound holds nothing back.
-    const wideBytes = Math.min(rate, lastRate) * wide.delays * inFlightDelayMs;
-    this.wideBytes = Math.ceil(Math.min(wideBytes, wide.bytesMax));
+    const wideBytes = Math.min(lastRate * wide.delays * inFlightDelayMs, wide.bytesMax);
+    const sunk = this.#floorBytes / 2 ** ((nowMs - this.#floorAtMs) / floor.halfLifeMs);
+    this.#floorBytes = Math.max(sunk, floor.share * wideBytes);
+    this.#floorAtMs = nowMs;
+    this.wideBytes = this.#isStale ? 0 : Math.ceil(Math.max(wideBytes, this.#floorBytes));
   }
 
   /**
