@@ -326,6 +326,8 @@ export class ReadBuffer {
   #copy: Uint8Array = none;
   /** Where in `bytes` the copy begins. */
   #copiedFrom = 0;
+  /** Where a batch is gathered that comes in several reads. It is used again, unless a payload in it is retained. */
+  #gathered: Uint8Array = none;
 
   /** The rest of this read has been copied. */
   get isCopied(): boolean {
@@ -336,7 +338,21 @@ export class ReadBuffer {
     this.#bytes = bytes;
   }
 
-  /** Handles a payload that is in other memory, which is also written again. */
+  /** Memory for a batch that comes in several reads. */
+  gather(length: number, allocate: Allocate): Uint8Array {
+    if (this.#gathered.length < length) this.#gathered = allocate(length);
+    return this.#gathered.subarray(0, length);
+  }
+
+  isGathered(payload: Uint8Array): boolean {
+    return payload.length > 0 && payload.buffer === this.#gathered.buffer;
+  }
+
+  releaseUnused(): void {
+    this.#gathered = none;
+  }
+
+  /** Handles a batch that was gathered, in the middle of a read. */
   during<T>(payload: Uint8Array, handle: () => T): T {
     const bytes = this.#bytes;
     this.end();
@@ -357,7 +373,9 @@ export class ReadBuffer {
     const at = payload.byteOffset - bytes.byteOffset;
     if (this.#copy === none) {
       this.#copiedFrom = at;
-      this.#copy = bytes.slice(at);
+      const isGivenAway = this.isGathered(bytes);
+      if (isGivenAway) this.#gathered = none;
+      this.#copy = isGivenAway ? bytes.subarray(at) : bytes.slice(at);
     }
     return this.#copy.subarray(at - this.#copiedFrom, at - this.#copiedFrom + payload.length);
   }

@@ -5,7 +5,6 @@
  */
 import { type Block, BlockPool, largeBlockBytes, ReadBuffer, smallBlockBytes, zeroed } from './buffers.ts';
 import type { LocalNode } from './local-node.ts';
-import { batchBytesMax } from './peer/batch.ts';
 import { controlFlood, type Refusal, type Violation } from './peer/lifecycle/refusal.ts';
 import { empty, type OutgoingFrame } from './peer/outgoing.ts';
 import type { PeerSession } from './peer/session.ts';
@@ -109,8 +108,6 @@ export class Connection implements FrameSink {
     payload: empty,
   };
   readonly #readBuffer = new ReadBuffer();
-  /** Where a batch is gathered that comes in two reads. Like what was read, it is only lent. */
-  #batchMemory = empty;
   /**
    * Writes and reads, for `records`: each write may end in a record that is not full, and each read brings at least one record.
    */
@@ -204,7 +201,7 @@ export class Connection implements FrameSink {
     frame.sequence = sequence;
     frame.payload = payload;
     if (this.peer === null || type === frameTypes.refused) return this.#greeted(this, frame);
-    if (payload.buffer !== this.#batchMemory.buffer || payload.length === 0)
+    if (type !== frameTypes.batch || !this.#readBuffer.isGathered(payload))
       return this.peer.receive(this, frame);
     const continues = this.#readBuffer.during(payload, () => this.peer?.receive(this, frame));
     return continues === true;
@@ -218,10 +215,8 @@ export class Connection implements FrameSink {
     sequence: number,
     length: number,
   ): Uint8Array | null {
-    if (type === frameTypes.batch && this.lendsReads && length <= batchBytesMax) {
-      if (this.#batchMemory.length === 0) this.#batchMemory = new Uint8Array(batchBytesMax);
-      return this.#batchMemory.subarray(0, length);
-    }
+    if (type === frameTypes.batch && this.lendsReads)
+      return this.#readBuffer.gather(length, this.#local.ports.allocate ?? zeroed);
     return this.peer?.placeFor(type, flags, typeId, sequence, length) ?? null;
   }
 
@@ -349,6 +344,7 @@ export class Connection implements FrameSink {
     this.#trafficBefore = this.traffic.bytesSent + this.traffic.bytesReceived;
     this.session?.releaseUnused(isIdle);
     this.#pool.releaseUnused(isIdle);
+    if (isIdle) this.#readBuffer.releaseUnused();
     if (isIdle && this.#remainder === null) this.#gathering = null;
   }
 

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Prng } from '@cluster/core';
 import { priorities } from '@cluster/transport';
 import { encodeFrame, FrameParser, type FrameType, frameTypes } from '@cluster/transport/internal';
+import type { EngineHandler } from '../src/handlers.ts';
 import { type Booted, EngineWorld, number, toNumber } from './engine-world.ts';
 import { greeting } from './greeting.ts';
 
@@ -48,7 +49,7 @@ describe('small messages of one turn', () => {
   it('share a frame, and have frames of their own for a peer of an older release', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b');
-    const { heard } = stranger(world, { capabilities: ['batches'] });
+    const { heard } = stranger(world, { capabilities: ['batches-64k'] });
     postTo(b, 3);
     world.run(50);
     expect(heard.splice(0).slice(1)).toEqual(['batch 60']);
@@ -58,6 +59,60 @@ describe('small messages of one turn', () => {
     world.run(50);
     expect(older.heard.slice(1)).toEqual(['message 4', 'message 4', 'message 4']);
     expect(b.engine.peers()).toMatchObject([{ queued: 0 }]);
+  });
+
+  it.each([
+    [16_777_216, 65_280],
+    [131_071, 15_776],
+  ])('fill frames that fit into a window of %i bytes', (bytes, largest) => {
+    const world = new EngineWorld(1);
+    const b = world.boot('b');
+    const limits = { messageBytesMax: 100_000, streamWindowBytes: bytes, sessionWindowBytes: bytes };
+    const { heard } = stranger(world, { capabilities: ['batches-64k'], limits });
+    for (let i = 0; i < 600; i++) b.engine.post('x', type, new Uint8Array(256));
+    world.run(50);
+    expect(Math.max(...heard.slice(1).map((frame) => Number(frame.split(' ')[1])))).toBe(largest);
+  });
+
+  it('leave one by one for a new process, whose window may be smaller', () => {
+    const world = new EngineWorld(1);
+    const b = world.boot('b');
+    const capabilities = ['batches-64k'];
+    stranger(world, { capabilities, limits: { streamWindowBytes: 1 << 20, sessionWindowBytes: 1 << 20 } });
+    world.network.cutAll();
+    postTo(b, 256);
+    const { heard } = stranger(world, { capabilities, bootId: 'smaller' });
+    // Each is charged 260 of 65,536 bytes.
+    expect(heard.slice(1)).toEqual(Array.from({ length: 252 }, () => 'message 4'));
+  });
+
+  it('stay as they are for a handler that keeps them, between those that are only lent', () => {
+    const world = new EngineWorld(1);
+    const [a, b] = [world.boot('a'), world.boot('b')];
+    const kept: Uint8Array[] = [];
+    const lent: number[] = [];
+    const done = { ok: true, value: undefined } as const;
+    b.engine.handle(type, (bytes, _context, answer) => {
+      kept.push(bytes);
+      answer(done);
+    });
+    const borrow: EngineHandler = (bytes, _context, answer) => {
+      lent.push(toNumber(bytes));
+      answer(done);
+    };
+    b.engine.handle(type + 1, borrow, { lent: true });
+    a.engine.ping('b', 1000, () => undefined);
+    world.run(50);
+    const all = Array.from({ length: 20_000 }, (_, i) => i);
+    const isKept = (i: number): boolean => i % 1000 > 700;
+    const body = new Uint8Array(200);
+    for (const i of all) {
+      body.set(number(i));
+      a.engine.post('b', isKept(i) ? type : type + 1, body);
+    }
+    world.run(1000);
+    expect(kept.map(toNumber)).toEqual(all.filter(isKept));
+    expect(lent).toEqual(all.filter((i) => !isKept(i)));
   });
 
   it.each([1, 2, 3])('arrive once and in order, whatever breaks (seed %i)', (seed) => {
@@ -195,7 +250,7 @@ describe('a frame of messages', () => {
     ['of another priority', batch(0, inner(frameTypes.message, 1))],
     ['with a message that is longer', batch(0, inner(frameTypes.message, 0, 5))],
     ['without any', batch(0)],
-    ['that is too long', batch(0, ...Array.from({ length: 801 }, () => inner(frameTypes.message)))],
+    ['that is too long', batch(0, ...Array.from({ length: 3277 }, () => inner(frameTypes.message)))],
     ['with a large message', batch(0, encodeFrame(frameTypes.message, new Uint8Array(1025), 0, 0, type))],
     [
       'with a longer message behind another',
@@ -214,7 +269,7 @@ describe('a frame of messages', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b');
     b.engine.handle(type, (_bytes, _context, answer) => answer({ ok: true, value: undefined }));
-    stranger(world, { capabilities: ['batches'] }).say(frame);
+    stranger(world, { capabilities: ['batches-64k'] }).say(frame);
     world.run(50);
     expect(b.metrics.value('frames_rejected', { reason: 'batch' })).toBe(1);
   });

@@ -792,7 +792,7 @@ describe('the control core', () => {
       ...a.engine.config,
       seed: 1,
       bootId: 'boot-1',
-      capabilities: ['stop', 'batches', 'deflate', 'bulk'],
+      capabilities: ['stop', 'batches-64k', 'deflate', 'bulk'],
       limits: a.engine.limits,
       lingerMs: 1000,
       yieldTimeoutMs: 1000,

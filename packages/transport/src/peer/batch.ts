@@ -2,21 +2,27 @@
  * Small messages that are queued in one turn of the event loop share a frame, a BATCH. So both sides number, queue, acknowledge and count one frame
  * instead of dozens. Its payload is a row of frames without numbers, all of one type: one-way messages, requests or answers.
  *
- * Only peers with the capability `batches` get such frames.
+ * Only peers with the capability `batches-64k` get such frames.
  */
 import { flagBits, frameTypes, type FrameType, headerBytes, readU32, writeHeader } from '../wire/frame.ts';
-import { messageOverheadBytes } from './flow-control.ts';
+import { messageOverheadBytes, type Windows } from './flow-control.ts';
 import { type FrameListener, newFrame, type OutgoingFrame, priorityIndex } from './outgoing.ts';
 
-/** About one record of TLS. More would gain nothing. */
-export const batchBytesMax = 16_000;
-/** Critical frames may exceed the bound of bytes in flight, so they stay small. */
-const criticalBytesMax = 4000;
-const messagesMax = 64;
+export const batchBytesMax = 65_536;
+/** How much a batch holds at most. */
+const sizes = {
+  /** Critical frames may exceed the bound of bytes in flight, so they stay small. */
+  critical: { bytes: 4000, messages: 64 },
+  /** About one record of TLS: a caller waits until all of it has arrived. It fits into the smallest window. */
+  usual: { bytes: 16_000, messages: 64 },
+  /** For one-way messages. With so few frames, a new process need not compile the code for frames at once. */
+  large: { bytes: batchBytesMax, messages: 256 },
+} as const;
+const largeCost = sizes.large.bytes + sizes.large.messages * messageOverheadBytes;
 /** Less than the buffers of `PayloadPool`: otherwise a handler that only borrows its bytes would give back those of all messages in the batch. */
 export const batchedBytesMax = 1024;
-/** What flow control charges for a batch at most: a peer may fill it with empty messages. */
-export const batchCostMax = (batchBytesMax / headerBytes) * messageOverheadBytes;
+/** What flow control charges for so many bytes of a batch at most: a peer may fill it with empty messages. */
+export const batchCostMax = (bytes: number): number => bytes * (messageOverheadBytes / headerBytes);
 const flagsMask = ~(flagBits.priority | flagBits.traced);
 
 /** What a batch holds, by its type id. */
@@ -31,6 +37,13 @@ export const isBatchable = (type: FrameType, flags: number, length: number): boo
   length <= batchedBytesMax &&
   (flags & flagsMask) === 0 &&
   (type === frameTypes.message || type === frameTypes.request || type === frameTypes.response);
+
+/** A batch must fit into the windows: the receiver charges its messages one by one. */
+function sizeFor({ type, flags }: OutgoingFrame, windows: Windows): { bytes: number; messages: number } {
+  if ((flags & flagBits.priority) === priorityIndex.Critical) return sizes.critical;
+  const fits = Math.min(windows.streamWindowBytes, windows.sessionWindowBytes) >= largeCost;
+  return type === frameTypes.message && fits ? sizes.large : sizes.usual;
+}
 
 /** Passes on to the callers of all requests in a batch what becomes of it. */
 class Listeners implements FrameListener {
@@ -65,15 +78,16 @@ export class OpenBatch {
   /**
    * @param frame holds one small message. It is the last in its block, and has `headerBytes` free before its header.
    * @param bytesLeft how much the queue still takes.
+   * @param windows those of the peer.
    */
-  open(frame: OutgoingFrame, bytesLeft: number, messagesLeft: number): void {
+  open(frame: OutgoingFrame, bytesLeft: number, messagesLeft: number, windows: Windows): void {
     const { type, flags, length, block } = frame;
     this.#frame = frame;
     this.#type = type;
     this.#priority = flags & flagBits.priority;
-    const bytesMax = this.#priority === priorityIndex.Critical ? criticalBytesMax : batchBytesMax;
-    this.#bytesLeft = Math.min(Math.min(bytesLeft, bytesMax - length) - headerBytes, block?.room ?? 0);
-    this.#messagesLeft = Math.min(messagesLeft, messagesMax - 1);
+    const { bytes, messages } = sizeFor(frame, windows);
+    this.#bytesLeft = Math.min(Math.min(bytesLeft, bytes - length) - headerBytes, block?.room ?? 0);
+    this.#messagesLeft = Math.min(messagesLeft, messages - 1);
   }
 
   close(): void {

@@ -180,7 +180,8 @@ export class InboundMessages {
     if (taken === null || message === null || !(isLasting || taken.borrows)) return from;
     const { credit } = message;
     const priority = message.flags & flagBits.priority;
-    if (!credit.hasRoom(priority, batchCostMax) || !this.#load.accepts(batchCostMax, false)) return from;
+    const costMax = batchCostMax(bytes.length - from);
+    if (!credit.hasRoom(priority, costMax) || !this.#load.accepts(costMax, false)) return from;
     const { buffer, byteOffset, length: end } = bytes;
     const kind = readI32(bytes, before + 4);
     let at = from;

@@ -39,6 +39,8 @@ export class SendQueue {
   readonly #lanes = Array.from({ length: laneCount }, () => new Fifo<OutgoingFrame>());
   readonly #deficits = new Float64Array(laneCount);
   #currentLane = laneCount - 1;
+  /** The lanes that may have frames, as bits. */
+  #busyLanes = 0;
   /** How many bytes Critical is ahead of its share. */
   #criticalLead = 0;
   /** By lane: acknowledged bytes of the message that is being sent in chunks. */
@@ -69,7 +71,9 @@ export class SendQueue {
   }
 
   push(frame: OutgoingFrame): void {
-    (this.#lanes[laneOf(frame)] as Fifo<OutgoingFrame>).push(frame);
+    const lane = laneOf(frame);
+    (this.#lanes[lane] as Fifo<OutgoingFrame>).push(frame);
+    this.#busyLanes |= 1 << lane;
     this.size++;
     this.bytes += sizeOf(frame);
     if (frame.type === frameTypes.data) this.#countStream(frame, frame.length);
@@ -86,7 +90,7 @@ export class SendQueue {
     this.bytes += bytes;
   }
 
-  /** A new peer takes no batches, so the messages in them leave one by one. */
+  /** A new process may take no batches, or only smaller ones. So the messages in those that wait leave one by one. */
   separateBatches(): void {
     for (const lane of this.#lanes) {
       for (let left = lane.size; left > 0; left--) {
@@ -223,9 +227,11 @@ export class SendQueue {
       if (head === undefined) {
         idle++;
         this.#deficits[turn] = 0;
-      } else if ((this.#deficits[turn] as number) > 0) {
+      } else if ((this.#deficits[turn] as number) > 0 || this.#busyLanes === 1 << turn) {
+        // A lane that is alone need not wait for the rounds that would pay its debt.
+        const deficit = Math.max(this.#deficits[turn] as number, 0);
         const frame = this.#take(turn, head);
-        this.#deficits[turn] = (this.#deficits[turn] as number) - headerBytes - frame.length;
+        this.#deficits[turn] = deficit - headerBytes - frame.length;
         return frame;
       } else idle = 0;
       this.#currentLane = turn === laneCount - 1 ? 1 : turn + 1;
@@ -246,6 +252,7 @@ export class SendQueue {
       const cost = frame.chunkedBytes > 0 ? 0 : costOf(frame);
       return cost === 0 || this.#credit.allows(index, cost) ? frame : undefined;
     }
+    this.#busyLanes &= ~(1 << index);
     return undefined;
   }
 

@@ -235,7 +235,7 @@ export class PeerSession {
     this.queue.push(frame);
     if (isSmall) {
       const messagesLeft = this.#local.config.queueMessagesMax - this.frames;
-      this.#batch.open(frame, Math.min(this.#bytesLeft, this.messageBytesMax), messagesLeft);
+      this.#batch.open(frame, Math.min(this.#bytesLeft, this.messageBytesMax), messagesLeft, this.peerLimits);
     } else this.#batch.close();
     this.events.queued(priority);
     return frame;
@@ -418,7 +418,7 @@ export class PeerSession {
     this.inFlight = new InFlight(config);
     this.sendCredit = new SendCredit(this.peerLimits);
     this.queue.restart(this.sendCredit);
-    if (!this.takesBatches) this.queue.separateBatches();
+    this.queue.separateBatches();
     this.#batch.close();
     this.receiveCredit = new ReceiveCredit(config);
     this.refusal = null;

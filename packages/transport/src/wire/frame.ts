@@ -46,7 +46,7 @@ export const frameTypes = {
   window: 27,
   /** The sender reads no more of the stream. Only for peers with the capability `stop`. */
   stop: 28,
-  /** Small messages, each with a header without a number. Type id 0: MESSAGE, 1: RESPONSE, 2: REQUEST. Only for peers with the capability `batches`. */
+  /** Small messages, each with a header without a number. Type id 0: MESSAGE, 1: RESPONSE, 2: REQUEST. Only for peers with the capability `batches-64k`. */
   batch: 29,
 } as const;
 /** The number of a type of frames. */

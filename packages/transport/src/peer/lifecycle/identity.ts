@@ -97,7 +97,7 @@ export const bulkCapability = 'bulk';
 export const deflateCapability = 'deflate';
 
 /** The peer takes frames that hold several messages. */
-export const batchCapability = 'batches';
+export const batchCapability = 'batches-64k';
 /** A capability in HELLO: its sender understands that nobody reads a stream any more. */
 export const stopCapability = 'stop';
 
