@@ -6,10 +6,9 @@ const mebi = 1024 * 1024;
 
 /** A process in which buffers are freed only by the collections that are asked for. */
 function setUp() {
-  const heap = { bytes: 40 * mebi, bufferBytes: 0, liveBytes: 0, young: 0, afterFull: (): void => undefined };
+  const heap = { bufferBytes: 0, liveBytes: 0, young: 0, afterFull: (): void => undefined };
   const collections = new YoungCollections({
     afterFull: (run) => (heap.afterFull = run),
-    heapBytes: () => heap.bytes,
     bufferBytes: () => heap.bufferBytes,
     collectYoung: () => {
       heap.young++;
@@ -66,18 +65,6 @@ test('large buffers cause one collection each, so that none of them grows old', 
   heap.liveBytes = 5 * mebi;
   move(4, 0);
   expect(heap.young).toBe(1);
-});
-
-test('in a small heap, young garbage is collected only after full collections that were close together', () => {
-  const { heap, move, fullCollections } = setUp();
-  heap.bytes = 8 * mebi;
-  fullCollections(32);
-  move(40);
-  expect(heap.young).toBe(0);
-  heap.afterFull();
-  fullCollections(12);
-  move(40);
-  expect(heap.young).toBeGreaterThanOrEqual(9);
 });
 
 test('nothing is collected where the program has forbidden it', () => {

@@ -13,8 +13,6 @@ const mebi = 1024 * 1024;
 /** Full collections are due to messages when so many follow each other, with this much moved between each two. */
 const inRowMin = 3;
 const betweenBytes = { min: 4 * mebi, max: 128 * mebi } as const;
-/** Full collections of a smaller heap are short. They count only when they follow each other more closely. */
-const small = { heapBytes: 10 * mebi, betweenBytesMax: 24 * mebi } as const;
 const lookEveryBytes = mebi / 2;
 /** Well below the 8 MiB, because the next buffer may be large. */
 const freshBytesMax = 3 * mebi;
@@ -23,7 +21,6 @@ const freshBytesMax = 3 * mebi;
 export interface Collector {
   /** Calls back once, after the next full collection. */
   afterFull(run: () => void): void;
-  heapBytes(): number;
   /** The memory of all buffers, with those that are not freed yet. */
   bufferBytes(): number;
   collectYoung(): void;
@@ -59,10 +56,7 @@ export class YoungCollections {
 
   #sawFull(): void {
     const bytes = this.#sinceFull ?? 0;
-    const isDue =
-      bytes >= betweenBytes.min &&
-      bytes <= betweenBytes.max &&
-      (bytes <= small.betweenBytesMax || this.#collector.heapBytes() >= small.heapBytes);
+    const isDue = bytes >= betweenBytes.min && bytes <= betweenBytes.max;
     this.#inRow = isDue ? this.#inRow + 1 : 0;
     this.#sinceFull = null;
   }
@@ -79,12 +73,14 @@ export class YoungCollections {
 // Few processes need these modules, which take memory.
 const load = createRequire(process.execPath);
 const collected = new FinalizationRegistry<() => void>((run) => run());
+let loaded: typeof v8 | undefined;
+const loadV8 = (): typeof v8 => (loaded ??= load('node:v8') as typeof v8);
 let collect: NodeJS.GCFunction | null | undefined;
 
 /** Runs the work while a flag of V8 is changed. Null: the runtime lacks the calls. Then messages are only slower. */
 function withFlag<T>([changed, usual]: readonly [string, string], work: () => T): T | null {
   try {
-    const { setFlagsFromString } = load('node:v8') as typeof v8;
+    const { setFlagsFromString } = loadV8();
     setFlagsFromString(changed);
     try {
       return work();
@@ -118,8 +114,7 @@ function collectYoung(): void {
 
 export const v8Collector: Collector = {
   afterFull: (run) => collected.register({}, run),
-  heapBytes: () => process.memoryUsage().heapUsed,
-  bufferBytes: () => (load('node:v8') as typeof v8).getHeapStatistics().external_memory,
+  bufferBytes: () => loadV8().getHeapStatistics().external_memory,
   collectYoung,
 };
 
