@@ -20,6 +20,7 @@ it('bench transport measures ours, the limit and the peers in processes of their
     {
       ...transportQuick,
       rounds: 1,
+      compileMs: 60,
       warmMs: 10,
       runMs: 20,
       idleConnections: 5,
@@ -66,7 +67,7 @@ it('bench transport measures ours, the limit and the peers in processes of their
 
 it('bench transport compares with the packages of another checkout in pairs, in place of the limit and the peers', async () => {
   const root = fileURLToPath(new URL('../../..', import.meta.url));
-  const options = { ...transportQuick, rounds: 1, runMs: 20, idleConnections: 5, peers };
+  const options = { ...transportQuick, rounds: 1, compileMs: 60, runMs: 20, idleConnections: 5, peers };
   const cases = ['in-flight-1', 'idle'];
   const { rows, limitName, notes } = await benchTransport({ ...options, cases, beside: root });
   expect(limitName).toBe('before');

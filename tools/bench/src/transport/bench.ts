@@ -34,6 +34,8 @@ export interface TransportBenchOptions {
   /** Pairs of ours and raw TLS. */
   readonly rounds: number;
   readonly peerRounds: number;
+  /** So long a process runs code that is new to it, before it counts as warm. Its compiler shares its core. */
+  readonly compileMs: number;
   readonly warmMs: number;
   readonly runMs: number;
   /** Into so many turns these times are cut. */
@@ -63,6 +65,7 @@ export const transportCases: readonly string[] = [
 export const transportDefaults: TransportBenchOptions = {
   rounds: 12,
   peerRounds: 3,
+  compileMs: 6000,
   warmMs: 150,
   runMs: 500,
   turns: 4,
@@ -79,6 +82,7 @@ export const transportDefaults: TransportBenchOptions = {
 export const transportQuick: TransportBenchOptions = {
   rounds: 2,
   peerRounds: 1,
+  compileMs: 240,
   warmMs: 30,
   runMs: 60,
   turns: 1,
@@ -241,7 +245,7 @@ class TransportBench {
 
   /** In such a process, fresh memory for messages makes V8 run full collections. How often, differs from process to process. */
   async largeHeap(): Promise<void> {
-    const { cases, rounds, peers, runMs } = this.#options;
+    const { cases, rounds, peers, compileMs, runMs } = this.#options;
     if (!cases.includes('large-heap')) return;
     this.#say(`processes with a large heap, ${rounds} times`);
     const names = ['ours', this.#rival, ...peers.filter((name) => !isForeign(name))];
@@ -255,7 +259,7 @@ class TransportBench {
         await pair.run({ kind: 'posts', payloadBytes: 65_536, inFlight: 0, warmMs: 0, runMs: 2 * runMs });
         await pair.fillHeaps();
         // Ours needs some full collections to see what is going on.
-        await pair.run({ kind: 'posts', payloadBytes: 65_536, inFlight: 0, warmMs: 0, runMs: 4 * runMs });
+        await pair.run({ kind: 'posts', payloadBytes: 65_536, inFlight: 0, warmMs: 0, runMs: compileMs });
         for (const [size, payloadBytes] of Object.entries(sizes)) {
           const { perSecond } = await pair.run({
             kind: 'posts',
@@ -318,6 +322,7 @@ class TransportBench {
     const {
       rounds,
       peerRounds,
+      compileMs,
       warmMs,
       runMs,
       idleConnections,
@@ -339,6 +344,7 @@ class TransportBench {
       config: {
         rounds,
         peerRounds,
+        compileMs,
         warmMs,
         runMs,
         idleConnections,
@@ -398,10 +404,9 @@ class TransportBench {
   }
 
   async #sample(pairs: ReadonlyMap<string, Pair>, loadCase: LoadCase): Promise<void> {
-    const { warmMs, runMs, turns } = this.#options;
-    // The compiler shares its core with the process, and takes three seconds for code that is new.
-    const runs = loadCase.hasNewCode === true ? 6 : 3;
-    for (const pair of pairs.values()) await pair.run({ ...loadCase.load, warmMs: 0, runMs: runs * runMs });
+    const { compileMs, warmMs, runMs, turns } = this.#options;
+    const firstMs = loadCase.hasNewCode === true ? compileMs : compileMs / 4;
+    for (const pair of pairs.values()) await pair.run({ ...loadCase.load, warmMs: 0, runMs: firstMs });
     const load = {
       ...loadCase.load,
       warmMs: warmMs / turns,

@@ -15,7 +15,7 @@ export interface LoadCase {
   readonly load: Omit<Load, 'warmMs' | 'runMs'>;
   /** How many times as long as the others it runs. */
   readonly longer?: number;
-  /** It runs much code that the cases before it have not. */
+  /** It runs much code that the cases before it have not, or only rarely. */
   readonly hasNewCode?: boolean;
   readonly readings: readonly Reading[];
 }
@@ -34,6 +34,7 @@ const bulk = (name: string, payloadBytes: number): LoadCase => {
   return {
     name: `bulk-${name.replaceAll(' ', '')}`,
     load: { kind: 'posts', payloadBytes, inFlight: 0 },
+    hasNewCode: true,
     readings: [
       { case: `bulk ${name}`, unit: 'GB/s', higherIsBetter: true, read: gigabytes },
       {
