@@ -40,8 +40,10 @@ const copiedType = 65;
 const timeoutMs = 30_000;
 let manager: ClusterNetworkManager | null = null;
 let transport: NodeTransport | null = null;
-/** The session of each client, and how often the client has called it. */
-const clients: { readonly sessionId: string; called: number }[] = [];
+/** A client calls so many sessions in turn. With one each, the clients whose session is here would make most of the calls. */
+const sessionsEach = 16;
+/** The sessions of each client, and how many calls it has made. */
+const clients: { readonly sessionIds: readonly string[]; called: number }[] = [];
 let isRight = true;
 
 async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
@@ -64,12 +66,16 @@ const running = <T>(node: T | null): T => {
   return node;
 };
 
+const sessionIdsOf = (client: number): string[] =>
+  Array.from({ length: sessionsEach }, (_, at) => `client-${client}-${at}`);
+
 const works: Readonly<Record<Work, (client: number, to: string) => Promise<void>>> = {
   session: async (at) => {
     const { sessions } = running(manager);
-    const client = (clients[at] ??= { sessionId: `client-${at}`, called: 0 });
-    const answer = await sessions.call(client.sessionId, new Uint8Array(stateBytes), { timeoutMs });
-    isRight &&= countIn(answer) === ++client.called;
+    const client = (clients[at] ??= { sessionIds: sessionIdsOf(at), called: 0 });
+    const sessionId = client.sessionIds[client.called % sessionsEach] as string;
+    const answer = await sessions.call(sessionId, new Uint8Array(stateBytes), { timeoutMs });
+    isRight &&= countIn(answer) === Math.ceil(++client.called / sessionsEach);
   },
   message: async (_, to) => {
     const body = new Uint8Array(stateBytes);
