@@ -29,6 +29,8 @@ export class RingRecorder implements TraceSink {
   readonly #packed: (PackedStep | null)[] = [];
   /** By core: the checkpoint that has left the ring, and which later steps in the ring still need. */
   readonly #evictedCheckpoints = new Map<string, TraceCheckpoint>();
+  readonly #pages = new Pages();
+  readonly #keep = (bytes: Uint8Array): Uint8Array => this.#pages.keep(bytes, this.#count);
   #count = 0;
   #dropped = 0;
   #bytes = 0;
@@ -74,9 +76,11 @@ export class RingRecorder implements TraceSink {
   }
 
   recordPacked(step: TraceStep, pack: PackStep): void {
-    const packed = pack(step.input as never, step.effects as never);
-    if (packed === null) this.record(step);
-    else this.#add({ ...step, input: packedInput, effects: [] }, packed, packed.bytes);
+    const packed = pack(step.input as never, step.effects as never, this.#keep);
+    if (packed === null) return this.record(step);
+    // Emptied, not replaced: V8 makes steps in its old space, as most stay in the ring. Even a dead one would keep all its objects alive.
+    (step.effects as unknown[]).length = 0;
+    this.#add(Object.assign(step, { input: packedInput }), packed, packed.bytes);
   }
 
   #add(record: TraceEvent, packed: PackedStep | null, bytes: number): void {
@@ -95,6 +99,7 @@ export class RingRecorder implements TraceSink {
     this.#ring[at] = undefined;
     this.#packed[at] = null;
     this.#bytes -= this.#bytesOf[at] ?? 0;
+    this.#pages.dropBefore(this.#dropped);
     const checkpoints = this.#evictedCheckpoints;
     if (checkpoints.size === 0 && old.kind !== 'checkpoint') return;
     const core = `${old.node}/${old.core}`;
@@ -110,6 +115,35 @@ export class RingRecorder implements TraceSink {
     yield header;
     yield* this.#evictedCheckpoints.values();
     yield* this.from(0);
+  }
+}
+
+const pageBytes = 1024 * 1024;
+
+/** The memory of packed steps. It is used again, because a buffer for each step would grow old in the ring, and cause full collections. */
+class Pages {
+  /** The oldest first, each with the number of the last record that has bytes in it. */
+  readonly #used: { readonly bytes: Uint8Array; length: number; last: number }[] = [];
+  #spare: Uint8Array | null = null;
+
+  /** @returns a copy, which is valid until the record of this number is dropped. */
+  keep(bytes: Uint8Array, number: number): Uint8Array {
+    if (bytes.length > pageBytes / 4) return bytes.slice();
+    let page = this.#used.at(-1);
+    if (page === undefined || page.length + bytes.length > pageBytes) {
+      this.#used.push((page = { bytes: this.#spare ?? new Uint8Array(pageBytes), length: 0, last: 0 }));
+      this.#spare = null;
+    }
+    page.last = number;
+    page.bytes.set(bytes, page.length);
+    return page.bytes.subarray(page.length, (page.length += bytes.length));
+  }
+
+  dropBefore(number: number): void {
+    const [oldest] = this.#used;
+    if (oldest === undefined || oldest.last >= number) return;
+    this.#used.shift();
+    this.#spare = oldest.bytes;
   }
 }
 

@@ -172,7 +172,7 @@ export type TraceRecord = TraceHeader | TraceEvent;
 /** Takes records as they happen; the objects may be kept, and must not be changed. */
 export interface TraceSink {
   record(record: TraceEvent): void;
-  /** Is called instead of `record` with the steps of a core that can pack them. */
+  /** Is called instead of `record` with the steps of a core that can pack them. It may take input and effects out of the step. */
   recordPacked?(step: TraceStep, pack: PackStep): void;
 }
 
@@ -183,8 +183,12 @@ export interface PackedStep {
   unpack(): Pick<TraceStep, 'input' | 'effects'>;
 }
 
-/** Packs a step of a core. Null: it is best kept as it is. */
-export type PackStep<I = never, E = never> = (input: I, effects: readonly E[]) => PackedStep | null;
+/** Packs a step of a core. Null: it is best kept as it is. `keep` copies bytes into memory that is used again after the step has left the ring. */
+export type PackStep<I = never, E = never> = (
+  input: I,
+  effects: readonly E[],
+  keep: (bytes: Uint8Array) => Uint8Array,
+) => PackedStep | null;
 
 /** One line of the file, with its line break; for writing a long trace piece by piece. */
 export function encodeTraceRecord(record: TraceRecord): string {

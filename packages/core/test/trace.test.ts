@@ -307,6 +307,40 @@ describe('the ring recorder', () => {
     expect(ring.from(0)).toMatchObject([{ seq: 21 }]);
   });
 
+  describe('with packed steps', () => {
+    const lengthOf = (seq: number): number => [70_000, 0, 200_000, 300_000, 1][seq % 5] as number;
+    /** @returns the step, and the memory in which the ring keeps its bytes. */
+    function recordPacked(ring: RingRecorder, seq: number) {
+      const place = { kind: 'step', seq, t: 0, node: 'n1', core: 'a', cause: null, machines: [] } as const;
+      const step = { ...place, input: { type: 'FILL' }, effects: [{ type: 'filled' }] };
+      let kept: Uint8Array = new Uint8Array(0);
+      ring.recordPacked(step, (_input, _effects, keep) => {
+        const bytes = (kept = keep(Buffer.alloc(lengthOf(seq), seq)));
+        const isWhole = (): boolean => Buffer.alloc(lengthOf(seq), seq).equals(bytes);
+        const unpack = () => ({ input: { type: isWhole() ? 'FILL' : 'DAMAGED' }, effects: [] });
+        return { bytes: bytes.length, unpack };
+      });
+      return { step, buffer: kept.buffer };
+    }
+
+    it.each([1, 7, 30])('uses its memory again, but not that of the last %i steps', (capacity) => {
+      const ring = new RingRecorder(capacity);
+      const pages = new Set<ArrayBufferLike>();
+      for (let seq = 1; seq <= 150; seq++) {
+        const { buffer } = recordPacked(ring, seq);
+        if (lengthOf(seq) < 300_000) pages.add(buffer);
+        const inputs = ring.from(0).map((one) => one.kind === 'step' && one.input.type);
+        expect(inputs).toEqual(Array.from({ length: Math.min(seq, capacity) }, () => 'FILL'));
+      }
+      expect(pages.size).toBeLessThanOrEqual(capacity < 30 ? 2 : 4);
+    });
+
+    it('takes input and effects out of the step that it is given', () => {
+      const { step } = recordPacked(new RingRecorder(), 1);
+      expect(step).toMatchObject({ input: { type: 'PACKED' }, effects: [] });
+    });
+  });
+
   it('keeps the checkpoint of a core that has rested since, so that its steps can be replayed', () => {
     const ring = new RingRecorder(20);
     const tracer = new Tracer({ sink: ring });

@@ -24,6 +24,7 @@ function busyRun(sink: ListRecorder | RingRecorder): void {
     for (let at = 0; at < 20; at++) {
       const session = at % 2 === 0 ? { session: { clientId, sequence: ++sequence } } : {};
       group.propose(name, 'x'.repeat(at * 10), { ...session, timeoutMs: 400.5 + at });
+      if (at === 7) group.propose(name, 'y'.repeat(2000));
       group.nodes.get(name)?.replica.read(() => undefined);
     }
     if (sequence === 40) group.network.cut(leader.name);
@@ -51,12 +52,40 @@ describe('the steps of a busy replica', () => {
   });
 
   it('keep results of every size, and those that are left out', () => {
-    const results = [0, 1, 64, 65, 100_000, 0, 3].map((length) => new Uint8Array(length).fill(length));
+    const results = [0, 1, 1024, 1025, 100_000, 0, 3].map((length) => new Uint8Array(length).fill(length));
     const input = { type: 'APPLIED', results: [...results, undefined as never] } as const;
     const effects = results.map((result, ref) => answer(ref, result));
     const packed = packStep(input, effects);
     expect(packed?.unpack()).toEqual({ input, effects });
     expect(packed?.bytes).toBeGreaterThan(100_000);
+  });
+
+  it('hold no small command, write it once, and give out a copy of it', () => {
+    const entries = [0, 1, 1024, 1025, 100, 100, 100, 100].map((length, at) => ({
+      index: at + 1,
+      term: 2,
+      kind: 'command' as const,
+      session: at % 2 === 0 ? null : { clientId: 2 ** 40, sequence: at },
+      command: new Uint8Array(length).fill(at),
+    }));
+    const apply = { type: 'apply', entries: entries.map(({ kind: _, ...entry }) => entry) } as const;
+    const sendOf = (sent: typeof entries): RaftEffect =>
+      ({ type: 'send', to: 'b', message: { type: 'append', entries: sent } }) as never;
+    const input = { type: 'TIMER', timer: 'heartbeat' } as const;
+    const effects = [sendOf(entries), sendOf(entries.slice(3)), sendOf(entries), apply as never];
+    let page: Uint8Array = new Uint8Array(0);
+    const unpacked = packStep(input, effects, (bytes) => (page = bytes.slice()))?.unpack();
+    page.fill(255);
+    expect(unpacked).toStrictEqual({ input, effects });
+    const [{ message }] = (unpacked?.effects ?? []) as never as [{ message: { entries: typeof entries } }];
+    const held = message.entries.filter(({ command }, at) => command === entries[at]?.command);
+    expect(held.map(({ command }) => command.length)).toEqual([0, 1025]);
+    const bytesOf = (count: number): number =>
+      packStep(
+        input,
+        Array.from({ length: count }, () => sendOf(entries)),
+      )?.bytes ?? NaN;
+    expect(bytesOf(2) - bytesOf(1)).toBeLessThan(300);
   });
 
   it('count for the bound of the ring with their commands, and also without any', () => {
