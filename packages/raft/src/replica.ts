@@ -39,7 +39,7 @@ import type { Rules } from './core/rules.ts';
 import { ownerBytesMax } from './core/sessions.ts';
 import type { PersistEffect, RaftEffect, RaftInput } from './core/inputs-and-effects.ts';
 import type { StorageRecord } from './core/storages.ts';
-import type { HeldState } from './backup/backup.ts';
+import { heldLog, type HeldState } from './backup/backup.ts';
 import type { Draft, Entry, FailureCause, SessionKey, SnapshotId } from './core/types.ts';
 import * as errors from './errors.ts';
 import { eventBodyOf, logName, sizeOf } from './event-bodies.ts';
@@ -271,9 +271,10 @@ export class RaftReplica {
   #heldLog(lastIndex = this.core.appliedIndex): HeldState {
     const { nodeId, groupId } = this.config;
     const { configuration, currentTerm: term, log } = this.core;
-    const entries = Array.from({ length: lastIndex }, (_, at) => log.entryAt(at + 1) as Entry);
     const head = { groupId, nodeId, voters: configuration.voters, term, index: lastIndex };
-    return { head, snapshot: null, entries };
+    const held = heldLog(head, log);
+    // A later snapshot would shorten the log.
+    return this.#snapshots === null ? held : { head, snapshot: null, entries: held.entries };
   }
 
   /** Changes the members (thesis 4). Completes when the change is committed. Call it at the leader. */

@@ -11,7 +11,9 @@ import {
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { toPromise } from '@cluster/core';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import type { HeldState } from '../src/backup/backup.ts';
 import { batchesOf } from '../src/backup/batches.ts';
 import type { Entry } from '../src/core/types.ts';
 import type { Raft, RaftChannel, StateMachine } from '../src/index.ts';
@@ -61,6 +63,24 @@ async function write(raft: Raft, lines: readonly string[], clientId: number, fir
     lines.map((line, at) => raft.propose(text(line), { session: { clientId, sequence: first + at } })),
   );
 }
+
+it('keeps a log without snapshots as bytes, and unpacks it for a backup only as that is read', async () => {
+  const raft = await new Cluster(false).start('a', ['a'], new Ledger());
+  const commands = numbers(1, 100).map(text);
+  const [first] = await Promise.all(commands.map((command) => raft.propose(command)));
+  const { log } = raft.replica.core;
+  const { command } = log.entryAt(first?.index ?? 0) as Entry;
+  expect(command).toEqual(commands[0]);
+  expect(command).not.toBe(commands[0]);
+
+  const entryAt = vi.spyOn(log, 'entryAt');
+  const backup = await raft.backup();
+  expect(entryAt).not.toHaveBeenCalled();
+  await writeFile(join(folder, 'backup'), backup);
+  expect(entryAt).toHaveBeenCalledTimes(backup.index);
+  const held = await toPromise<HeldState>((done) => raft.replica.hold(done));
+  expect(held.entries.slice(-100).map((entry) => entry.command)).toEqual(commands);
+});
 
 describe.each([
   { what: 'snapshots', takesImages: true },

@@ -1,5 +1,6 @@
 /** A consistent copy of a running replica's log, as a stream of bytes. */
 import { toPromise } from '@cluster/core';
+import type { LogView } from '../core/log.ts';
 import type { Entry, SnapshotMeta } from '../core/types.ts';
 import type { ByteSource, StoredSnapshot } from '../ports.ts';
 import { encodeHead, encodeTrailer } from '../snapshots/format.ts';
@@ -13,6 +14,24 @@ export interface HeldState {
   readonly snapshot: { readonly stored: StoredSnapshot; readonly image: ByteSource } | null;
   /** Without snapshots: the log from its first entry on. */
   readonly entries: readonly Entry[];
+  /** The same entries one by one, so that a long log need not be unpacked all at once. */
+  readonly eachEntry?: () => Iterable<Entry>;
+}
+
+/** A log that is never shortened. Its applied entries do not change, so they are read only when they are needed. */
+export function heldLog(head: HeldState['head'], log: LogView): HeldState {
+  function* eachEntry(): Generator<Entry> {
+    for (let index = 1; index <= head.index; index++) yield log.entryAt(index) as Entry;
+  }
+  let entries: readonly Entry[] | null = null;
+  return {
+    head,
+    snapshot: null,
+    eachEntry,
+    get entries() {
+      return (entries ??= [...eachEntry()]);
+    },
+  };
 }
 
 /** A consistent copy of a replica, as the bytes of a file. */
@@ -26,11 +45,12 @@ export function backupOf(held: HeldState, folder: string): Backup {
   return { index: held.head.index, [Symbol.asyncIterator]: () => bytesOf(held, folder) };
 }
 
-async function* bytesOf({ head, snapshot, entries }: HeldState, folder: string): AsyncGenerator<Uint8Array> {
+async function* bytesOf(held: HeldState, folder: string): AsyncGenerator<Uint8Array> {
+  const { head, snapshot } = held;
   const writer = new BackupWriter();
   try {
     yield writer.head({ ...head, folder, snapshot: snapshot?.stored.id ?? null });
-    if (snapshot === null) yield* entryPieces(writer, entries);
+    if (snapshot === null) yield* entryPieces(writer, held.eachEntry?.() ?? held.entries);
     else
       yield* snapshotPieces(
         writer,
@@ -45,7 +65,7 @@ async function* bytesOf({ head, snapshot, entries }: HeldState, folder: string):
   }
 }
 
-function* entryPieces(writer: BackupWriter, entries: readonly Entry[]): Generator<Uint8Array> {
+function* entryPieces(writer: BackupWriter, entries: Iterable<Entry>): Generator<Uint8Array> {
   for (const batch of batchesOf(entries)) yield writer.piece(encodeEntries(batch));
 }
 

@@ -5,15 +5,17 @@ import type { Entry } from '../core/types.ts';
 const batchBytesMax = 4 * 1024 * 1024;
 
 /** @param bytesMax a larger entry gets a batch of its own */
-export function* batchesOf(entries: readonly Entry[], bytesMax = batchBytesMax): Generator<readonly Entry[]> {
-  let [from, bytes] = [0, 0];
-  for (const [at, entry] of entries.entries()) {
+export function* batchesOf(entries: Iterable<Entry>, bytesMax = batchBytesMax): Generator<readonly Entry[]> {
+  let batch: Entry[] = [];
+  let bytes = 0;
+  for (const entry of entries) {
     const size = entryBytes(entry);
-    if (at > from && bytes + size > bytesMax) {
-      yield entries.slice(from, at);
-      [from, bytes] = [at, 0];
+    if (batch.length > 0 && bytes + size > bytesMax) {
+      yield batch;
+      [batch, bytes] = [[], 0];
     }
+    batch.push(entry);
     bytes += size;
   }
-  if (from < entries.length) yield entries.slice(from);
+  if (batch.length > 0) yield batch;
 }

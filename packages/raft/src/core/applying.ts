@@ -21,8 +21,6 @@ interface Batch {
   readonly lastIndex: number;
   readonly firstIndex: number;
   readonly plan: readonly Planned[];
-  /** New session commands whose results have to be remembered: clientId, sequence, position in the batch. */
-  readonly keep: readonly (readonly [number, number, number])[];
 }
 
 export interface ApplyingCheckpoint {
@@ -112,29 +110,21 @@ export class Applying {
     const batch = this.#batch;
     assert(batch !== null, 'results belong to a batch under way');
     this.#batch = null;
-    for (const [clientId, sequence, position] of batch.keep) {
-      const judgement = this.#sessions.judge({ clientId, sequence });
-      // A later command of the same batch may have removed the session or the result.
-      if (judgement.type === 'duplicate' && judgement.slot.position === position) {
-        judgement.slot.result = results[position] ?? nothing;
-        judgement.slot.position = -1;
-      }
-    }
     this.appliedIndex = batch.lastIndex;
     let index = batch.firstIndex;
     for (const planned of batch.plan) {
       const entry = this.#shared.log.entryAt(index++);
       assert(entry !== undefined, 'an applied entry is in the log');
+      if (entry.session !== null && typeof planned === 'number')
+        this.#sessions.remember(entry.session, planned, results[planned] ?? nothing);
       if (isAwaited(entry)) settle(entry, verdictOn(entry, planned, results));
     }
-    // Without snapshots, no page would be used again, and a backup would have to unpack a log of any length.
-    if (this.#shared.config.takesSnapshots) this.#shared.log.applied(this.appliedIndex);
+    this.#shared.log.applied(this.appliedIndex);
   }
 
   #plan(entries: readonly Entry[]): Extract<RaftEffect, { type: 'apply' }> {
     const applied: AppliedEntry[] = [];
     const sessions: SessionChange[] = [];
-    const keep: [number, number, number][] = [];
     const plan = entries.map((entry): Planned => {
       const { index, term, command, session, kind } = entry;
       if (kind === 'openSession') {
@@ -156,14 +146,13 @@ export class Applying {
           return result === null ? first : { type: 'known', result };
         }
         this.#sessions.use(session, index, position);
-        keep.push([session.clientId, session.sequence, position]);
       }
       applied.push({ index, term, command, session });
       return position;
     });
     const firstIndex = this.appliedIndex + 1;
     const lastIndex = this.appliedIndex + entries.length;
-    this.#batch = { firstIndex, lastIndex, plan, keep };
+    this.#batch = { firstIndex, lastIndex, plan };
     return { type: 'apply', entries: applied, sessions, lastIndex };
   }
 

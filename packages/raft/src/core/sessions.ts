@@ -43,6 +43,8 @@ export type SessionsCheckpoint = readonly {
   readonly slots: readonly (readonly [number, Slot])[];
 }[];
 
+const fresh: Judgement = { type: 'fresh' };
+
 export class Sessions {
   readonly #sessionsMax: number;
   readonly #resultsMax: number;
@@ -79,14 +81,13 @@ export class Sessions {
     // This is checked first, so that the answer is the same on all replicas even if one of them still has the result.
     if (sequence <= session.highest - this.#resultsMax) return { type: 'tooOld' };
     const slot = session.slots.get(sequence);
-    return slot === undefined ? { type: 'fresh' } : { type: 'duplicate', slot };
+    return slot === undefined ? fresh : { type: 'duplicate', slot };
   }
 
-  /** Records a new command. Its result is filled in once the command has been applied. */
-  use({ clientId, sequence }: SessionKey, index: number, position: number): Slot {
-    const slot: Slot = { result: null, position };
+  /** Records a new command, at its position in the batch that is being applied. */
+  use({ clientId, sequence }: SessionKey, index: number, position: number): void {
     const session = this.#sessions.get(clientId);
-    if (session === undefined) return slot;
+    if (session === undefined) return;
     // A session whose last use is the entry before this one is at the end already. Moving it would make garbage.
     if (session.lastIndex !== index - 1) {
       this.#sessions.delete(clientId);
@@ -98,8 +99,16 @@ export class Sessions {
       for (let old = session.highest - this.#resultsMax + 1; old <= floor; old++) session.slots.take(old);
       session.highest = sequence;
     }
-    session.slots.set(sequence, slot);
-    return slot;
+    session.slots.set(sequence, { result: null, position });
+  }
+
+  /** Stores the result of the command at this position of the batch. */
+  remember({ clientId, sequence }: SessionKey, position: number, result: Uint8Array): void {
+    const slot = this.#sessions.get(clientId)?.slots.get(sequence);
+    // A later command of the same batch may have removed the session or the slot.
+    if (slot?.position !== position) return;
+    slot.result = result;
+    slot.position = -1;
   }
 
   /**
