@@ -452,7 +452,7 @@ export class PortableManager implements AsyncDisposable {
       this.#node.services('propose');
       return this.#traced(
         () => callSpan('propose'),
-        () => this.#runtime.underWay.during(() => this.#writes.propose(command, options)),
+        () => this.#writes.propose(command, options),
       );
     });
   }

@@ -14,23 +14,28 @@ export class LogWrites {
 
   async propose(command: Uint8Array, options: ProposeOptions): Promise<ProposeResult> {
     const { environment, runtime } = this.#node;
-    const given = runtime.isLogDecided ? options : await this.#node.logDecided(options);
-    const { proposer, self } = this.#node.services('propose');
-    const { group = 0, session } = given;
-    const deadline = this.#node.deadline(given);
-    const mark = session === undefined ? undefined : { session, actor: self };
-    if (group !== 0) return runtime.shardLogs.propose(group, command, deadline, mark);
-    if (proposer === null) throw logMissing('propose', runtime.logFailure);
-    const main = environment.shards?.find((shard) => shard.group === 0);
-    if (mark !== undefined) await proposer.authorize(mark.session, mark.actor, deadline);
-    const before = runtime.own.index;
-    const committed = await (main?.propose({ proposer }, command, deadline, session) ??
-      (session === undefined
-        ? proposer.propose(command, deadline)
-        : proposer.proposeAs(command, session, deadline)));
-    runtime.own.written(committed, before);
-    if (environment.database === null && !this.#isApplied(committed.index)) await this.#applied(deadline);
-    return committed;
+    const ended = runtime.underWay.begin();
+    try {
+      const given = runtime.isLogDecided ? options : await this.#node.logDecided(options);
+      const { proposer, self } = this.#node.services('propose');
+      const { group = 0, session } = given;
+      const deadline = this.#node.deadline(given);
+      const mark = session === undefined ? undefined : { session, actor: self };
+      if (group !== 0) return await runtime.shardLogs.propose(group, command, deadline, mark);
+      if (proposer === null) throw logMissing('propose', runtime.logFailure);
+      const main = environment.shards?.find((shard) => shard.group === 0);
+      if (mark !== undefined) await proposer.authorize(mark.session, mark.actor, deadline);
+      const before = runtime.own.index;
+      const committed = await (main?.propose({ proposer }, command, deadline, session) ??
+        (session === undefined
+          ? proposer.propose(command, deadline)
+          : proposer.proposeAs(command, session, deadline)));
+      runtime.own.written(committed, before);
+      if (environment.database === null && !this.#isApplied(committed.index)) await this.#applied(deadline);
+      return committed;
+    } finally {
+      ended();
+    }
   }
 
   /** Resolves to the client id of a session for writes that the application numbers. */

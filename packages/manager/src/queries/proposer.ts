@@ -85,26 +85,46 @@ export class Proposer {
    * Proposes a command with a mark: a repetition with the same mark gives the same result.
    * @param isOfCaller whether the caller has the mark, and so can repeat the command elsewhere.
    */
-  async proposeAs(
+  proposeAs(
     command: Uint8Array,
     session: SessionMark,
     deadline: Deadline,
     isOfCaller = true,
   ): Promise<Committed> {
-    let last: ClusterError | undefined;
+    // The first attempt has no `async` function, whose state would be much of the memory of a proposal under way.
+    const { leftMs: timeoutMs, signal } = deadline;
+    if (timeoutMs <= 0 || signal?.aborted === true)
+      return Promise.reject(deadline.with(notProposed).error('MANAGER_QUERY_TIMEOUT'));
+    const again = (error: unknown): Promise<Committed> =>
+      this.#proposeAgain(command, session, deadline, isOfCaller, error);
+    try {
+      return this.#options.log.propose(command, { session, timeoutMs, signal }).catch(again);
+    } catch (error) {
+      return again(error);
+    }
+  }
+
+  async #proposeAgain(
+    command: Uint8Array,
+    session: SessionMark,
+    deadline: Deadline,
+    isOfCaller: boolean,
+    firstError: unknown,
+  ): Promise<Committed> {
+    let last = sessionFailure(firstError, true);
     let mayBeInLog = false;
-    for (let attempt = 1; ; attempt++) {
+    for (;;) {
+      mayBeInLog ||= !refusedBeforeLog.has(last.code);
+      if (last.code === 'RAFT_STOPPED' && !isOfCaller) throw stoppedMeanwhile(last);
+      if (isFinal(last)) throw last;
+      await deadline.sleep(pauseMs);
       const { leftMs: timeoutMs, signal } = deadline;
       if (timeoutMs <= 0 || signal?.aborted === true)
         throw (mayBeInLog ? deadline : deadline.with(notProposed)).error('MANAGER_QUERY_TIMEOUT', last);
       try {
         return await this.#options.log.propose(command, { session, timeoutMs, signal });
       } catch (error) {
-        last = sessionFailure(error, attempt);
-        mayBeInLog ||= !refusedBeforeLog.has(last.code);
-        if (last.code === 'RAFT_STOPPED' && !isOfCaller) throw stoppedMeanwhile(last);
-        if (isFinal(last)) throw last;
-        await deadline.sleep(pauseMs);
+        last = sessionFailure(error, false);
       }
     }
   }
@@ -173,12 +193,12 @@ const stoppedMeanwhile = ({ code, fault, message, cause }: ClusterError): Cluste
 const isFinal = ({ code, retry }: ClusterError): boolean =>
   retry === 'useless' || code === 'MANAGER_SESSION_EXPIRED' || code === 'RAFT_STOPPED';
 
-function sessionFailure(error: unknown, attempt: number): ClusterError {
+function sessionFailure(error: unknown, isFirstAttempt: boolean): ClusterError {
   const failure = asClusterError(error);
   if (failure.code !== 'RAFT_SESSION_EXPIRED') return failure;
   return managerError('MANAGER_SESSION_EXPIRED', 'The log has closed this session.', {
     cause: failure,
     // Only after the first attempt is it certain that the command is not in the log.
-    retry: attempt === 1 ? 'safe' : 'unsafe',
+    retry: isFirstAttempt ? 'safe' : 'unsafe',
   });
 }

@@ -66,7 +66,7 @@ export class Writer {
         fresh = true;
       } finally {
         sequencer.settle(sequence);
-        for (const wake of this.#slotWaiters) wake();
+        if (this.#slotWaiters.size > 0) for (const wake of this.#slotWaiters) wake();
       }
     }
   }
