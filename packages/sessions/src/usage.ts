@@ -29,7 +29,7 @@ export class Usage {
 
   /** A session has grown, or shrunk. */
   grown({ opener }: Pick<Session, 'opener'>, bytes: number): void {
-    this.#bytes.add(opener, bytes);
+    if (bytes !== 0) this.#bytes.add(opener, bytes);
   }
 
   /** Whether one more session may be opened. */

@@ -149,11 +149,13 @@ export class CopySender {
   #flushSoon(): void {
     if (this.#isFlushing || this.#isPausing) return;
     this.#isFlushing = true;
-    this.#options.afterTurn(() => {
-      this.#isFlushing = false;
-      this.#flush();
-    });
+    this.#options.afterTurn(this.#turnEnded);
   }
+
+  readonly #turnEnded = (): void => {
+    this.#isFlushing = false;
+    this.#flush();
+  };
 
   #flush(): void {
     if (this.#isStopped || this.#isPausing) return;

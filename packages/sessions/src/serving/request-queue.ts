@@ -89,7 +89,8 @@ export class PendingRequest {
 
   end(kind: AnswerKind, epoch: number, body: Uint8Array = noBytes): void {
     this.#reply(kind, epoch, body);
-    for (const reply of this.#repliesToRepetitions ?? []) reply(kind, epoch, body);
+    if (this.#repliesToRepetitions !== null)
+      for (const reply of this.#repliesToRepetitions) reply(kind, epoch, body);
   }
 }
 

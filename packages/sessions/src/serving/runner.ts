@@ -44,7 +44,7 @@ import {
 import { Listeners } from './listeners.ts';
 import type { OwnedSlot } from './owned-slot.ts';
 import { InnerRequest, PendingRequest, RequestQueue } from './request-queue.ts';
-import type { RunningRequests } from './running-requests.ts';
+import type { Handled, RunningRequests } from './running-requests.ts';
 import { clientOf, endedSeconds, forbidden, Session } from './session.ts';
 
 export interface RunnerOptions {
@@ -315,9 +315,7 @@ export class SessionRunner {
   #handle(slot: OwnedSlot, session: Session, pending: PendingRequest, outermost = pending): Handled {
     const { running, wallClock } = this.#options;
     const handler = session.handler as NonNullable<Session['handler']>;
-    const { body } = pending.request;
-    const call = pending.context(slot.epoch, session, wallClock, outermost);
-    return running.run(pending, handler.reentrant === true, () => handler.handle(body, call));
+    return running.run(pending, handler, pending.context(slot.epoch, session, wallClock, outermost));
   }
 
   /**
@@ -439,9 +437,10 @@ export class SessionRunner {
     const { caller, number, floor } = pending.request;
     const atSeconds = Math.floor(nowMs / 1000);
     const before = session.memory.length;
-    for (const { request, answer } of pending.inner ?? [])
-      if (answer !== null)
-        session.memory = withAnswer(session.memory, state, { ...request, ...answer, atSeconds });
+    if (pending.inner !== null)
+      for (const { request, answer } of pending.inner)
+        if (answer !== null)
+          session.memory = withAnswer(session.memory, state, { ...request, ...answer, atSeconds });
     session.memory = withAnswer(session.memory, state, { caller, number, floor, atSeconds, kind, body });
     if (pending.events !== null) {
       pending.shownUntil = (pending.events[0]?.number ?? 0) - 1;
@@ -544,5 +543,3 @@ function closeHandler(session: Session): void {
     // An error of `close` concerns only the application. The session is closed in any case.
   }
 }
-
-type Handled = ReturnType<NonNullable<Session['handler']>['handle']>;

@@ -6,7 +6,10 @@
  * a circle that begins at a session which is not reentrant can come before such a sign. It waits until its time is up, and a long wait is a sign, too.
  */
 import type { AsyncContext } from '../async-context.ts';
+import type { SessionCall, SessionHandler } from '../handler.ts';
 import type { PendingRequest } from './request-queue.ts';
+
+export type Handled = ReturnType<SessionHandler['handle']>;
 
 const requestsWithoutCalls = 1000;
 
@@ -22,15 +25,16 @@ export class RunningRequests {
     this.#context = context;
   }
 
-  run<T>(pending: PendingRequest, isReentrant: boolean, handle: () => T): T {
-    if (this.#context === undefined) return handle();
-    if (isReentrant || (pending.request.extras?.callers.length ?? 0) > 0) this.carryAll();
-    if (this.#left-- > 0) return this.#context.run(pending, handle);
+  run(pending: PendingRequest, handler: SessionHandler, call: SessionCall): Handled {
+    const { body, extras } = pending.request;
+    if (this.#context === undefined) return handler.handle(body, call);
+    if (handler.reentrant === true || (extras?.callers.length ?? 0) > 0) this.carryAll();
+    if (this.#left-- > 0) return this.#context.run(pending, handler.handle.bind(handler, body, call));
     if (this.#left === -1) this.#context.disable?.();
     const outer = this.#current;
     this.#current = pending;
     try {
-      return handle();
+      return handler.handle(body, call);
     } finally {
       this.#current = outer;
     }

@@ -101,18 +101,20 @@ export class SessionStore {
     slot.epoch = epoch;
     slot.revision = Math.max(slot.revision, revision);
     slot.version = Math.max(slot.version, version);
-    this.#dropStateBefore(slot, since);
-    let session = slot.sessions.get(id);
+    if (since > slot.since) this.#dropStateBefore(slot, since);
+    const known = slot.sessions.get(id);
     // Messages may overtake one another. A newer state is here already, so the owner may count this one as copied.
-    if (session !== undefined && session.epoch === epoch && session.version > version) return true;
-    if (session === undefined) slot.sessions.set(id, (session = new Session(id, opener)));
-    else this.#usage.grown(session, -session.weight);
+    if (known !== undefined && known.epoch === epoch && known.version > version) return true;
+    const session = known ?? new Session(id, opener);
+    const weighsTheSame = known?.opener === opener && known.memory.length === memory.length;
+    if (known === undefined) slot.sessions.set(id, session);
+    else if (!weighsTheSame) this.#usage.grown(known, -known.weight);
     session.opener = opener;
     session.epoch = epoch;
     session.version = version;
     session.memory = copyMemory(session.memory, memory, aheadSeconds);
     session.usedSeconds = usedSeconds;
-    this.#usage.grown(session, session.weight);
+    if (!weighsTheSame) this.#usage.grown(session, session.weight);
     return true;
   }
 }

@@ -13,8 +13,9 @@ export class SlotTable {
   /** How many slots there are. */
   readonly size: number;
   readonly #slots: (Held<SlotRecord> | undefined)[] = [];
-  /** The node of each slot's owner, because every call needs it. */
+  /** The node of each slot's owner, and its epoch. Every call needs them, and the records are seldom in the processor's cache. */
   readonly #owners: string[] = [];
+  readonly #epochs: number[] = [];
   readonly #listeners: SlotListener[] = [];
 
   /** @param size number of slots. Only small simulated clusters have another number than 1,024. */
@@ -38,7 +39,7 @@ export class SlotTable {
 
   /** 0: the slot has never had an owner. */
   epochOf(slot: number): number {
-    return this.#slots[slot]?.value.epoch ?? 0;
+    return this.#epochs[slot] ?? 0;
   }
 
   ownerOf(slot: number): string | null {
@@ -51,6 +52,7 @@ export class SlotTable {
     if (now.revision <= (before?.revision ?? 0)) return;
     this.#slots[slot] = now;
     this.#owners[slot] = nodeOfLease(now.value.owner);
+    this.#epochs[slot] = now.value.epoch;
     for (const listener of this.#listeners) listener(slot, now, before);
   }
 
