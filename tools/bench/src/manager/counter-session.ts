@@ -1,5 +1,4 @@
 /** The session that `bench manager` calls: it counts its requests. */
-import type { SessionHandler } from '@cluster/manager';
 
 /** Of a request, an answer and a state. */
 export const stateBytes = 100;
@@ -8,7 +7,12 @@ export const stateBytes = 100;
 export const countIn = (state: Uint8Array): number =>
   (((state[0] ?? 0) * 256 + (state[1] ?? 0)) * 256 + (state[2] ?? 0)) * 256 + (state[3] ?? 0);
 
-export function openCounter(_id: string, state: Uint8Array | null): SessionHandler {
+export interface Counter {
+  handle(request: Uint8Array): Promise<Uint8Array>;
+  save(): Uint8Array;
+}
+
+export function openCounter(_id: string, state: Uint8Array | null): Counter {
   const sum = new Uint8Array(stateBytes);
   if (state !== null) sum.set(state);
   const view = new DataView(sum.buffer);

@@ -3,10 +3,11 @@ import { type Address, formatAddress, silentLogger } from '@cluster/core';
 import { ClusterNetworkManager, type CreateOptions } from '@cluster/manager/node';
 import { type NodeTransport, type StartOptions, startTransport } from '@cluster/transport/node';
 import { serveParent } from '../process/remote.ts';
+import { BareSessions } from './bare-sessions.ts';
 import { countIn, openCounter, stateBytes } from './counter-session.ts';
 
 /** What the node does again and again: calls a session, sends a message or a request over the bare transport, or writes to the log. */
-export type Work = 'session' | 'message' | 'request' | 'copiedRequest' | 'proposal';
+export type Work = 'session' | 'bareSession' | 'message' | 'request' | 'copiedRequest' | 'proposal';
 
 export interface ManagerOrder {
   readonly options: CreateOptions;
@@ -16,8 +17,10 @@ export interface ManagerOrder {
 
 export interface TransportOrder {
   readonly options: StartOptions;
-  /** Null: this node answers requests. */
+  /** Null: this node only answers, over the connection that the other opens. */
   readonly server: Address | null;
+  /** The name of the other node. */
+  readonly other: string;
 }
 
 export interface RunOrder {
@@ -40,6 +43,7 @@ const copiedType = 65;
 const timeoutMs = 30_000;
 let manager: ClusterNetworkManager | null = null;
 let transport: NodeTransport | null = null;
+let bareSessions: BareSessions | null = null;
 /** A client calls so many sessions in turn. With one each, the clients whose session is here would make most of the calls. */
 const sessionsEach = 16;
 /** The sessions of each client, and how many calls it has made. */
@@ -54,10 +58,11 @@ async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
   return formatAddress(manager.gossipAddress);
 }
 
-async function startPlain({ options, server }: TransportOrder): Promise<Address> {
+async function startPlain({ options, server, other }: TransportOrder): Promise<Address> {
   transport = await startTransport(options, { directory: { lookup: () => server ?? undefined } });
   transport.handle(requestType, (body) => new Uint8Array(body), { lent: true });
   transport.handle(copiedType, async (body) => new Uint8Array(body), { lent: true });
+  bareSessions = new BareSessions(transport, other);
   return transport.local;
 }
 
@@ -69,14 +74,19 @@ const running = <T>(node: T | null): T => {
 const sessionIdsOf = (client: number): string[] =>
   Array.from({ length: sessionsEach }, (_, at) => `client-${client}-${at}`);
 
+async function callNext(
+  sessions: Pick<ClusterNetworkManager['sessions'], 'call'>,
+  at: number,
+): Promise<void> {
+  const client = (clients[at] ??= { sessionIds: sessionIdsOf(at), called: 0 });
+  const sessionId = client.sessionIds[client.called % sessionsEach] as string;
+  const answer = await sessions.call(sessionId, new Uint8Array(stateBytes), { timeoutMs });
+  isRight &&= countIn(answer) === Math.ceil(++client.called / sessionsEach);
+}
+
 const works: Readonly<Record<Work, (client: number, to: string) => Promise<void>>> = {
-  session: async (at) => {
-    const { sessions } = running(manager);
-    const client = (clients[at] ??= { sessionIds: sessionIdsOf(at), called: 0 });
-    const sessionId = client.sessionIds[client.called % sessionsEach] as string;
-    const answer = await sessions.call(sessionId, new Uint8Array(stateBytes), { timeoutMs });
-    isRight &&= countIn(answer) === Math.ceil(++client.called / sessionsEach);
-  },
+  session: (at) => callNext(running(manager).sessions, at),
+  bareSession: (at) => callNext(running(bareSessions), at),
   message: async (_, to) => {
     const body = new Uint8Array(stateBytes);
     await running(manager).sendMessage(to, { kind: 'Custom', topic: 'echo', body });

@@ -50,7 +50,7 @@ interface Contender {
   readonly work: Work;
 }
 
-const contenderNames = ['requests', 'messages', 'calls', 'callsFromOutside', 'copied'] as const;
+const contenderNames = ['requests', 'messages', 'calls', 'callsFromOutside', 'copied', 'bare'] as const;
 type ContenderName = (typeof contenderNames)[number];
 
 export function sessionRows(
@@ -70,6 +70,7 @@ export function sessionRows(
     const contenders: Readonly<Record<ContenderName, Contender>> = {
       requests: { nodes: await startPlain(['client', 'server'].map(start)), work: 'request' },
       copied: { nodes: await startPlain(['client', 'server'].map(start)), work: 'copiedRequest' },
+      bare: { nodes: await startPlain(['client', 'server'].map(start)), work: 'bareSession' },
       messages: {
         nodes: await startManagers(['from', 'to'].map(start), 'messages', place.folder),
         work: 'message',
@@ -98,6 +99,7 @@ export function sessionRows(
     const samples: Readonly<Record<ContenderName, Sample[]>> = {
       requests: [],
       copied: [],
+      bare: [],
       messages: [],
       calls: [],
       callsFromOutside: [],
@@ -112,7 +114,7 @@ export function sessionRows(
         `calls to sessions, round ${round + 1}: ${calls}/s, from outside ${outside}/s; bare requests ${requests}/s, sendMessage ${messages}/s`,
       );
     }
-    const rowsOf = (name: ContenderName, what: string): readonly BenchRow[] => {
+    const rowsOf = (name: ContenderName, what: string, peer?: ContenderName): readonly BenchRow[] => {
       const row = (
         figure: string,
         unit: string,
@@ -129,7 +131,9 @@ export function sessionRows(
           higherIsBetter,
           ours: median,
           limit: summarize(limit).median,
-          peers: name === 'messages' ? { copied: summarize(samples.copied.map(read)).median } : {},
+          peers: peer === undefined ? {} : { [peer]: summarize(samples[peer].map(read)).median },
+          peerRatios:
+            peer === undefined ? {} : { [peer]: pairedRatio(ours, samples[peer].map(read), higherIsBetter) },
           ratioToLimit: ratio.median,
           ratioInterval: ratio.interval,
           spread,
@@ -143,8 +147,8 @@ export function sessionRows(
     };
     return {
       rows: [
-        ...rowsOf('messages', 'sendMessage'),
-        ...rowsOf('calls', 'calls to sessions'),
+        ...rowsOf('messages', 'sendMessage', 'copied'),
+        ...rowsOf('calls', 'calls to sessions', 'bare'),
         ...rowsOf('callsFromOutside', 'calls from a node that serves none'),
       ],
       expectations: [{ what: 'every session ran every request once', held: isRight }],
@@ -207,8 +211,9 @@ async function startPlain(nodes: readonly Remote[]): Promise<readonly Remote[]> 
   for (const node of nodes.toReversed()) {
     const nodeId = node.name;
     const tls = await issueNodeCertificate(authority, { clusterName, nodeId });
+    const { name: other } = nodes.find((one) => one !== node) as Remote;
     const bind = { host: '127.0.0.1', port: 0 };
-    const order: TransportOrder = { options: { nodeId, clusterName, tls, bind }, server };
+    const order: TransportOrder = { options: { nodeId, clusterName, tls, bind }, server, other };
     server = await node.call<Address>('startPlain', order);
   }
   return nodes;
