@@ -40,7 +40,7 @@ import { ownerBytesMax } from './core/sessions.ts';
 import type { PersistEffect, RaftEffect, RaftInput } from './core/inputs-and-effects.ts';
 import type { StorageRecord } from './core/storages.ts';
 import { heldLog, type HeldState } from './backup/backup.ts';
-import type { Draft, Entry, FailureCause, SessionKey, SnapshotId } from './core/types.ts';
+import type { Draft, FailureCause, SessionKey, SnapshotId } from './core/types.ts';
 import * as errors from './errors.ts';
 import { eventBodyOf, logName, sizeOf } from './event-bodies.ts';
 import { Meter, raftMetrics, type RaftMetrics } from './metrics.ts';

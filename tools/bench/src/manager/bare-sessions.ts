@@ -19,9 +19,9 @@ class Batch {
     this.#send = send;
   }
 
-  /** Begins a record. @param done gets the answer to the whole batch. */
-  add(id: string, done: (answer: Uint8Array, index: number) => void): this {
-    if (this.#waiting.push(done) === 1) setImmediate(() => this.#flush());
+  /** Begins a record. @param reply gets the answer to the whole batch. */
+  add(id: string, reply: (answer: Uint8Array, index: number) => void): this {
+    if (this.#waiting.push(reply) === 1) setImmediate(() => this.#flush());
     this.#bytes[this.#length++] = id.length;
     for (let at = 0; at < id.length; at++) this.#bytes[this.#length++] = id.charCodeAt(at);
     return this;
@@ -38,7 +38,7 @@ class Batch {
     const answered = this.#send(this.#bytes.subarray(0, this.#length));
     this.#waiting = [];
     this.#length = 0;
-    void answered.then((answer) => waiting.forEach((done, index) => done(answer, index)));
+    void answered.then((answer) => waiting.forEach((reply, index) => reply(answer, index)));
   }
 }
 
@@ -69,7 +69,7 @@ export class BareSessions {
     this.#calling = new Batch((bytes) => transport.request(other, callType, bytes));
     this.#copying = new Batch((bytes) => transport.request(other, copyType, bytes));
     transport.handle(callType, (message) => this.#answerAll(message));
-    transport.handle(copyType, (message) => void this.#store(message), { lent: true });
+    transport.handle(copyType, (message) => this.#store(message), { lent: true });
   }
 
   /** Sessions whose id ends with an even character are served by the caller. */
@@ -85,11 +85,11 @@ export class BareSessions {
     });
   }
 
-  #run(id: string, request: Uint8Array, done: (answer: Uint8Array) => void): void {
+  #run(id: string, request: Uint8Array, reply: (answer: Uint8Array) => void): void {
     const handler = this.#handlers.get(id) ?? this.#open(id);
     void handler.handle(request).then((answer) =>
       this.#copying
-        .add(id, () => done(answer))
+        .add(id, () => reply(answer))
         .write(handler.save())
         .write(answer),
     );
@@ -113,7 +113,7 @@ export class BareSessions {
     });
   }
 
-  #store(message: Uint8Array): void {
+  #store(message: Uint8Array): undefined {
     eachRecord(message, 2 * stateBytes, (id, memory) => {
       const copy = this.#copies.get(id);
       if (copy === undefined) this.#copies.set(id, new Uint8Array(memory));
