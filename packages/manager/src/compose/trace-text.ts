@@ -31,5 +31,5 @@ export function traceOf(
     note: `live node ${nodeId}; ${recorder.dropped} older records are gone`,
   };
   const records = [...recorder.dump(header)];
-  return encodeTrace(hasValues ? records : records.map(withoutValues));
+  return encodeTrace(hasValues ? records : withoutValues(records));
 }

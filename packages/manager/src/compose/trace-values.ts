@@ -1,26 +1,50 @@
 /**
- * Takes the data of the logs out of a trace: whoever looks for a fault needs the steps, and the trace may be sent to others. Commands, their results
- * and the pieces of snapshots are replaced by as many zeros.
+ * Takes the data out of a trace: whoever looks for a fault needs the steps, and the trace may be sent to others. Commands, their results and the
+ * pieces of snapshots are replaced by as many zeros, and statements by numbers.
  */
 import { packPlain, type TraceRecord, unpackPlain } from '@cluster/core';
 
-export function withoutValues(record: TraceRecord): TraceRecord {
-  if (record.kind === 'header' || !record.core.startsWith('raft:')) return record;
-  if (record.kind === 'checkpoint')
-    return { ...record, state: packPlain(blanked(unpackPlain(record.state))) };
-  return blanked(record) as TraceRecord;
+/** @returns what stands in place of a value; undefined: look into it. */
+type Replace = (value: unknown, field: string) => unknown;
+
+export function withoutValues(records: readonly TraceRecord[]): readonly TraceRecord[] {
+  const inBalancer = numberingStatements();
+  return records.map((record) => {
+    if (record.kind === 'header') return record;
+    const replace = record.core.startsWith('raft:') ? inLog : record.core === 'balancer' ? inBalancer : null;
+    if (replace === null) return record;
+    if (record.kind !== 'checkpoint') return replaced(record, replace) as TraceRecord;
+    return { ...record, state: packPlain(replaced(unpackPlain(record.state), replace)) };
+  });
 }
 
 /** Blanks all bytes, whatever their field is called, so that a new field gives nothing away. */
-function blanked(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value;
+const inLog: Replace = (value) => {
   if (value instanceof Uint8Array) return new Uint8Array(value.length);
-  if (Array.isArray(value)) return value.map(blanked);
-  if (value instanceof Map) return new Map([...value].map(([key, inner]) => [key, blanked(inner)]));
+  const kind = (value as { readonly kind?: unknown } | null | undefined)?.kind;
+  // The protocol has written these entries itself, and reads them in a replay.
+  return kind === 'configuration' || kind === 'noop' ? value : undefined;
+};
+
+/** Equal statements stay equal, and long ones long. The balancer looks at nothing else. */
+function numberingStatements(): Replace {
+  const numbers = new Map<string, number>();
+  return (value, field) => {
+    if (typeof value !== 'string' || (field !== 'statement' && field !== 'text')) return undefined;
+    if (!numbers.has(value)) numbers.set(value, numbers.size + 1);
+    return `#${numbers.get(value)}`.padEnd(value.length);
+  };
+}
+
+function replaced(value: unknown, replace: Replace, field = ''): unknown {
+  const other = replace(value, field);
+  if (other !== undefined) return other;
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map((inner) => replaced(inner, replace));
+  if (value instanceof Map) return new Map([...value].map(([key, inner]) => [key, replaced(inner, replace)]));
   // An error, a set, and the like.
   if (Object.getPrototypeOf(value) !== Object.prototype) return value;
-  const { kind } = value as { readonly kind?: unknown };
-  // The protocol has written these entries itself, and reads them in a replay.
-  if (kind === 'configuration' || kind === 'noop') return value;
-  return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, blanked(inner)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, inner]) => [name, replaced(inner, replace, name)]),
+  );
 }

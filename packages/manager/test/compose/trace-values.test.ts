@@ -1,4 +1,4 @@
-import { packPlain, type TraceRecord, unpackPlain } from '@cluster/core';
+import { packPlain, type TraceRecord, type TraceStep, unpackPlain } from '@cluster/core';
 import { expect, it } from 'vitest';
 import { withoutValues } from '../../src/compose/trace-values.ts';
 
@@ -24,10 +24,10 @@ const stepOf = (effects: readonly { readonly type: string }[]): TraceRecord => (
 });
 
 it('replaces commands, results and pieces of snapshots by zeros, in steps and in checkpoints', () => {
-  expect(withoutValues(stepOf(partsWith(secret)))).toEqual(stepOf(partsWith(zeros)));
+  expect(withoutValues([stepOf(partsWith(secret))])).toEqual([stepOf(partsWith(zeros))]);
   const state = packPlain(partsWith(secret));
-  const blank = withoutValues({ kind: 'checkpoint', ...place, state, begins: false, timers: [] });
-  expect(blank.kind === 'checkpoint' && unpackPlain(blank.state)).toEqual(partsWith(zeros));
+  const [blank] = withoutValues([{ kind: 'checkpoint', ...place, state, begins: false, timers: [] }]);
+  expect(blank?.kind === 'checkpoint' && unpackPlain(blank.state)).toEqual(partsWith(zeros));
 });
 
 it('keeps the entries that a replay has to read', () => {
@@ -35,5 +35,17 @@ it('keeps the entries that a replay has to read', () => {
     type: 'persist',
     entries: ['configuration', 'noop'].map((kind) => ({ kind, command: secret })),
   };
-  expect(withoutValues(stepOf([persist]))).toEqual(stepOf([persist]));
+  expect(withoutValues([stepOf([persist])])).toEqual([stepOf([persist])]);
+});
+
+it('replaces the statements that the balancer has seen by numbers', () => {
+  const traceOf = (known: string, other: string): TraceRecord[] => {
+    const state = packPlain({ statements: [{ text: known }] });
+    const picks = [other, known].map((statement) => ({ type: 'PICK', statement }));
+    return [
+      { kind: 'checkpoint', ...place, core: 'balancer', state, begins: false, timers: [] },
+      { ...(stepOf(picks) as TraceStep), core: 'balancer' },
+    ];
+  };
+  expect(withoutValues(traceOf("GET 'a'", 'GET b'))).toEqual(traceOf('#1     ', '#2   '));
 });
