@@ -31,6 +31,11 @@ export class DueTimes<T extends Due> {
     return this.#items.length;
   }
 
+  /** A new array of the items that wait, in no order. */
+  values(): T[] {
+    return this.#items.slice();
+  }
+
   add(item: T): void {
     item.place = this.#items.push(item) - 1;
     if (item.dueMs < this.#timerDueMs) this.#arm(item.dueMs);

@@ -73,6 +73,8 @@ export interface SessionEngineOptions {
   readonly channel: SessionChannel;
   /** Runs a function at the end of the current turn of the event loop, so that all messages of one turn are sent together. */
   readonly afterTurn: (run: () => void) => void;
+  /** Runs a function after the present callback, and after the promises that it has settled. Absent: all messages wait for the end of the turn. */
+  readonly afterCallback?: ((run: () => void) => void) | undefined;
   readonly limits: SessionLimits;
   /** Default 1,024. Only small simulated clusters have another number. */
   readonly slotCount?: number;
@@ -114,6 +116,8 @@ export class SessionEngine {
   readonly #store: SessionStore;
   readonly #batched: BatchedRequests;
   readonly #watches: Cancellable[] = [];
+  /** The nodes whose messages the present callback has handled. */
+  readonly #heard: string[] = [];
   #open: OpenSession | null = null;
   #homes: Homes | null = null;
   #need: Cancellable | null = null;
@@ -143,7 +147,7 @@ export class SessionEngine {
         return this.#open(id, state);
       },
       sendCopies: (to, bytes, isUrgent, done) =>
-        channel.copy(nodeOfLease(to), bytes, { isUrgent, timeoutMs: limits.copySilenceMs }, done),
+        channel.copy(to, bytes, { isUrgent, timeoutMs: limits.copySilenceMs }, this.#hearing(to, done)),
       revisionOf: (id) => {
         const held = records.get(nodeLeaseRecord, nodeOfLease(id));
         return held?.value.id === id && !held.value.ended ? held.revision : null;
@@ -155,7 +159,7 @@ export class SessionEngine {
       clock,
       table: this.table,
       afterTurn: options.afterTurn,
-      send: channel.call,
+      send: (to, bytes, timeoutMs, done) => channel.call(to, bytes, timeoutMs, this.#hearing(to, done)),
       receive: (slot, request, from, reply, nowMs) => {
         this.#homes?.count(slot, self);
         return this.slots.receive(slot, request, from, reply, nowMs);
@@ -238,6 +242,7 @@ export class SessionEngine {
     fail: (error: ClusterError) => void,
   ): void {
     if (this.#isStopped) throw sessionsError('MANAGER_STOPPED', 'This node has stopped.');
+    if (sender.role === 'node') this.#heardFrom(sender.identity.slice('node/'.length));
     const handle = (request: SessionRequest, reply: Reply): void =>
       this.#receive(request, sender, reply, fail);
     if (sender.role === 'node' && isListing(bytes)) answer(answerListing(bytes, this.slots));
@@ -281,8 +286,9 @@ export class SessionEngine {
   }
 
   /** Handles a message of type `sessionCopy`. @returns the answer. @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
-  receiveCopies(bytes: Uint8Array): Uint8Array {
+  receiveCopies(bytes: Uint8Array, fromNodeId?: string): Uint8Array {
     this.follow();
+    if (fromNodeId !== undefined) this.#heardFrom(fromNodeId);
     return this.#store.receive(bytes, {
       lease: this.#options.lease.id,
       nowSeconds: Math.floor(this.#options.clock.nowMs() / 1000),
@@ -303,6 +309,32 @@ export class SessionEngine {
     this.caller.stop(error);
     this.#running.stop();
   }
+
+  #hearing(nodeId: string, done: Done<Uint8Array>): Done<Uint8Array> {
+    return (outcome) => {
+      if (outcome.ok) this.#heardFrom(nodeId);
+      done(outcome);
+    };
+  }
+
+  /**
+   * A message of a node mostly causes others to it: answers, copies, and the next calls. They leave together when it has been handled, so that they
+   * share one write to the socket. Messages to other nodes wait for the end of the turn, because more may join them.
+   */
+  #heardFrom(nodeId: string): void {
+    const { afterCallback } = this.#options;
+    if (afterCallback === undefined || this.#heard.includes(nodeId) || this.#heard.push(nodeId) > 1) return;
+    this.slots.beginTogether();
+    afterCallback(this.#callbackEnded);
+  }
+
+  readonly #callbackEnded = (): void => {
+    this.slots.endTogether();
+    for (const nodeId of this.#heard.splice(0)) {
+      this.slots.flush(nodeId);
+      this.caller.flush(nodeId);
+    }
+  };
 
   #sweep(): void {
     if (this.#isStopped) return;

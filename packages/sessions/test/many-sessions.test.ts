@@ -67,7 +67,7 @@ test('a request that arrived fifty thousand times gets as many answers', () => {
 });
 
 /** A slot with so many sessions, all of which have run. */
-function source(slot: number, sessions: number, onScanned: () => void): CopySource {
+function source(slot: number, sessions: number): CopySource {
   const all = Array.from({ length: sessions }, (_, at) => {
     const session = new Session(`s-${slot}-${at}`, '');
     session.memory = new Uint8Array(1005);
@@ -81,8 +81,6 @@ function source(slot: number, sessions: number, onScanned: () => void): CopySour
     revision: 1,
     sessions: new Map(all),
     isAwaitingCopy: false,
-    onCopied: () => undefined,
-    onScanned,
   };
 }
 
@@ -95,6 +93,7 @@ test.each([
   let [scanned, bytes] = [0, 0];
   const sender = new CopySender({
     lease: 'b.life0001',
+    nodeId: 'b',
     clock: new ManualClock(),
     afterTurn: (run) => turns.push(run),
     silenceMs: 500,
@@ -102,13 +101,11 @@ test.each([
       bytes += message.length;
       waiting.push(done);
     },
+    onCopied: () => undefined,
+    onScanned: () => scanned++,
     onSilent: () => undefined,
   });
-  for (let slot = 0; slot < slots; slot++)
-    sender.follow(
-      source(slot, sessions, () => scanned++),
-      true,
-    );
+  for (let slot = 0; slot < slots; slot++) sender.follow(source(slot, sessions), true);
   let count = 0;
   while (turns.length + waiting.length > 0) {
     const before = { scanned, bytes };

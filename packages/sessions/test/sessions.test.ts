@@ -56,6 +56,69 @@ test('a request that has ended its session is answered when it is repeated, also
   expect([answers, runs]).toEqual([['bye', 'bye'], 2]);
 });
 
+test.each([
+  ['at once to the node whose message has caused it', 'b', '1'],
+  ['at the end of the turn to any other node', 'c', 'no answer yet'],
+])('a copy is sent %s', async (_, from, afterOneTurn) => {
+  const cluster = await threeNodes();
+  cluster.turnMs = 100;
+  expect(await cluster.ask(from, 's', '1', 150)).toBe(afterOneTurn);
+  expect(await cluster.ask(from, 's', '1', 500)).toBe('2');
+});
+
+test('answers of own sessions stay as they are, and have a buffer each until another node has answered', async () => {
+  const cluster = await threeNodes({ open: () => ({ handle: (request) => request }) });
+  const [owner, copy] = [cluster.leaseOf('b'), cluster.leaseOf('a')];
+  cluster.put(slotOf('other'), { owner, copy, next: null, epoch: 1, since: 1 });
+  await cluster.clock.advance(10);
+  const { engine } = cluster.node('a');
+  const calls = new SessionCalls({
+    clock: cluster.clock,
+    caller: 5,
+    timeoutMs: 1000,
+    idleMs: 100_000,
+    send: (request, listener) => {
+      const call = engine.call(request, listener);
+      return () => engine.caller.cancel(call);
+    },
+  });
+  const answers: Promise<Uint8Array>[] = [];
+  for (const [at, id] of ['s', 's', 'other', 's', 's'].entries()) {
+    answers.push(calls.call(id, new Uint8Array(200).fill(at), {}));
+    await cluster.clock.advance(10);
+  }
+  const all = await Promise.all(answers);
+  expect(all).toEqual(all.map((_, at) => new Uint8Array(200).fill(at)));
+  expect(all.map(({ buffer }) => buffer.byteLength === 200)).toEqual([true, true, false, false, false]);
+});
+
+test('calls that wait for a slot reach its next owner in the order in which they were made', async () => {
+  const cluster = await threeNodes();
+  const own = slotOf('own');
+  cluster.put(own, {
+    owner: cluster.leaseOf('c'),
+    copy: cluster.leaseOf('b'),
+    next: null,
+    epoch: 1,
+    since: 1,
+  });
+  cluster.kill('a');
+  // Ends while the others wait, which reorders the list of deadlines.
+  const early = cluster.call('c', 'own', '1');
+  const answers = ['1', '10', '100'].map((text) => cluster.call('c', 's', text));
+  await cluster.clock.advance(50);
+  expect(await early).toBe('1');
+  cluster.put(slot, {
+    owner: cluster.leaseOf('b'),
+    copy: cluster.leaseOf('c'),
+    next: null,
+    epoch: 2,
+    since: 1,
+  });
+  await cluster.clock.advance(50);
+  expect(await Promise.all(answers)).toEqual(['1', '11', '111']);
+});
+
 describe('sessions', () => {
   let cluster: SmallCluster;
   beforeEach(async () => {

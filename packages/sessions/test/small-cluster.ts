@@ -56,6 +56,8 @@ export class SmallCluster {
   readonly nodes = new Map<string, SmallNode>();
   /** Messages between them are lost: `a>b`. */
   readonly cut = new Set<string>();
+  /** How long a turn of the event loop takes. */
+  turnMs = 0;
   readonly #numbers = new CallNumbers({ sessionsMax: 1000, keptMs: 3_600_000 });
   readonly #reconcilers: readonly Reconciler[];
   readonly #homes: HomePolicy | undefined;
@@ -105,14 +107,15 @@ export class SmallCluster {
           ),
         copy: (to, bytes, { timeoutMs }, done) =>
           this.#deliver({ from: name, to, bytes, timeoutMs }, done, (node, message, answer) =>
-            answer(node.engine.receiveCopies(message)),
+            answer(node.engine.receiveCopies(message, name)),
           ),
       },
       afterTurn: (run) =>
-        void this.clock.setTimer(0, () => {
+        void this.clock.setTimer(this.turnMs, () => {
           this.#afterTurn?.();
           run();
         }),
+      afterCallback: queueMicrotask,
       limits: allowed,
       homes: this.#homes,
       onMoved: (move) => moves.push(move),

@@ -50,6 +50,8 @@ export interface Environment {
   readonly utilization: () => number;
   /** Runs a function after all events that wait now; absent: it runs at once. */
   readonly afterTurn?: ((run: () => void) => void) | undefined;
+  /** Runs a function after the present callback, and after the promises that it has settled. */
+  readonly afterCallback?: ((run: () => void) => void) | undefined;
   /** Makes a value known to all that a function does, also later; absent: sessions do not notice when they call one another in a circle. */
   readonly asyncContext?: <V>() => AsyncContext<V>;
   /** Turns the entries of `join` into addresses; absent: they are addresses. */

@@ -31,6 +31,7 @@ export interface NodeSessionsOptions {
   readonly wallClock: WallClock;
   readonly running: AsyncContext<PendingRequest> | undefined;
   readonly afterTurn: Environment['afterTurn'];
+  readonly afterCallback: Environment['afterCallback'];
   readonly tracer: Tracer | undefined;
   readonly coordination: Coordination;
   readonly messenger: MessengerComponent;
@@ -88,6 +89,7 @@ export class NodeSessions {
       running: options.running,
       channel,
       afterTurn,
+      afterCallback: options.afterCallback,
       limits: { ownMax: config.max, bytesMax: config.bytesMax, idleMs, copySilenceMs },
       homes: datacenterOf?.(nodeId) ? homes : undefined,
       onMoved: options.onMoved,
@@ -166,7 +168,7 @@ export class NodeSessions {
     messenger.handle(
       controlTypeIds.sessionCopy,
       ['node'],
-      async (bytes) => this.#engine.receiveCopies(bytes),
+      async (bytes, { from }) => this.#engine.receiveCopies(bytes, from),
       { lent: true },
     );
     messenger.handle(controlTypeIds.nodeReport, ['node'], async () => {

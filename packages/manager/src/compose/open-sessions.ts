@@ -42,6 +42,7 @@ export function openSessions({
     wallClock,
     running: environment.asyncContext?.(),
     afterTurn: environment.afterTurn,
+    afterCallback: environment.afterCallback,
     tracer,
     coordination,
     messenger: components.messenger,

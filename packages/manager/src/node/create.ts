@@ -161,6 +161,8 @@ export class ClusterNetworkManager extends PortableManager {
       versions,
       utilization: eventLoopUtilization(),
       afterTurn: (run) => void setImmediate(run),
+      // A tick that is asked for in a microtask waits until there are no more microtasks.
+      afterCallback: (run) => void Promise.resolve().then(() => process.nextTick(run)),
       asyncContext: () => new AsyncLocalStorage(),
       seedsOf,
       writeBackup: writeBackupFile,

@@ -86,6 +86,7 @@ export class BatchedCalls<T extends BatchedCall> {
   /** Until when requests to a node count as slow. */
   readonly #slowUntilMs = new Map<string, number>();
   readonly #packers: Packer[] = [];
+  #isTurnEndDue = false;
 
   constructor(options: BatchedCallsOptions<T>) {
     this.#options = options;
@@ -112,7 +113,9 @@ export class BatchedCalls<T extends BatchedCall> {
     for (const batch of this.#batches) if (batch.to === to && batch.isSlow === isSlow) return batch;
     const message = (this.#packers.pop() ?? new Packer()).u8(isSlow ? slowMark : mark);
     const batch: Batch<T> = { to, isSlow, message, calls: [], attempts: [], timeoutMs: 0 };
-    if (this.#batches.push(batch) === 1) this.#options.afterTurn(() => this.#flush());
+    this.#batches.push(batch);
+    if (!this.#isTurnEndDue) this.#options.afterTurn(this.#turnEnded);
+    this.#isTurnEndDue = true;
     return batch;
   }
 
@@ -124,11 +127,19 @@ export class BatchedCalls<T extends BatchedCall> {
     return false;
   }
 
-  #flush(): void {
+  /** Sends now what would be sent to a node at the end of the turn. */
+  flush(to: string): void {
+    const all = this.#batches;
+    this.#batches = all.filter((batch) => batch.to !== to);
+    for (const batch of all) if (batch.to === to) this.#sendBatch(batch);
+  }
+
+  readonly #turnEnded = (): void => {
+    this.#isTurnEndDue = false;
     const all = this.#batches;
     this.#batches = [];
     for (const batch of all) this.#sendBatch(batch);
-  }
+  };
 
   #sendBatch(batch: Batch<T>): void {
     const { to, isSlow, message, calls, attempts, timeoutMs } = batch;

@@ -39,8 +39,10 @@ export interface CallNumbersOptions {
 /** A session with requests under way, or one of the few that a process calls. */
 interface CalledSession {
   epoch: number;
-  /** Numbers of the requests under way, ascending. */
-  readonly underWay: number[];
+  /** Number of the oldest request under way. 0: there is none. */
+  first: number;
+  /** Numbers of the others, ascending. Null: there are none, as mostly. */
+  later: number[] | null;
 }
 
 /** While no more sessions are remembered, each keeps its object between its calls. */
@@ -79,12 +81,13 @@ export class CallNumbers {
       );
     const number = ++this.#last;
     if (typeof known === 'object') {
-      known.underWay.push(number);
+      if (known.first === 0) known.first = number;
+      else (known.later ??= []).push(number);
       if (recent === undefined && this.#earlier.delete(sessionId)) this.#recent.set(sessionId, known);
-      return { number, floor: known.underWay[0] as number, epoch: known.epoch };
+      return { number, floor: known.first, epoch: known.epoch };
     }
     const epoch = known ?? 0;
-    this.#recent.set(sessionId, { epoch, underWay: [number] });
+    this.#recent.set(sessionId, { epoch, first: number, later: null });
     return { number, floor: number, epoch };
   }
 
@@ -96,7 +99,7 @@ export class CallNumbers {
   /** The session has ended, so its state cannot be lost any more. */
   forget(sessionId: string): void {
     const session = this.#recent.get(sessionId) ?? this.#earlier.get(sessionId);
-    if (typeof session === 'object' && session.underWay.length > 0) session.epoch = 0;
+    if (typeof session === 'object' && session.first > 0) session.epoch = 0;
     else {
       this.#recent.delete(sessionId);
       this.#earlier.delete(sessionId);
@@ -108,10 +111,15 @@ export class CallNumbers {
     const recent = this.#recent.get(sessionId);
     const session = recent ?? this.#earlier.get(sessionId);
     if (typeof session !== 'object') return;
-    const { underWay } = session;
+    const { later } = session;
     if (answer !== null) learnEpoch(session, answer);
-    if (underWay.length > 1) return void underWay.splice(underWay.indexOf(number), 1);
-    underWay.pop();
+    if (later !== null) {
+      if (number === session.first) session.first = later.shift() as number;
+      else later.splice(later.indexOf(number), 1);
+      if (later.length === 0) session.later = null;
+      return;
+    }
+    session.first = 0;
     if (recent === undefined) this.#earlier.delete(sessionId);
     else if (session.epoch > 0 && this.#recent.size <= objectsKept) return;
     // Without an answer from this session there is nothing to remember.

@@ -5,7 +5,14 @@
  * A request keeps its number, so sending it twice does no harm. It is sent again when its slot has moved, and when the connection has failed.
  * It is not sent again because an answer takes long, because the owner may be waiting for its copy.
  */
-import { asClusterError, type Clock, type ClusterError, type Due, DueTimes } from '@cluster/core';
+import {
+  asClusterError,
+  BlockCopier,
+  type Clock,
+  type ClusterError,
+  type Due,
+  DueTimes,
+} from '@cluster/core';
 import { sessionsError } from '../errors.ts';
 import type { SlotTable } from '../slots/table.ts';
 import {
@@ -96,19 +103,22 @@ interface Retry extends Due {
 /** Calls sessions, whichever node serves them, and repeats calls whose answer was lost. */
 export class Caller {
   readonly #options: CallerOptions;
-  /** The unfinished calls to each slot, oldest first. */
-  readonly #bySlot: (OutgoingCall[] | undefined)[];
   /** This node, as the sessions know their caller. */
   readonly #actor: string;
   readonly #due: DueTimes<OutgoingCall>;
   readonly #batched: BatchedCalls<OutgoingCall>;
   readonly #retries: DueTimes<Retry>;
+  /** The slots whose records have changed in this turn. */
+  readonly #changed = new Set<number>();
+  /**
+   * For the answers of this node's sessions. Null: no other node has answered yet. Their answers share memory in any case, so until then a
+   * program may rely on a buffer for each answer.
+   */
+  #answers: BlockCopier | null = null;
   #stopped: ClusterError | null = null;
 
   constructor(options: CallerOptions) {
     this.#options = options;
-    // V8 would make a slow table of an array that is filled here and there.
-    this.#bySlot = Array.from({ length: options.table.size });
     this.#actor = `node/${options.nodeId}`;
     this.#due = new DueTimes(options.clock, (call) => this.#end(call)?.onError(timedOut(call)));
     this.#retries = new DueTimes(options.clock, ({ call, attempt }) => {
@@ -119,9 +129,10 @@ export class Caller {
       onAnswer: (call, attempt, answer) => this.#receive(call, attempt, answer),
       onFailure: (call, attempt, error) => this.#failed(call, attempt, error),
     });
-    options.table.onChange((slot, { value }) => {
-      // Sent by the timer and not at once, because many slots change together, and thousands of calls may wait for them.
-      for (const call of this.#bySlot[slot] ?? []) if (call.sentEpoch < value.epoch) this.#sendIn(0, call);
+    options.table.onChange((slot) => {
+      if (this.#due.size === 0) return;
+      if (this.#changed.size === 0) options.afterTurn(() => this.#followSlots());
+      this.#changed.add(slot);
     });
   }
 
@@ -140,7 +151,6 @@ export class Caller {
       listener.onError(this.#stopped);
       return call;
     }
-    (this.#bySlot[call.slot] ??= []).push(call);
     this.#due.add(call);
     this.#send(call, nowMs);
     return call;
@@ -164,11 +174,15 @@ export class Caller {
     if (owner !== null) this.#batched.send(owner, last, giveUpMs);
   }
 
+  /** Sends now the requests that would be sent to a node at the end of the turn. */
+  flush(nodeId: string): void {
+    this.#batched.flush(nodeId);
+  }
+
   /** Ends all unfinished calls, and every later call, with this error. */
   stop(error: ClusterError): void {
     this.#stopped = error;
-    for (const calls of this.#bySlot)
-      for (const call of (calls ?? []).slice()) this.#end(call)?.onError(error);
+    for (const call of this.#due.values().sort(byNumber)) this.#end(call)?.onError(error);
     this.#due.clear();
     this.#retries.clear();
   }
@@ -178,10 +192,17 @@ export class Caller {
     if (call.isOver) return null;
     call.isOver = true;
     this.#due.delete(call);
-    const calls = this.#bySlot[call.slot] as OutgoingCall[];
-    if (calls.length === 1) calls.pop();
-    else calls.splice(calls.indexOf(call), 1);
     return call.listener;
+  }
+
+  /** Sends the calls again whose slots have moved. That is left to the timer, because thousands of calls may wait for them. */
+  #followSlots(): void {
+    const { table } = this.#options;
+    const moved = this.#due
+      .values()
+      .filter(({ slot, sentEpoch }) => this.#changed.has(slot) && sentEpoch < table.epochOf(slot));
+    this.#changed.clear();
+    for (const call of moved.sort(byNumber)) this.#sendIn(0, call);
   }
 
   #send(call: OutgoingCall, nowMs = this.#options.clock.nowMs()): void {
@@ -202,7 +223,7 @@ export class Caller {
     const { request, epoch, isRepeated } = call;
     // The body of this answer is a view into the session's memory, so it has to be copied.
     const reply: Reply = (kind, answerEpoch, body) =>
-      this.#answered(call, attempt, kind, answerEpoch, new Uint8Array(body));
+      this.#answered(call, attempt, kind, answerEpoch, this.#answers?.copy(body) ?? new Uint8Array(body));
     const isUnchanged = epoch === request.epoch && attempt === 1 && nowMs + request.timeoutMs === call.dueMs;
     const own = isUnchanged ? request : { ...request, epoch, isRepeated, timeoutMs };
     if (!receive(call.slot, own, request.actor ?? this.#actor, reply, nowMs)) this.#sendLater(call);
@@ -220,6 +241,7 @@ export class Caller {
     }
     try {
       const { kind, epoch, body } = readSessionAnswer(answer);
+      this.#answers ??= new BlockCopier();
       this.#answered(call, attempt, kind, epoch, body);
     } catch (error) {
       this.#end(call)?.onError(asClusterError(error));
@@ -280,6 +302,9 @@ export class Caller {
     call.pauseMs = Math.min(pauseMsMax, call.pauseMs * 2);
   }
 }
+
+/** The calls of one caller in the order in which they were made. */
+const byNumber = (a: OutgoingCall, b: OutgoingCall): number => a.request.number - b.request.number;
 
 const timedOut = ({ request: { sessionId }, attempt }: OutgoingCall): ClusterError =>
   attempt === 0

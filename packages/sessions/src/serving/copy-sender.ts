@@ -14,34 +14,36 @@ export interface CopySource extends CopiedSlot {
   readonly sessions: ReadonlyMap<string, Session>;
   /** Callers of the slot wait until there is a copy. */
   readonly isAwaitingCopy: boolean;
-  /** The lease of the track has this version of the session, or a later one. */
-  onCopied(track: CopyTrack, session: Session, version: number): void;
-  /** Every session of the slot has been sent to the lease. `isUpToDate` says whether all have arrived. */
-  onScanned(track: CopyTrack): void;
 }
 
-export interface CopySenderOptions {
+export interface CopySenderOptions<S extends CopySource = CopySource> {
   readonly lease: string;
+  /** The node that has the lease. */
+  readonly nodeId: string;
   readonly clock: Clock;
   readonly afterTurn: (run: () => void) => void;
   /** How long the lease may confirm nothing while callers wait. After that it counts as silent. */
   readonly silenceMs: number;
   /** Must copy the bytes before it returns, because the sender reuses them. */
   readonly send: (bytes: Uint8Array, isUrgent: boolean, done: Done<Uint8Array>) => void;
+  /** The lease has this version of the session, or a later one. */
+  readonly onCopied: (track: CopyTrack<S>, session: Session, version: number) => void;
+  /** Every session of the slot has been sent to the lease. `isUpToDate` of its track says whether all have arrived. */
+  readonly onScanned: (source: S) => void;
   /** Called when the lease is silent, or its node has taken another lease. Repeated while that lasts. */
   readonly onSilent: () => void;
 }
 
 /** The progress of one lease in copying one slot. */
-export class CopyTrack {
-  readonly source: CopySource;
-  readonly #sender: CopySender;
+export class CopyTrack<S extends CopySource> {
+  readonly source: S;
+  readonly #sender: CopySender<S>;
   /** Number of states that the lease has not confirmed. */
   pending = 0;
   isScanning = false;
   isDropped = false;
 
-  constructor(sender: CopySender, source: CopySource) {
+  constructor(sender: CopySender<S>, source: S) {
     this.#sender = sender;
     this.source = source;
   }
@@ -71,15 +73,15 @@ export class CopyTrack {
   }
 }
 
-interface SentState {
-  readonly track: CopyTrack;
+interface SentState<S extends CopySource> {
+  readonly track: CopyTrack<S>;
   readonly session: Session;
   /** The version in the last message that had the state. */
   version: number;
 }
 
-interface FullCopy {
-  readonly track: CopyTrack;
+interface FullCopy<S extends CopySource> {
+  readonly track: CopyTrack<S>;
   /** The iterator also returns sessions that are opened meanwhile. */
   readonly sessions: Iterator<Session>;
 }
@@ -93,13 +95,13 @@ const bulkBytes = 128 * 1024;
 const slotsEndedMax = 16;
 const retryMs = 50;
 
-export class CopySender {
-  readonly #options: CopySenderOptions;
+export class CopySender<S extends CopySource> {
+  readonly #options: CopySenderOptions<S>;
   readonly #message = new CopyMessage();
-  readonly #scans: FullCopy[] = [];
-  #urgent: SentState[] = [];
+  readonly #scans: FullCopy<S>[] = [];
+  #urgent: SentState<S>[] = [];
   /** The states of bulk messages that were not confirmed. They are sent again. */
-  #unconfirmed: SentState[] = [];
+  #unconfirmed: SentState<S>[] = [];
   #urgentInFlight = 0;
   #bulkInFlight = 0;
   #isFlushing = false;
@@ -109,12 +111,16 @@ export class CopySender {
   /** The last time at which an urgent message was confirmed, or no urgent state was waiting. */
   #progressMs = 0;
 
-  constructor(options: CopySenderOptions) {
+  constructor(options: CopySenderOptions<S>) {
     this.#options = options;
   }
 
   get lease(): string {
     return this.#options.lease;
+  }
+
+  get nodeId(): string {
+    return this.#options.nodeId;
   }
 
   /** Whether the lease has not answered for too long while callers waited, or has ended. */
@@ -123,7 +129,7 @@ export class CopySender {
   }
 
   /** @param isBehind the lease has to get all sessions of the slot first. False: it has them already. */
-  follow(source: CopySource, isBehind: boolean): CopyTrack {
+  follow(source: S, isBehind: boolean): CopyTrack<S> {
     const track = new CopyTrack(this, source);
     if (isBehind) {
       track.isScanning = true;
@@ -134,7 +140,7 @@ export class CopySender {
   }
 
   /** @internal See {@link CopyTrack.send}. */
-  send(track: CopyTrack, session: Session): void {
+  send(track: CopyTrack<S>, session: Session): void {
     if (this.#urgentInFlight === 0 && this.#urgent.length === 0)
       this.#progressMs = this.#options.clock.nowMs();
     track.pending++;
@@ -154,10 +160,11 @@ export class CopySender {
 
   readonly #turnEnded = (): void => {
     this.#isFlushing = false;
-    this.#flush();
+    this.flush();
   };
 
-  #flush(): void {
+  /** Sends what waits, as far as it may. */
+  flush(): void {
     if (this.#isStopped || this.#isPausing) return;
     while (this.#urgent.length > 0 && this.#urgentInFlight < urgentMessagesMax) this.#sendUrgent();
     while (this.#unconfirmed.length + this.#scans.length > 0 && this.#bulkInFlight < bulkMessagesMax)
@@ -165,11 +172,11 @@ export class CopySender {
   }
 
   #sendUrgent(): void {
-    const sent: SentState[] = [];
+    const sent: SentState<S>[] = [];
     let taken = 0;
     this.#message.begin(this.#options.lease, Math.floor(this.#options.clock.nowMs() / 1000));
     while (taken < this.#urgent.length && this.#hasRoom(urgentBytes))
-      this.#add(this.#urgent[taken++] as SentState, sent);
+      this.#add(this.#urgent[taken++] as SentState<S>, sent);
     this.#urgent = taken === this.#urgent.length ? [] : this.#urgent.slice(taken);
     const bytes = this.#message.take();
     if (sent.length === 0) return;
@@ -179,7 +186,7 @@ export class CopySender {
       const failed = this.#handleAnswer(sent, outcome);
       if (failed === null) {
         this.#progressMs = this.#options.clock.nowMs();
-        this.#flush();
+        if (this.#urgent.length > 0) this.#flushSoon();
         return;
       }
       this.#urgent = [...failed, ...this.#urgent];
@@ -193,20 +200,20 @@ export class CopySender {
 
   /** False: `slotsEndedMax` slots were completed, and there was nothing to send for them. */
   #sendBulk(): boolean {
-    const sent: SentState[] = [];
+    const sent: SentState<S>[] = [];
     let ended = 0;
     this.#message.begin(this.#options.lease, Math.floor(this.#options.clock.nowMs() / 1000));
     while (this.#unconfirmed.length > 0 && this.#hasRoom(bulkBytes))
-      this.#add(this.#unconfirmed.pop() as SentState, sent);
+      this.#add(this.#unconfirmed.pop() as SentState<S>, sent);
     while (this.#scans.length > 0 && this.#hasRoom(bulkBytes) && ended < slotsEndedMax)
-      if (!this.#addFrom(this.#scans[0] as FullCopy, sent)) ended++;
+      if (!this.#addFrom(this.#scans[0] as FullCopy<S>, sent)) ended++;
     const bytes = this.#message.take();
     if (sent.length === 0) return false;
     this.#bulkInFlight++;
     this.#options.send(bytes, false, (outcome) => {
       this.#bulkInFlight--;
       const failed = this.#handleAnswer(sent, outcome);
-      if (failed === null) return this.#flush();
+      if (failed === null) return this.flush();
       this.#unconfirmed.push(...failed);
       this.#pause();
     });
@@ -217,7 +224,7 @@ export class CopySender {
     return this.#message.length < bytesMax && !this.#message.isFull;
   }
 
-  #add(state: SentState, sent: SentState[]): void {
+  #add(state: SentState<S>, sent: SentState<S>[]): void {
     const { track, session } = state;
     if (track.isDropped) return;
     this.#message.add(track.source, session);
@@ -226,7 +233,7 @@ export class CopySender {
   }
 
   /** Adds the next session of a slot. False: there are no more, and the source has been told. */
-  #addFrom({ track, sessions }: FullCopy, sent: SentState[]): boolean {
+  #addFrom({ track, sessions }: FullCopy<S>, sent: SentState<S>[]): boolean {
     const next = track.isDropped ? null : sessions.next();
     if (next !== null && next.done !== true) {
       track.pending++;
@@ -238,12 +245,12 @@ export class CopySender {
     const awaited = this.#scans.findIndex((scan) => scan.track.source.isAwaitingCopy);
     if (awaited > 0) this.#scans.unshift(...this.#scans.splice(awaited, 1));
     track.isScanning = false;
-    if (!track.isDropped) track.source.onScanned(track);
+    if (!track.isDropped) this.#options.onScanned(track.source);
     return false;
   }
 
   /** @returns the states that have to be sent again. Null: the message was received. */
-  #handleAnswer(sent: readonly SentState[], outcome: Outcome<Uint8Array>): readonly SentState[] | null {
+  #handleAnswer(sent: readonly SentState<S>[], outcome: Outcome<Uint8Array>): readonly SentState<S>[] | null {
     const refusedAt = outcome.ok ? tryDecodeCopyAnswer(outcome.value) : null;
     if (refusedAt === null) return sent;
     this.#isSilent = false;
@@ -251,7 +258,7 @@ export class CopySender {
       // The other node refuses a state because it knows a newer epoch. This node will learn it soon. Until then the state does not count as copied.
       if (refusedAt.size > 0 && refusedAt.has(at)) return;
       track.pending--;
-      if (!track.isDropped) track.source.onCopied(track, session, version);
+      if (!track.isDropped) this.#options.onCopied(track, session, version);
     });
     return null;
   }
@@ -261,7 +268,7 @@ export class CopySender {
     this.#isPausing = true;
     this.#options.clock.setTimer(retryMs, () => {
       this.#isPausing = false;
-      this.#flush();
+      this.flush();
     });
   }
 }

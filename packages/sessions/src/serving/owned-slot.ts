@@ -7,16 +7,24 @@ import type { CopySource, CopyTrack } from './copy-sender.ts';
 import type { Session } from './session.ts';
 import type { SlotSessions } from './slot-sessions.ts';
 
+const none: readonly never[] = [];
+
 export class OwnedSlot implements CopySource, Due {
   readonly slot: number;
   readonly stored: SlotSessions;
-  record: SlotRecord;
+  readonly sessions: ReadonlyMap<string, Session>;
+  record!: SlotRecord;
   /** The revision of the record. */
-  revision: number;
+  revision = 0;
+  // Every request needs these three of the record, which is seldom in the processor's cache.
+  epoch = 0;
+  since = 0;
+  /** The record has a `next`. */
+  isWanted = false;
   /** The lease with the copy. Null: the record names none. */
-  copy: CopyTrack | null = null;
+  copy: CopyTrack<OwnedSlot> | null = null;
   /** The leases in the record's `next`, except this lease and the present copy. */
-  next: readonly CopyTrack[] = [];
+  next: readonly CopyTrack<OwnedSlot>[] = none;
   /** Since when the record has had a `next`. */
   nextSinceMs = 0;
   /** This lease is writing to the record which lease should get the copy, or that there is none. */
@@ -39,34 +47,20 @@ export class OwnedSlot implements CopySource, Due {
   /** New requests have to wait, because the slot is being handed over. */
   isHolding = false;
 
-  readonly onCopied: CopySource['onCopied'];
-  readonly onScanned: CopySource['onScanned'];
-
-  constructor(
-    slot: number,
-    stored: SlotSessions,
-    { value, revision }: Held<SlotRecord>,
-    { onCopied, onScanned }: Pick<CopySource, 'onCopied' | 'onScanned'>,
-  ) {
+  constructor(slot: number, stored: SlotSessions, { value, revision }: Held<SlotRecord>) {
     this.slot = slot;
     this.stored = stored;
+    this.sessions = stored.sessions;
     this.hasAnswered = stored.sessions.size > 0;
-    this.record = value;
+    this.setRecord(value, revision);
+  }
+
+  setRecord(record: SlotRecord, revision: number): void {
+    this.record = record;
     this.revision = revision;
-    this.onCopied = onCopied;
-    this.onScanned = onScanned;
-  }
-
-  get epoch(): number {
-    return this.record.epoch;
-  }
-
-  get since(): number {
-    return this.record.since;
-  }
-
-  get sessions(): ReadonlyMap<string, Session> {
-    return this.stored.sessions;
+    this.epoch = record.epoch;
+    this.since = record.since;
+    this.isWanted = record.next !== null;
   }
 
   /** Whether callers wait because no other lease has a copy, or because the copy is silent. */

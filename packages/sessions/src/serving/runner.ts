@@ -70,6 +70,7 @@ export interface RunnerOptions {
 const circleMs = 100;
 /** How many stalled sessions continue before other work runs. */
 const resumedAtOnce = 256;
+const freeQueuesMax = 256;
 
 interface Running extends Due {
   readonly dueMs: number;
@@ -84,6 +85,8 @@ export class SessionRunner {
   readonly #listeners: Listeners;
   /** Sessions that wait until this node's lease is held again. */
   readonly #stalled = new Map<Session, OwnedSlot>();
+  /** Used again, because V8 has to note each new object that an old session points to. */
+  readonly #freeQueues: RequestQueue[] = [];
 
   constructor(options: RunnerOptions) {
     this.#options = options;
@@ -93,7 +96,7 @@ export class SessionRunner {
 
   /** Handles a request to a session of a slot that this lease owns. @param from the caller, `node/<id>` or `client/<id>`. */
   receive(slot: OwnedSlot, request: SessionRequest, from: string, reply: Reply, nowMs: number): void {
-    const { epoch, since } = slot.record;
+    const { epoch, since } = slot;
     if (request.isGivenUp) return this.#cancelRequest(slot, request, from, reply);
     if (request.epoch === 0) return reply(answerKinds.epoch, epoch, noBytes);
     // The caller knows a newer epoch, so another lease may own the slot already.
@@ -103,7 +106,7 @@ export class SessionRunner {
     if (request.epoch < since) return reply(answerKinds.lost, epoch, noBytes);
     const opener = clientOf(from);
     const { usage } = this.#options;
-    const known = slot.stored.sessions.get(request.sessionId);
+    const known = slot.sessions.get(request.sessionId);
     const hasEnded = known !== undefined && known.isEnded && known.queue === null;
     if (asks === 'end' && (known === undefined || hasEnded))
       return reply(answerKinds.answered, epoch, noBytes);
@@ -134,7 +137,7 @@ export class SessionRunner {
     const pending = new PendingRequest(request, from, dueMs, reply);
     if (circle !== null) this.#refuseLater(session, pending, epoch, circle);
     const isIdle = session.queue === null;
-    const queue = (session.queue ??= new RequestQueue());
+    const queue = (session.queue ??= this.#freeQueues.pop() ?? new RequestQueue());
     // Most sessions are idle. Then the request need not go through the list of those that wait.
     if (isIdle && !slot.isHolding && dueMs > nowMs && this.#options.isHeld(nowMs))
       return this.#run(slot, session, queue, pending, nowMs);
@@ -470,8 +473,9 @@ export class SessionRunner {
     // The copy was silent for longer than answers are stored.
     else pending.end(answerKinds.failed, slot.epoch, encodeFailure(tooLate(session)));
     if (pending.events !== null) this.#listeners.tell(session.id);
-    if (queue.waiting.length === 0) session.queue = null;
-    else this.#runNext(slot, session);
+    if (queue.waiting.length > 0) return this.#runNext(slot, session);
+    session.queue = null;
+    if (this.#freeQueues.length < freeQueuesMax) this.#freeQueues.push(queue);
   }
 
   #removeSession(slot: OwnedSlot, session: Session): void {

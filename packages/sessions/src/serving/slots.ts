@@ -13,7 +13,7 @@ import {
   type TraceView,
   type WallClock,
 } from '@cluster/core';
-import type { ControlStore, Held, NodeLease } from '@cluster/leases';
+import { type ControlStore, type Held, type NodeLease, nodeOfLease } from '@cluster/leases';
 import type { OpenSession } from '../handler.ts';
 import type { SessionLimits } from '../limits.ts';
 import type { SlotRecord } from '../slots/slot-record.ts';
@@ -44,8 +44,8 @@ export interface SlotsOptions {
   readonly store: SessionStore;
   readonly table: SlotTable;
   readonly open: OpenSession;
-  /** Sends a message with copies to the node of a lease. */
-  readonly sendCopies: (lease: string, ...message: Parameters<CopySenderOptions['send']>) => void;
+  /** Sends a message with copies to a node. */
+  readonly sendCopies: (nodeId: string, ...message: Parameters<CopySenderOptions['send']>) => void;
   /** The known revision of a lease's record. Null: the lease has ended. */
   readonly revisionOf: (lease: string) => number | null;
   readonly onMigrated: () => void;
@@ -76,14 +76,14 @@ export class Slots {
   readonly #runner: SessionRunner;
   readonly #writer: SlotWriter;
   readonly #owned: (OwnedSlot | undefined)[] = [];
-  readonly #senders = new Map<string, CopySender>();
+  readonly #senders = new Map<string, CopySender<OwnedSlot>>();
   readonly #rechecks = new Map<number, TimerHandle>();
   /** The slots whose callers wait for a copy. */
   readonly #awaitingCopy: DueTimes<OwnedSlot>;
   /** The leases that may have copies, this one included. */
   #serving: readonly string[] = [];
-  /** The requests or confirmations of one message are being handled, see `together`. */
-  #isTogether = false;
+  /** Above 0 while one message is being handled, see `together`. */
+  #together = 0;
   /** Until then, this node's lease need not be checked again. */
   #heldUntilMs = -Infinity;
 
@@ -171,19 +171,31 @@ export class Slots {
    * one check serves all requests of the next `heldForMs`. Later ones need another, for example after a handler that has computed for long.
    */
   together(handle: () => void): void {
-    this.#isTogether = true;
+    this.beginTogether();
     try {
       handle();
     } finally {
-      this.#isTogether = false;
-      this.#heldUntilMs = -Infinity;
+      this.endTogether();
     }
+  }
+
+  beginTogether(): void {
+    this.#together++;
+  }
+
+  endTogether(): void {
+    if (--this.#together === 0) this.#heldUntilMs = -Infinity;
+  }
+
+  /** Sends now the copies for a node that would be sent at the end of the turn. */
+  flush(nodeId: string): void {
+    for (const sender of this.#senders.values()) if (sender.nodeId === nodeId) sender.flush();
   }
 
   #isHeld(nowMs: number): boolean {
     if (nowMs < this.#heldUntilMs) return true;
     const isHeld = this.#options.lease.isHeld();
-    if (isHeld && this.#isTogether) this.#heldUntilMs = nowMs + heldForMs;
+    if (isHeld && this.#together > 0) this.#heldUntilMs = nowMs + heldForMs;
     return isHeld;
   }
 
@@ -321,10 +333,7 @@ export class Slots {
     const known = table.get(slot) as Held<SlotRecord>;
     const { copy } = known.value;
     store.own(slot, known);
-    const owned = new OwnedSlot(slot, store.use(slot), known, {
-      onCopied: (track, session, version) => this.#copied(owned, track, session, version),
-      onScanned: () => this.#advance(owned),
-    });
+    const owned = new OwnedSlot(slot, store.use(slot), known);
     owned.nextSinceMs = this.#options.clock.nowMs();
     this.#owned[slot] = owned;
     for (const session of owned.stored.open()) usage.served(session, 1);
@@ -359,8 +368,7 @@ export class Slots {
   /** Applies a new record of a slot that this lease still owns. */
   #applyRecord(owned: OwnedSlot, { value, revision }: Held<SlotRecord>): void {
     if (owned.record.next === null && value.next !== null) owned.nextSinceMs = this.#options.clock.nowMs();
-    owned.record = value;
-    owned.revision = revision;
+    owned.setRecord(value, revision);
     owned.isChangingCopy = false;
     if (value.copy === (owned.copy?.lease ?? null)) return;
     this.#awaitingCopy.delete(owned);
@@ -509,12 +517,13 @@ export class Slots {
     return true;
   }
 
-  #copied(owned: OwnedSlot, track: CopyTrack, session: Session, version: number): void {
+  #copied(track: CopyTrack<OwnedSlot>, session: Session, version: number): void {
+    const owned = track.source;
     if (track === owned.copy) {
       if (owned.isAwaitingCopy) this.#awaitingCopy.delete(owned);
       if (session.version === version) this.#runner.confirm(owned, session);
     }
-    if (owned.record.next === null) return;
+    if (!owned.isWanted) return;
     this.#advance(owned);
     if (track === owned.copy && owned.replacement !== null) this.#keepCopy(owned);
   }
@@ -535,17 +544,21 @@ export class Slots {
     else this.#dispatch(owned.slot, { type: 'COPY_SILENT' });
   }
 
-  #senderTo(lease: string): CopySender {
+  #senderTo(lease: string): CopySender<OwnedSlot> {
     let sender = this.#senders.get(lease);
     if (sender === undefined) {
       const { clock, afterTurn, limits, sendCopies } = this.#options;
-      sender = new CopySender({
+      const nodeId = nodeOfLease(lease);
+      sender = new CopySender<OwnedSlot>({
         lease,
+        nodeId,
         clock,
         afterTurn,
         silenceMs: limits.copySilenceMs,
         send: (bytes, isUrgent, done) =>
-          sendCopies(lease, bytes, isUrgent, (outcome) => this.together(() => done(outcome))),
+          sendCopies(nodeId, bytes, isUrgent, (outcome) => this.together(() => done(outcome))),
+        onCopied: (track, session, version) => this.#copied(track, session, version),
+        onScanned: (owned) => this.#advance(owned),
         onSilent: () => this.#copyIsSilent(lease),
       });
       this.#senders.set(lease, sender);

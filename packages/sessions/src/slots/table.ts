@@ -51,7 +51,9 @@ export class SlotTable {
     const before = this.#slots[slot];
     if (now.revision <= (before?.revision ?? 0)) return;
     this.#slots[slot] = now;
-    this.#owners[slot] = nodeOfLease(now.value.owner);
+    const owner = nodeOfLease(now.value.owner);
+    // All slots of a node share one string, for the same reason.
+    this.#owners[slot] = this.#owners.find((known) => known === owner) ?? owner;
     this.#epochs[slot] = now.value.epoch;
     for (const listener of this.#listeners) listener(slot, now, before);
   }

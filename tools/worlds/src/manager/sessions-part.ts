@@ -132,6 +132,8 @@ class SessionsPart implements Part {
       calls.ask(to, message, ...more);
     };
     const afterTurn = (run: () => void): void => void ports.clock.setTimer(0, run);
+    const afterCallback: (() => void)[] = [];
+    const endCallback = (): void => afterCallback.splice(0).forEach((run) => run());
     const channel: SessionChannel = {
       call: (to, bytes, timeoutMs, done) => {
         const { length: count } = requestsIn(bytes);
@@ -140,9 +142,14 @@ class SessionsPart implements Part {
           if (outcome.ok && count > 1 && countAnswers(outcome.value) < count)
             world.counters.add('callsUnfinished');
           done(outcome);
+          endCallback();
         });
       },
-      copy: (to, bytes, { timeoutMs }, done) => ask(1, to, bytes, timeoutMs, done),
+      copy: (to, bytes, { timeoutMs }, done) =>
+        ask(1, to, bytes, timeoutMs, (outcome) => {
+          done(outcome);
+          endCallback();
+        }),
     };
     const { lease } = coordination;
     const numbers = new CallNumbers({ sessionsMax: 1000, keptMs: 3_600_000 });
@@ -162,6 +169,7 @@ class SessionsPart implements Part {
           epochOf: (sessionId) => engine.table.epochOf(slotOf(sessionId, slotCount)),
         }) ?? channel,
       afterTurn,
+      afterCallback: (run) => afterCallback.push(run),
       limits: { ownMax: 1000, bytesMax: 1e8, idleMs: 3_600_000, copySilenceMs: ttlMs / 8 },
       slotCount,
       homes: this.#hasHomes ? { datacenterOf, lookMs: ttlMs / 4, callsMin: 1 } : undefined,
@@ -173,11 +181,12 @@ class SessionsPart implements Part {
       const kind = question[0] === 1 ? 'copy' : 'call';
       const bytes = this.#mutant.received?.(kind, question.subarray(1)) ?? question.subarray(1);
       const answer = (value: Uint8Array): void => done({ ok: true, value });
-      if (kind === 'copy') answer(engine.receiveCopies(bytes));
+      if (kind === 'copy') answer(engine.receiveCopies(bytes, from));
       else
         engine.receiveCall(bytes, { role: 'node', identity: `node/${from}` }, answer, (error) =>
           done({ ok: false, error }),
         );
+      endCallback();
     });
     for (const reconciler of sessionReconcilers({
       clock: ports.clock,
