@@ -53,6 +53,7 @@ export { type Coalescing, EventHub, type EventHubOptions, type EventsOverflow } 
 export { type Due, DueTimes } from './due-times.ts';
 export { NumberedTable } from './numbered-table.ts';
 export { FairQueue } from './fair-queue.ts';
+export { Fifo } from './fifo.ts';
 export { type InstanceCheckpoint, MachineInstance, type Perform } from './machine.ts';
 export { MachineCore, type MachineEffect } from './machine-core.ts';
 export { MachineTable, type PerformFor, type StateColumn, type TableCheckpoint } from './machine-table.ts';

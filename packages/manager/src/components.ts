@@ -245,6 +245,12 @@ export interface LogComponent {
       readonly signal?: AbortSignal | undefined;
     },
   ): Promise<Committed>;
+  /** `propose` with a callback, which is faster. */
+  submit?(
+    command: Uint8Array,
+    options: { readonly session: SessionMark; readonly timeoutMs: number },
+    done: Done<Committed>,
+  ): void;
   openSession(options: {
     readonly owner: string;
     readonly signal?: AbortSignal | undefined;

@@ -446,9 +446,11 @@ export class PortableManager implements AsyncDisposable {
    * @throws ClusterError `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`, `MANAGER_QUERY_TIMEOUT` (it may have been applied),
    * `MANAGER_SESSION_EXPIRED`.
    */
-  propose(command: Uint8Array, options: ProposeOptions = {}): Promise<ProposeResult> {
+  propose(command: Uint8Array, options: ProposeOptions = noOptions): Promise<ProposeResult> {
     return rejecting(() => {
-      calls.check('propose', { command }, options);
+      if (options !== noOptions || !(command instanceof Uint8Array))
+        calls.check('propose', { command }, options);
+      if (this.#environment.tracing === undefined) return this.#writes.propose(command, options);
       this.#node.services('propose');
       return this.#traced(
         () => callSpan('propose'),

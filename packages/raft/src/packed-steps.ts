@@ -116,7 +116,8 @@ function itemsIn(part: Part): readonly never[] {
 const isLong = (part: Part): boolean => itemsIn(part).length >= longList;
 
 function withItems(part: Part, { name }: List, items: readonly unknown[]): Part {
-  const content = { ...contentOf(part), [name]: items };
+  const content: Record<string, unknown> = { ...contentOf(part) };
+  content[name] = items;
   return (part.type === 'MESSAGE' || part.type === 'send' ? { ...part, message: content } : content) as Part;
 }
 

@@ -2,7 +2,7 @@
  * Bytes of a stream that wait: for its reader, or for room at the peer. Small pieces are copied together, because a buffer for each
  * would take far more memory than its bytes.
  */
-import { Fifo } from './fifo.ts';
+import { Fifo } from '@cluster/core';
 
 /** Pieces smaller than half of the largest block are gathered in blocks that grow while nobody reads. */
 const blockBytesMin = 64;

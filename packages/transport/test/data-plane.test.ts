@@ -4,7 +4,6 @@ import { Prng, TokenBuckets } from '@cluster/core';
 import { Assembly } from '../src/peer/assembly.ts';
 import { CallTable } from '../src/peer/call-table.ts';
 import { type Deadline, DeadlineWheel } from '../src/peer/deadlines.ts';
-import { Fifo } from '../src/fifo.ts';
 import type { OutgoingFrame, FrameListener } from '../src/peer/outgoing.ts';
 import { ReceiveCredit, SendCredit } from '../src/peer/flow-control.ts';
 import { SendQueue } from '../src/peer/send-queue.ts';
@@ -391,19 +390,6 @@ describe('token buckets', () => {
     }
     // One to gather in, one for the ends, two for the wholes.
     expect(made).toBe(4);
-  });
-});
-
-describe('a fifo', () => {
-  it('gives back what it took, in order, over many turns', () => {
-    const fifo = new Fifo<number>();
-    const prng = Prng.fromSeed(3);
-    let [put, got] = [0, 0];
-    for (let step = 0; step < 10_000; step++) {
-      if (prng.chance(0.52)) fifo.push(put++);
-      else if (fifo.size > 0) assert.equal(fifo.shift(), got++);
-      expect(fifo.size).toBe(put - got);
-    }
   });
 });
 

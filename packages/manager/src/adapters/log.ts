@@ -14,6 +14,7 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Req
   );
   return {
     propose: (command, options) => raft.propose(command, options),
+    submit: (command, options, done) => void raft.replica.propose(command, options, done),
     openSession: (options) => raft.openSession(options),
     sessionOwner: (clientId) => raft.sessionOwner(clientId),
     // Uses a read index, which adds no entry to the log.

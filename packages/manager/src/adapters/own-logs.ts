@@ -3,7 +3,7 @@
  *
  * The manager keeps using the same components meanwhile. What is behind them is replaced.
  */
-import type { Clock } from '@cluster/core';
+import { type Clock, complete } from '@cluster/core';
 import type { LogChange, LogComponent, LogStatus, OwnLogComponent } from '../components.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { StateMachine } from '@cluster/transactions';
@@ -153,6 +153,11 @@ class ReplaceableLog {
         const admitted = admit(options);
         if (admitted === null && this.#current !== null) return this.#current.propose(command, options);
         return Promise.resolve(admitted).then(() => current().propose(command, options));
+      },
+      submit: (command, options, done) => {
+        const admitted = admit(options);
+        if (admitted === null && this.#current !== null) return this.#current.submit(command, options, done);
+        void complete(() => Promise.resolve(admitted).then(() => current().propose(command, options)), done);
       },
       openSession: async (options) => {
         await admit(options);

@@ -1,6 +1,5 @@
 /** Writes of the application into the replicated logs: `propose()` and `openSession()`. */
-import type { CallOptions } from '@cluster/core';
-import type { Deadline } from '../deadline.ts';
+import type { CallOptions, Done } from '@cluster/core';
 import { logMissing } from '../errors.ts';
 import type { ProposeOptions, ProposeResult } from '../queries/options.ts';
 import type { RunningNode } from './running-node.ts';
@@ -12,7 +11,39 @@ export class LogWrites {
     this.#node = node;
   }
 
-  async propose(command: Uint8Array, options: ProposeOptions): Promise<ProposeResult> {
+  /** The usual write into a state machine takes a short way, with one promise. */
+  propose(command: Uint8Array, options: ProposeOptions): Promise<ProposeResult> {
+    const { environment, runtime } = this.#node;
+    const { proposer } = this.#node.services('propose');
+    const { group = 0, session, signal, timeoutMs = environment.config.queryTimeoutMs } = options;
+    const isUsual = group === 0 && session === undefined && signal === undefined && timeoutMs > 0;
+    if (!isUsual || proposer === null || environment.database !== null || !runtime.isLogDecided)
+      return this.#proposeAny(command, options);
+    return new Promise((resolve, reject) => {
+      const ended = runtime.underWay.begin();
+      const before = runtime.own.index;
+      const dueMs = environment.clock.nowMs() + timeoutMs;
+      const done: Done<ProposeResult> = (outcome) => {
+        if (outcome.ok) {
+          const { value } = outcome;
+          runtime.own.written(value, before);
+          if (!this.#isApplied(value.index))
+            return resolve(
+              this.#applied(dueMs)
+                .finally(ended)
+                .then(() => value),
+            );
+          resolve(value);
+        } else reject(outcome.error);
+        ended();
+      };
+      if (proposer.proposeNow(command, timeoutMs, dueMs, done)) return;
+      resolve(this.#proposeAny(command, options));
+      ended();
+    });
+  }
+
+  async #proposeAny(command: Uint8Array, options: ProposeOptions): Promise<ProposeResult> {
     const { environment, runtime } = this.#node;
     const ended = runtime.underWay.begin();
     try {
@@ -31,7 +62,8 @@ export class LogWrites {
           ? proposer.propose(command, deadline)
           : proposer.proposeAs(command, session, deadline)));
       runtime.own.written(committed, before);
-      if (environment.database === null && !this.#isApplied(committed.index)) await this.#applied(deadline);
+      if (environment.database === null && !this.#isApplied(committed.index))
+        await this.#applied(deadline.dueMs, deadline.signal);
       return committed;
     } finally {
       ended();
@@ -53,9 +85,10 @@ export class LogWrites {
   }
 
   /** Waits until this node has applied its own write: without a database, an application reads its own state machine here. */
-  async #applied({ leftMs, signal }: Deadline): Promise<void> {
+  async #applied(dueMs: number, signal?: AbortSignal): Promise<void> {
     const log = this.#node.runtime.logOf(0);
-    const timeoutMs = Math.min(leftMs, this.#node.environment.config.attemptTimeoutMs);
+    const { clock, config } = this.#node.environment;
+    const timeoutMs = Math.min(Math.max(0, dueMs - clock.nowMs()), config.attemptTimeoutMs);
     // Errors are ignored: the command is agreed on and has its result, even if this node does not apply it in time.
     await log?.barrier({ timeoutMs, signal }).catch(() => undefined);
   }

@@ -6,10 +6,10 @@
  * earlier. The log remembers the results of the last 256 sequences of a writer, so a writer never has more than that in doubt. The Raft thesis
  * calls writers client sessions (6.3).
  */
-import { type Clock, ClusterError } from '@cluster/core';
+import { type Clock, ClusterError, complete, type Done } from '@cluster/core';
 import type { SessionMark, WriteSharing } from '@cluster/transactions';
 import type { Committed, LogComponent } from '../components.ts';
-import type { Deadline } from '../deadline.ts';
+import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, type ManagerErrorDetails } from '../errors.ts';
 import { untilFree, Writer } from './writer.ts';
 import { SharedEntries } from './shared-entries.ts';
@@ -57,6 +57,32 @@ export class Proposer {
   /** Proposes a command of this node's own writer, in an entry of its own. */
   propose(command: Uint8Array, deadline: Deadline): Promise<Committed> {
     return this.#writer.useOnce(deadline, (mark) => this.proposeAs(command, mark, deadline, false));
+  }
+
+  /**
+   * As `propose`, without promises, which would take a quarter of a busy leader's time. `done` may be called within a step of the log.
+   * @param dueMs when the timeout ends, by the clock.
+   * @returns false: the command would have to wait for a mark, and nothing has happened.
+   */
+  proposeNow(command: Uint8Array, timeoutMs: number, dueMs: number, done: Done<Committed>): boolean {
+    const { clock, log } = this.#options;
+    const { marks } = this.#writer;
+    if (log.submit === undefined || marks === null) return false;
+    const mark = marks.takeNow();
+    if (mark === null) return false;
+    log.submit(command, { session: mark, timeoutMs }, (outcome) => {
+      if (outcome.ok) {
+        marks.settle(mark);
+        return done(outcome);
+      }
+      const deadline = new Deadline(clock, dueMs - clock.nowMs(), undefined);
+      const goOn = (next: SessionMark): Promise<Committed> =>
+        next === mark
+          ? this.#proposeAgain(command, mark, deadline, false, outcome.error)
+          : this.proposeAs(command, next, deadline, false);
+      void complete(() => this.#writer.useOnce(deadline, goOn, { marks, mark }), done);
+    });
+    return true;
   }
 
   /**

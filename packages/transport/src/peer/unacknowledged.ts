@@ -6,7 +6,7 @@
  * `config.ts` sets how many times a message is sent again (`retriesMax`), and how long this side waits before it dials
  * again (`backoffMinMs`, `backoffMaxMs`).
  */
-import { Fifo } from '../fifo.ts';
+import { Fifo } from '@cluster/core';
 import { wideZero } from '../wide-zero.ts';
 import { frameTypes, headerBytes } from '../wire/frame.ts';
 import { after, ahead } from '../wire/sequence.ts';

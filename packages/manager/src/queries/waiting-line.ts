@@ -1,0 +1,76 @@
+/**
+ * Calls that wait for something of which there is a limited number. They get it in the order in which they came, and each is woken once. If all were
+ * woken to try again, the time for a burst would grow with the square of its size.
+ */
+import { type Clock, Fifo, onAbort } from '@cluster/core';
+import type { Deadline } from '../deadline.ts';
+import type { ManagerErrorCode } from '../errors.ts';
+
+interface Waiter<T> {
+  /** Null: it has given up. */
+  give: ((item: T) => void) | null;
+}
+
+export class WaitingLine<T> {
+  readonly #clock: Clock;
+  readonly #take: () => T | null;
+  readonly #waiters = new Fifo<Waiter<T>>();
+  /** How many have got their item, and have not run yet. Nobody overtakes them either. */
+  #woken = 0;
+
+  /** @param take null: there is nothing now. */
+  constructor(clock: Clock, take: () => T | null) {
+    this.#clock = clock;
+    this.#take = take;
+  }
+
+  /** Null: the caller has to wait. */
+  takeNow(): T | null {
+    return this.#waiters.size + this.#woken === 0 ? this.#take() : null;
+  }
+
+  /** For a caller that `takeNow` has turned away. @param code of the error when the time is up. */
+  wait(deadline: Deadline, code: ManagerErrorCode): Promise<T> {
+    const turn = new Promise<T>((resolve, reject) => {
+      deadline.check(code);
+      const leave = (): void => {
+        waiter.give = null;
+        timer.cancel();
+        stopListening();
+      };
+      const giveUp = (): void => {
+        leave();
+        reject(deadline.error(code));
+      };
+      const waiter: Waiter<T> = {
+        give: (item) => {
+          leave();
+          resolve(item);
+        },
+      };
+      const timer = this.#clock.setTimer(deadline.leftMs, giveUp);
+      const stopListening = onAbort(deadline.signal, giveUp);
+      this.#waiters.push(waiter);
+    });
+    turn.then(this.#resumed, () => this.goOn());
+    return turn;
+  }
+
+  /** To be called when there may be something to take again. */
+  goOn(): void {
+    for (let first = this.#waiters.peek(); first !== undefined; first = this.#waiters.peek()) {
+      if (first.give !== null) {
+        const item = this.#take();
+        if (item === null) return;
+        this.#woken++;
+        first.give(item);
+      }
+      this.#waiters.shift();
+    }
+  }
+
+  readonly #resumed = (): void => {
+    this.#woken--;
+    this.goOn();
+  };
+}

@@ -1,0 +1,162 @@
+/** Far more calls at once than may be under way: they wait in order, and each costs the same however many there are. */
+import { type ClusterError, complete, type Done, type TimerHandle, toPromise } from '@cluster/core';
+import { CountingClock, encode, failure, rejection, settle } from '@cluster/sim/testing';
+import type { SessionMark } from '@cluster/transactions';
+import { describe, expect, it } from 'vitest';
+import type { Committed } from '../../src/components.ts';
+import { WaitingLine } from '../../src/queries/waiting-line.ts';
+import { Deadline } from '../../src/deadline.ts';
+import { queryResultSchema } from '../../src/messages/messages.ts';
+import { Proposer } from '../../src/queries/proposer.ts';
+import { RemoteQueries } from '../../src/queries/remote.ts';
+import type { Priority } from '../../src/types.ts';
+import { FakeLog } from '../fakes.ts';
+
+class Clock extends CountingClock {
+  timersSet = 0;
+
+  override setTimer(delayMs: number, fire: () => void): TimerHandle {
+    this.timersSet++;
+    return super.setTimer(delayMs, fire);
+  }
+
+  within(timeoutMs: number, signal?: AbortSignal): Deadline {
+    return new Deadline(this, timeoutMs, signal);
+  }
+}
+
+describe('a waiting line', () => {
+  function setUp() {
+    const clock = new Clock();
+    const free: string[] = [];
+    const line = new WaitingLine(clock, () => free.shift() ?? null);
+    const wait = (timeoutMs = 1000, signal?: AbortSignal) =>
+      line.wait(clock.within(timeoutMs, signal), 'MANAGER_OVERLOADED');
+    return { clock, free, line, wait };
+  }
+
+  it('passes over those who have given up, and leaves no timer', async () => {
+    const { clock, free, line, wait } = setUp();
+    const abort = new AbortController();
+    const gone = [wait(10), wait(1000, abort.signal), wait(0), wait(1000, AbortSignal.abort())].map(
+      rejection,
+    );
+    const last = wait();
+    abort.abort();
+    await clock.advance(10);
+    free.push('a', 'b');
+    line.goOn();
+    expect(await last).toBe('a');
+    expect((await Promise.all(gone)).map((error) => (error as ClusterError).code)).toEqual([
+      'MANAGER_OVERLOADED',
+      'MANAGER_ABORTED',
+      'MANAGER_OVERLOADED',
+      'MANAGER_ABORTED',
+    ]);
+    expect([line.takeNow(), clock.waiting.size]).toEqual(['b', 0]);
+  });
+
+  it('lets nobody overtake a caller that is woken and has not run yet', async () => {
+    const { free, line, wait } = setUp();
+    const first = wait();
+    free.push('a', 'b');
+    line.goOn();
+    expect(line.takeNow()).toBeNull();
+    expect(await Promise.all([first, wait()])).toEqual(['a', 'b']);
+  });
+});
+
+class SubmittingLog extends FakeLog {
+  submit(command: Uint8Array, options: { session: SessionMark; timeoutMs: number }, done: Done<Committed>) {
+    void complete(() => this.propose(command, options), done);
+  }
+}
+
+describe('proposals', () => {
+  async function setUp() {
+    const [log, clock] = [new SubmittingLog(), new Clock()];
+    const proposer = new Proposer({ clock, log, attemptTimeoutMs: 1000, self: 'node/n1' });
+    await proposer.propose(encode('first'), clock.within(5000));
+    log.proposed.length = 0;
+    const propose = (text: string): Promise<Committed> =>
+      toPromise((done) => {
+        if (!proposer.proposeNow(encode(text), 100, clock.nowMs() + 100, done))
+          void complete(() => proposer.propose(encode(text), clock.within(100)), done);
+      });
+    return { log, clock, propose };
+  }
+
+  it('of a burst reach the log in order, and each waits with one timer', async () => {
+    const { log, clock, propose } = await setUp();
+    const texts = Array.from({ length: 3000 }, (_, at) => String(at));
+    clock.timersSet = 0;
+    await Promise.all(texts.map(propose));
+    expect(log.proposed.map(({ text }) => text)).toEqual(texts);
+    expect(clock.timersSet).toBe(3000 - 256);
+  });
+
+  it.each([
+    ['with the same mark after a change of the leader', 'RAFT_TIMEOUT', [100, 2]],
+    ['with a new session when the log has forgotten the old one', 'RAFT_SESSION_EXPIRED', [200, 1]],
+  ])('that took the short way are repeated %s', async (_, code, second) => {
+    const { log, clock, propose } = await setUp();
+    log.plan = async (command) => {
+      if (log.proposed.length === 1) throw failure(code, 'unsafe');
+      return { index: 7, term: 2, result: command };
+    };
+    const done = propose('a');
+    await clock.advance(100);
+    expect((await done).index).toBe(7);
+    expect(log.proposed.map(({ session }) => [session?.clientId, session?.sequence])).toEqual([
+      [100, 2],
+      second,
+    ]);
+  });
+
+  it('that took the short way end with their deadline, and give their marks back', async () => {
+    const { log, clock, propose } = await setUp();
+    const { plan } = log;
+    log.plan = () => Promise.reject(failure('RAFT_NO_LEADER', 'safe'));
+    const failed = Promise.all(Array.from({ length: 256 }, () => rejection(propose('a'))));
+    await clock.advance(100);
+    for (const error of await failed)
+      expect(error).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT', retry: 'safe' });
+    log.plan = plan;
+    expect((await propose('b')).result).toEqual(encode('b'));
+  });
+});
+
+it('a client has 2,048 reads under way, and urgent ones besides', async () => {
+  const clock = new Clock();
+  const asked: { readonly sql: string; readonly answer: () => void }[] = [];
+  const result = queryResultSchema.parse({ kind: 'QueryResult', nodeId: 'n1' });
+  const remote = new RemoteQueries({
+    clock,
+    attemptTimeoutMs: 2000,
+    port: {
+      targets: () => ['n1'],
+      query: (_to, { sql }) => new Promise((resolve) => asked.push({ sql, answer: () => resolve(result) })),
+      openWriter: async () => 1,
+      leader: async () => 'n1',
+    },
+  });
+  const query = {
+    params: [],
+    consistency: 'stale',
+    actor: null,
+    key: null,
+    minIndex: 0,
+    routed: false,
+  } as const;
+  const read = (sql: string, timeoutMs = 5000, priority?: Priority) =>
+    remote.read({ ...query, sql }, priority, clock.within(timeoutMs));
+  for (let at = 0; at < 2050; at++) void read(`SELECT ${at}`);
+  const late = rejection(read('SELECT late', 10));
+  void read('SELECT urgent', 5000, 'High');
+  await clock.advance(10);
+  expect(await late).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT', retry: 'safe' });
+  expect(asked.slice(2047).map(({ sql }) => sql)).toEqual(['SELECT 2047', 'SELECT urgent']);
+  for (const { answer } of asked.slice(0, 2)) answer();
+  await settle();
+  expect(asked.slice(2049).map(({ sql }) => sql)).toEqual(['SELECT 2048']);
+});
