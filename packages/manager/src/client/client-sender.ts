@@ -13,8 +13,10 @@ import {
 } from '@cluster/sessions';
 import { decodeSessionAnswer, noBytes, type SendSessionRequest } from '@cluster/sessions/internal';
 import type { SendOptions } from '../components.ts';
+import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, stoppedMeanwhile } from '../errors.ts';
 import { typeOf } from '../messages/message-type.ts';
+import { RequestPlaces } from '../queries/waiting-line.ts';
 
 export interface ClientSenderOptions {
   readonly clock: Clock;
@@ -35,10 +37,13 @@ export class ClientSender {
   readonly #options: ClientSenderOptions;
   /** Epochs by slot, as nodes have told them. A first request carries one, so that its repetition does not run after the slot's state was lost. */
   readonly #epochs = new Map<number, number>();
+  /** A place is for one attempt, so a slow session does not keep it for long. */
+  readonly #places: RequestPlaces;
   #preferred = 0;
 
   constructor(options: ClientSenderOptions) {
     this.#options = options;
+    this.#places = new RequestPlaces(options.clock);
   }
 
   readonly send: SendSessionRequest = (request, listener) => {
@@ -78,15 +83,20 @@ export class ClientSender {
     let epoch = request.epoch === 0 ? (this.#epochs.get(slot) ?? 0) : request.epoch;
     let isRepeated = false;
     let last: ClusterError | undefined;
+    // Who listens gets an answer when there is an event.
+    const isListening = request.extras?.asks === 'events';
+    const places = isListening ? null : this.#places;
     for (let attempt = 1; ; attempt++) {
+      const hasPlace = places?.takeNow() !== false || (await this.#awaitPlace(dueMs, signal));
       const leftMs = dueMs - clock.nowMs();
-      if (signal.aborted) return;
-      if (leftMs <= 0) return listener.onError(timedOut(request, isRepeated, last));
+      if (!hasPlace || signal.aborted || leftMs <= 0) {
+        if (hasPlace) places?.giveBack();
+        return signal.aborted ? undefined : listener.onError(timedOut(request, isRepeated, last));
+      }
       const nodes = targets();
       const at = this.#preferred;
       const to = nodes[at % Math.max(1, nodes.length)];
-      // Who listens gets an answer when there is an event.
-      const attemptMs = request.extras?.asks === 'events' ? leftMs : attemptTimeoutMs;
+      const attemptMs = isListening ? leftMs : attemptTimeoutMs;
       try {
         if (to === undefined)
           throw managerError('MANAGER_NO_ENDPOINT', 'No node is known that could be asked.');
@@ -94,7 +104,7 @@ export class ClientSender {
           { ...request, isRouted: false },
           { epoch, isRepeated, timeoutMs: leftMs },
         );
-        const timeoutMs = Math.max(1, Math.min(attemptMs, leftMs));
+        const timeoutMs = Math.ceil(Math.min(attemptMs, leftMs));
         const answer = decodeSessionAnswer(
           await messenger.request(to, typeOf(bytes), bytes, {
             timeoutMs,
@@ -122,8 +132,19 @@ export class ClientSender {
         if (last.retry !== 'safe' && epoch > 0) isRepeated = true;
         if (this.#preferred === at) this.#preferred = (at + 1) % Math.max(1, nodes.length);
         if (attempt % Math.max(1, nodes.length) === 0) await this.#pause();
+      } finally {
+        places?.giveBack();
       }
     }
+  }
+
+  /** False: the time is up, or the caller has gone. */
+  #awaitPlace(dueMs: number, signal: AbortSignal): Promise<boolean> {
+    const { clock } = this.#options;
+    return this.#places.wait(new Deadline(clock, dueMs - clock.nowMs(), signal), 'MANAGER_OVERLOADED').then(
+      () => true,
+      () => false,
+    );
   }
 
   #pause(): Promise<void> {

@@ -6,7 +6,7 @@
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
-import { WaitingLine } from './waiting-line.ts';
+import { RequestPlaces } from './waiting-line.ts';
 import type { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, stoppedMeanwhile } from '../errors.ts';
 import type { MessageOf } from '../messages/messages.ts';
@@ -15,8 +15,6 @@ import { KnownLeader } from './known-leader.ts';
 import { Writer } from './writer.ts';
 
 const pauseMs = 25;
-/** What a node takes of one client by default. More would be refused and sent again, until nodes do little else. */
-const readsMax = 2048;
 
 export interface RemoteCall {
   readonly priority?: Priority | undefined;
@@ -60,13 +58,12 @@ export class RemoteQueries {
   readonly #options: RemoteOptions;
   readonly #writer: Writer;
   readonly #leader: KnownLeader;
-  readonly #readLine: WaitingLine<number>;
-  #reads = 0;
+  readonly #reads: RequestPlaces;
   #preferred = 0;
 
   constructor(options: RemoteOptions) {
     this.#options = options;
-    this.#readLine = new WaitingLine(options.clock, () => (this.#reads < readsMax ? ++this.#reads : null));
+    this.#reads = new RequestPlaces(options.clock);
     this.#leader = new KnownLeader(options.clock, (to) => options.port.leader(to));
     this.#writer = new Writer(options.clock, (deadline) => this.openWriter(null, deadline));
   }
@@ -79,8 +76,8 @@ export class RemoteQueries {
   ): Promise<QueryResult | null> {
     if (!looksReadOnly(query.sql)) return null;
     const ofRead = deadline.ofRead();
-    if (priority === 'High' || priority === 'Critical') this.#reads++;
-    else if (this.#readLine.takeNow() === null) await this.#readLine.wait(ofRead, 'MANAGER_QUERY_TIMEOUT');
+    const places = priority === 'High' || priority === 'Critical' ? null : this.#reads;
+    if (places?.takeNow() === false) await places.wait(ofRead, 'MANAGER_QUERY_TIMEOUT');
     try {
       // Nodes refuse a write without a mark.
       return await this.#askAs({ ...query, session: null }, priority, ofRead);
@@ -88,8 +85,7 @@ export class RemoteQueries {
       if (!ClusterError.is(error) || error.code !== 'MANAGER_SESSION_REQUIRED') throw error;
       return null;
     } finally {
-      this.#reads--;
-      this.#readLine.goOn();
+      places?.giveBack();
     }
   }
 

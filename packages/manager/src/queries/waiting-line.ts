@@ -74,3 +74,31 @@ export class WaitingLine<T> {
     this.goOn();
   };
 }
+
+/**
+ * The requests of one kind that a client has under way. More than a node takes of one client would be refused or answered late, and sent again, until
+ * the nodes do little else.
+ */
+export class RequestPlaces {
+  static readonly max = 2048;
+  readonly #line: WaitingLine<number>;
+  #taken = 0;
+
+  constructor(clock: Clock) {
+    this.#line = new WaitingLine(clock, () => (this.#taken < RequestPlaces.max ? ++this.#taken : null));
+  }
+
+  /** False: the caller has to wait. */
+  takeNow(): boolean {
+    return this.#line.takeNow() !== null;
+  }
+
+  wait(deadline: Deadline, code: ManagerErrorCode): Promise<unknown> {
+    return this.#line.wait(deadline, code);
+  }
+
+  giveBack(): void {
+    this.#taken--;
+    this.#line.goOn();
+  }
+}

@@ -3,6 +3,9 @@ import { type ClusterError, complete, type Done, type TimerHandle, toPromise } f
 import { CountingClock, encode, failure, rejection, settle } from '@cluster/sim/testing';
 import type { SessionMark } from '@cluster/transactions';
 import { describe, expect, it } from 'vitest';
+import { answerKinds, decodeSessionRequest } from '@cluster/sessions';
+import { SessionCalls } from '@cluster/sessions/internal';
+import { ClientSender } from '../../src/client/client-sender.ts';
 import type { Committed } from '../../src/components.ts';
 import { WaitingLine } from '../../src/queries/waiting-line.ts';
 import { Deadline } from '../../src/deadline.ts';
@@ -156,7 +159,37 @@ it('a client has 2,048 reads under way, and urgent ones besides', async () => {
   await clock.advance(10);
   expect(await late).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT', retry: 'safe' });
   expect(asked.slice(2047).map(({ sql }) => sql)).toEqual(['SELECT 2047', 'SELECT urgent']);
-  for (const { answer } of asked.slice(0, 2)) answer();
+  asked[0]?.answer();
   await settle();
   expect(asked.slice(2049).map(({ sql }) => sql)).toEqual(['SELECT 2048']);
+});
+
+it('a client has 2,048 calls of sessions under way, and one that is slow lets another go first', async () => {
+  const clock = new Clock();
+  const asked: string[] = [];
+  const sender = new ClientSender({
+    clock,
+    attemptTimeoutMs: 100,
+    targets: () => ['n1', 'n2'],
+    messenger: {
+      request: (_to, _type, bytes, { timeoutMs = 0 }) => {
+        const { sessionId } = decodeSessionRequest(bytes);
+        asked.push(sessionId);
+        if (sessionId === 'fast')
+          return Promise.resolve(Uint8Array.of(answerKinds.answered, 0, 0, 0, 0, 0, 0, 0, 1, 7));
+        return new Promise((_, reject) =>
+          clock.setTimer(timeoutMs, () => reject(failure('TRANSPORT_TIMEOUT', 'unsafe'))),
+        );
+      },
+    },
+  });
+  const calls = new SessionCalls({ clock, caller: 5, timeoutMs: 5000, idleMs: 60_000, send: sender.send });
+  for (let at = 0; at < 2048; at++) void calls.call('slow', encode(''), {});
+  const late = rejection(calls.call('late', encode(''), { timeoutMs: 10 }));
+  const fast = calls.call('fast', encode(''), {});
+  await clock.advance(99);
+  expect(await late).toMatchObject({ code: 'MANAGER_SESSION_TIMEOUT', retry: 'safe' });
+  expect(asked).toHaveLength(2048);
+  await clock.advance(1);
+  expect([asked[2048], await fast]).toEqual(['fast', Uint8Array.of(7)]);
 });

@@ -8,8 +8,8 @@
  *
  * A large message leaves in chunks, and other frames may go between two chunks.
  */
-import { payloadAt } from '../buffers.ts';
 import { Fifo } from '@cluster/core';
+import { payloadAt } from '../buffers.ts';
 import { chunkBytes, flagBits, frameTypes, headerBytes, wholeBytesMax } from '../wire/frame.ts';
 import { laneCount } from './assembly.ts';
 import { separate } from './batch.ts';

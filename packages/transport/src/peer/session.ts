@@ -154,10 +154,10 @@ export class PeerSession {
 
   /** There is room for a message of that size. */
   hasRoomFor(bytes: number): boolean {
-    return this.frames < this.#local.config.queueMessagesMax && headerBytes + bytes <= this.#bytesLeft;
+    return this.frames < this.#local.config.queueMessagesMax && headerBytes + bytes <= this.#bytesLeft();
   }
 
-  get #bytesLeft(): number {
+  #bytesLeft(): number {
     return this.#local.config.queueBytesMax - Math.max(this.bytes, this.#buffers.heldBytes - sharedBytesMax);
   }
 
@@ -235,7 +235,7 @@ export class PeerSession {
     this.queue.push(frame);
     if (isSmall) {
       const messagesLeft = this.#local.config.queueMessagesMax - this.frames;
-      this.#batch.open(frame, Math.min(this.#bytesLeft, this.messageBytesMax), messagesLeft, this.peerLimits);
+      this.#batch.open(frame, Math.min(this.#bytesLeft(), this.messageBytesMax), messagesLeft, this.peerLimits);
     } else this.#batch.close();
     this.events.queued(priority);
     return frame;
