@@ -38,7 +38,8 @@ export interface Sessions extends SessionManager {
   /**
    * Sends a request to a session, whichever node serves it, and opens the session if there is none. The request runs once, even if its node dies
    * or the session moves meanwhile. Requests that are sent without waiting for the last answer may run in another order. The deadline is
-   * `queryTimeoutMs` by default, and 30 s at most. You may reuse `request` at once. The answer is yours, but may share its `buffer` with others.
+   * `queryTimeoutMs` by default, and 30 s at most. You may reuse `request` at once. The answer is yours, but may share its `buffer` with
+   * others: copy it before you transfer it.
    * @throws ClusterError `MANAGER_SESSION_LOST` once when its state is lost, `MANAGER_SESSION_TIMEOUT`, `MANAGER_SESSION_FAILED`,
    * `MANAGER_OVERLOADED`, or the handler's own.
    */

@@ -66,10 +66,11 @@ test.each([
   expect(await cluster.ask(from, 's', '1', 500)).toBe('2');
 });
 
-test('answers of own sessions stay as they are, and have a buffer each until another node has answered', async () => {
+test('answers stay as they are, and only those of one batch share a buffer', async () => {
   const cluster = await threeNodes({ open: () => ({ handle: (request) => request }) });
   const [owner, copy] = [cluster.leaseOf('b'), cluster.leaseOf('a')];
-  cluster.put(slotOf('other'), { owner, copy, next: null, epoch: 1, since: 1 });
+  for (const id of ['other', 'third'])
+    cluster.put(slotOf(id), { owner, copy, next: null, epoch: 1, since: 1 });
   await cluster.clock.advance(10);
   const { engine } = cluster.node('a');
   const calls = new SessionCalls({
@@ -83,13 +84,15 @@ test('answers of own sessions stay as they are, and have a buffer each until ano
     },
   });
   const answers: Promise<Uint8Array>[] = [];
-  for (const [at, id] of ['s', 's', 'other', 's', 's'].entries()) {
-    answers.push(calls.call(id, new Uint8Array(200).fill(at), {}));
-    await cluster.clock.advance(10);
+  for (const ids of [['s'], ['other'], ['s'], ['other', 'third'], ['s'], ['s']]) {
+    for (const id of ids) answers.push(calls.call(id, new Uint8Array(200).fill(answers.length), {}));
+    await cluster.clock.advance(20);
   }
   const all = await Promise.all(answers);
   expect(all).toEqual(all.map((_, at) => new Uint8Array(200).fill(at)));
-  expect(all.map(({ buffer }) => buffer.byteLength === 200)).toEqual([true, true, false, false, false]);
+  expect(all.map(({ buffer }) => all.findIndex((other) => other.buffer === buffer))).toEqual([
+    0, 1, 2, 3, 3, 5, 6,
+  ]);
 });
 
 test('calls that wait for a slot reach its next owner in the order in which they were made', async () => {

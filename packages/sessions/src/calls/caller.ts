@@ -5,14 +5,7 @@
  * A request keeps its number, so sending it twice does no harm. It is sent again when its slot has moved, and when the connection has failed.
  * It is not sent again because an answer takes long, because the owner may be waiting for its copy.
  */
-import {
-  asClusterError,
-  BlockCopier,
-  type Clock,
-  type ClusterError,
-  type Due,
-  DueTimes,
-} from '@cluster/core';
+import { asClusterError, type Clock, type ClusterError, type Due, DueTimes } from '@cluster/core';
 import { sessionsError } from '../errors.ts';
 import type { SlotTable } from '../slots/table.ts';
 import {
@@ -110,11 +103,6 @@ export class Caller {
   readonly #retries: DueTimes<Retry>;
   /** The slots whose records have changed in this turn. */
   readonly #changed = new Set<number>();
-  /**
-   * For the answers of this node's sessions. Null: no other node has answered yet. Their answers share memory in any case, so until then a
-   * program may rely on a buffer for each answer.
-   */
-  #answers: BlockCopier | null = null;
   #stopped: ClusterError | null = null;
 
   constructor(options: CallerOptions) {
@@ -221,9 +209,9 @@ export class Caller {
     const timeoutMs = Math.max(1, call.dueMs - nowMs);
     if (owner !== nodeId) return this.#batched.send(owner, call, timeoutMs);
     const { request, epoch, isRepeated } = call;
-    // The body of this answer is a view into the session's memory, so it has to be copied.
+    // The body of this answer is a view into the session's memory, so it has to be copied. Not into a shared block: a program may transfer its buffer.
     const reply: Reply = (kind, answerEpoch, body) =>
-      this.#answered(call, attempt, kind, answerEpoch, this.#answers?.copy(body) ?? new Uint8Array(body));
+      this.#answered(call, attempt, kind, answerEpoch, new Uint8Array(body));
     const isUnchanged = epoch === request.epoch && attempt === 1 && nowMs + request.timeoutMs === call.dueMs;
     const own = isUnchanged ? request : { ...request, epoch, isRepeated, timeoutMs };
     if (!receive(call.slot, own, request.actor ?? this.#actor, reply, nowMs)) this.#sendLater(call);
@@ -241,7 +229,6 @@ export class Caller {
     }
     try {
       const { kind, epoch, body } = readSessionAnswer(answer);
-      this.#answers ??= new BlockCopier();
       this.#answered(call, attempt, kind, epoch, body);
     } catch (error) {
       this.#end(call)?.onError(asClusterError(error));

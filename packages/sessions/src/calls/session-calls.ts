@@ -109,13 +109,11 @@ export class SessionCalls {
   }
 }
 
-const answers = new BlockCopier();
-
 /** Copies an answer that is a small part of a large buffer. Else a caller that keeps the answer would keep the whole buffer in memory.
  * Such a part always follows a header. `buffer` is read only then, because that is slow for a small array of its own. */
 const withoutLargeBuffer = (answer: Uint8Array): Uint8Array =>
   answer.byteOffset > 0 && answer.buffer.byteLength > answer.length + BlockCopier.blockBytes
-    ? answers.copy(answer)
+    ? new Uint8Array(answer)
     : answer;
 
 /** A call that has no answer yet. It is a class instead of closures to save memory, because there may be many. */
