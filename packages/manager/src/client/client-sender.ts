@@ -30,6 +30,8 @@ export interface ClientSenderOptions {
 }
 
 const pauseMs = 25;
+/** The default `inboundCallsMax`: a node refuses more. */
+const callsMax = 4096;
 /** How long the message may take that tells a session that its caller has given up. */
 const giveUpMs = 1000;
 
@@ -43,7 +45,7 @@ export class ClientSender {
 
   constructor(options: ClientSenderOptions) {
     this.#options = options;
-    this.#places = new RequestPlaces(options.clock);
+    this.#places = new RequestPlaces(options.clock, callsMax);
   }
 
   readonly send: SendSessionRequest = (request, listener) => {

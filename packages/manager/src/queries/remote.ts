@@ -15,6 +15,8 @@ import { KnownLeader } from './known-leader.ts';
 import { Writer } from './writer.ts';
 
 const pauseMs = 25;
+/** The share of one client in the default `maxPendingQueries`. */
+const readsMax = 2048;
 
 export interface RemoteCall {
   readonly priority?: Priority | undefined;
@@ -63,7 +65,7 @@ export class RemoteQueries {
 
   constructor(options: RemoteOptions) {
     this.#options = options;
-    this.#reads = new RequestPlaces(options.clock);
+    this.#reads = new RequestPlaces(options.clock, readsMax);
     this.#leader = new KnownLeader(options.clock, (to) => options.port.leader(to));
     this.#writer = new Writer(options.clock, (deadline) => this.openWriter(null, deadline));
   }

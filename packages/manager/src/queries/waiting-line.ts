@@ -80,12 +80,11 @@ export class WaitingLine<T> {
  * the nodes do little else.
  */
 export class RequestPlaces {
-  static readonly max = 2048;
   readonly #line: WaitingLine<number>;
   #taken = 0;
 
-  constructor(clock: Clock) {
-    this.#line = new WaitingLine(clock, () => (this.#taken < RequestPlaces.max ? ++this.#taken : null));
+  constructor(clock: Clock, max: number) {
+    this.#line = new WaitingLine(clock, () => (this.#taken < max ? ++this.#taken : null));
   }
 
   /** False: the caller has to wait. */

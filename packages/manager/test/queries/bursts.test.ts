@@ -164,7 +164,7 @@ it('a client has 2,048 reads under way, and urgent ones besides', async () => {
   expect(asked.slice(2049).map(({ sql }) => sql)).toEqual(['SELECT 2048']);
 });
 
-it('a client has 2,048 calls of sessions under way, and one that is slow lets another go first', async () => {
+it('a client has 4,096 calls of sessions under way, and one that is slow lets another go first', async () => {
   const clock = new Clock();
   const asked: string[] = [];
   const sender = new ClientSender({
@@ -184,12 +184,12 @@ it('a client has 2,048 calls of sessions under way, and one that is slow lets an
     },
   });
   const calls = new SessionCalls({ clock, caller: 5, timeoutMs: 5000, idleMs: 60_000, send: sender.send });
-  for (let at = 0; at < 2048; at++) void calls.call('slow', encode(''), {});
+  for (let at = 0; at < 4096; at++) void calls.call('slow', encode(''), {});
   const late = rejection(calls.call('late', encode(''), { timeoutMs: 10 }));
   const fast = calls.call('fast', encode(''), {});
   await clock.advance(99);
   expect(await late).toMatchObject({ code: 'MANAGER_SESSION_TIMEOUT', retry: 'safe' });
-  expect(asked).toHaveLength(2048);
+  expect(asked).toHaveLength(4096);
   await clock.advance(1);
-  expect([asked[2048], await fast]).toEqual(['fast', Uint8Array.of(7)]);
+  expect([asked[4096], await fast]).toEqual(['fast', Uint8Array.of(7)]);
 });
