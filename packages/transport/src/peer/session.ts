@@ -235,7 +235,12 @@ export class PeerSession {
     this.queue.push(frame);
     if (isSmall) {
       const messagesLeft = this.#local.config.queueMessagesMax - this.frames;
-      this.#batch.open(frame, Math.min(this.#bytesLeft(), this.messageBytesMax), messagesLeft, this.peerLimits);
+      this.#batch.open(
+        frame,
+        Math.min(this.#bytesLeft(), this.messageBytesMax),
+        messagesLeft,
+        this.peerLimits,
+      );
     } else this.#batch.close();
     this.events.queued(priority);
     return frame;

@@ -84,7 +84,10 @@ export function loadRows(
     ...rowsOf('put', 'puts'),
     row(firstCase, 'first', rate),
     ...besideLibraft('slots', 'puts into slots'),
-    ...besideLibraft('complete', 'the complete baseline in place of ours'),
+    ...besideLibraft('complete', 'the complete baseline in place of ours').map((one) => ({
+      ...one,
+      standIn: 'complete baseline',
+    })),
     ...rowsOf('read', 'linearizable reads'),
   ];
 }
