@@ -18,6 +18,21 @@ async function threeNodes(options?: ConstructorParameters<typeof SmallCluster>[1
   return cluster;
 }
 
+/** The calls of a program at a node. */
+function callsOf(cluster: SmallCluster, name: string): SessionCalls {
+  const { engine } = cluster.node(name);
+  return new SessionCalls({
+    clock: cluster.clock,
+    caller: 9,
+    timeoutMs: 20_000,
+    idleMs: 1000,
+    send: (request, listener) => {
+      const call = engine.call(request, listener);
+      return () => engine.caller.cancel(call);
+    },
+  });
+}
+
 test('a request that has ended its session is answered when it is repeated, also by a node that is full', async () => {
   let runs = 0;
   const open: OpenSession = () => ({
@@ -72,17 +87,7 @@ test('answers stay as they are, and only those of one batch share a buffer', asy
   for (const id of ['other', 'third'])
     cluster.put(slotOf(id), { owner, copy, next: null, epoch: 1, since: 1 });
   await cluster.clock.advance(10);
-  const { engine } = cluster.node('a');
-  const calls = new SessionCalls({
-    clock: cluster.clock,
-    caller: 5,
-    timeoutMs: 1000,
-    idleMs: 100_000,
-    send: (request, listener) => {
-      const call = engine.call(request, listener);
-      return () => engine.caller.cancel(call);
-    },
-  });
+  const calls = callsOf(cluster, 'a');
   const answers: Promise<Uint8Array>[] = [];
   for (const ids of [['s'], ['other'], ['s'], ['other', 'third'], ['s'], ['s']]) {
     for (const id of ids) answers.push(calls.call(id, new Uint8Array(200).fill(answers.length), {}));
@@ -461,18 +466,8 @@ describe('handlers', () => {
         },
       });
       const cluster = await threeNodes({ open });
-      const { engine } = cluster.node(caller);
       const answered: unknown[] = [];
-      const calls = new SessionCalls({
-        clock: cluster.clock,
-        caller: 9,
-        timeoutMs: 20_000,
-        idleMs: 1000,
-        send: (request, listener) => {
-          const call = engine.call(request, listener);
-          return () => engine.caller.cancel(call);
-        },
-      });
+      const calls = callsOf(cluster, caller);
       const stop = new AbortController();
       for (const text of ['slow', 'never'])
         void calls.call('s', encode(text), { signal: stop.signal }).catch(({ code }) => answered.push(code));
