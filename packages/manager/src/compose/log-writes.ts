@@ -23,19 +23,18 @@ export class LogWrites {
       const ended = runtime.underWay.begin();
       const before = runtime.own.index;
       const dueMs = environment.clock.nowMs() + timeoutMs;
-      const done: Done<ProposeResult> = (outcome) => {
-        if (outcome.ok) {
-          const { value } = outcome;
-          runtime.own.written(value, before);
-          if (!this.#isApplied(value.index))
-            return resolve(
-              this.#applied(dueMs)
-                .finally(ended)
-                .then(() => value),
-            );
-          resolve(value);
-        } else reject(outcome.error);
+      const succeed = (value: ProposeResult): void => {
+        resolve(value);
         ended();
+      };
+      const done: Done<ProposeResult> = (outcome) => {
+        if (!outcome.ok) {
+          reject(outcome.error);
+          return ended();
+        }
+        runtime.own.written(outcome.value, before);
+        if (this.#isApplied(outcome.value.index)) succeed(outcome.value);
+        else void this.#appliedAfterStep(outcome.value, dueMs, succeed);
       };
       if (proposer.proposeNow(command, timeoutMs, dueMs, done)) return;
       resolve(this.#proposeAny(command, options));
@@ -82,6 +81,17 @@ export class LogWrites {
   #isApplied(index: number): boolean {
     const log = this.#node.runtime.logOf(0);
     return log === null || (log.position?.() ?? log.status()).appliedIndex >= index;
+  }
+
+  /** A follower mostly gets a result just before it applies the command, so it seldom has to ask its leader. */
+  async #appliedAfterStep(
+    value: ProposeResult,
+    dueMs: number,
+    then: (value: ProposeResult) => void,
+  ): Promise<void> {
+    await Promise.resolve();
+    if (!this.#isApplied(value.index)) await this.#applied(dueMs);
+    then(value);
   }
 
   /** Waits until this node has applied its own write: without a database, an application reads its own state machine here. */

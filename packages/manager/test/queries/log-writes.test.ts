@@ -1,0 +1,33 @@
+import type { Done } from '@cluster/core';
+import { encode, ManualClock } from '@cluster/sim/testing';
+import { expect, it } from 'vitest';
+import type { Committed } from '../../src/components.ts';
+import { LogWrites } from '../../src/compose/log-writes.ts';
+import type { RunningNode } from '../../src/compose/running-node.ts';
+import { CallsUnderWay } from '../../src/messages/calls-under-way.ts';
+import { OwnWrites } from '../../src/queries/own-writes.ts';
+import { FakeLog } from '../fakes.ts';
+
+it.each([
+  ['does not ask its leader if it applies the command right after the result', 7, 0],
+  ['asks its leader if it is behind', 6, 1],
+])('a follower that proposes %s', async (_, appliedIndex, barriers) => {
+  const log = new FakeLog();
+  const committed = { index: 7, term: 1, result: encode('done') };
+  const proposeNow = (...[, , , done]: [Uint8Array, number, number, Done<Committed>]): boolean => {
+    done({ ok: true, value: committed });
+    log.state = { ...log.state, appliedIndex };
+    return true;
+  };
+  const node = {
+    environment: {
+      clock: new ManualClock(),
+      database: null,
+      config: { queryTimeoutMs: 900, attemptTimeoutMs: 90 },
+    },
+    runtime: { isLogDecided: true, underWay: new CallsUnderWay(), own: new OwnWrites(), logOf: () => log },
+    services: () => ({ proposer: { proposeNow } }),
+  };
+  expect(await new LogWrites(node as unknown as RunningNode).propose(encode('a'), {})).toEqual(committed);
+  expect(log.barriers).toBe(barriers);
+});
