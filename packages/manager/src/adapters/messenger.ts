@@ -2,7 +2,7 @@ import type { Transport } from '@cluster/transport';
 import { engineOf, handlerError } from '@cluster/transport/internal';
 import type { MessengerComponent, SendOptions } from '../components.ts';
 import { managerError } from '../errors.ts';
-import { complete, type Done, type MetricsRegistry, toPromise, withFirstAbort } from '@cluster/core';
+import { complete, type Done, type MetricsRegistry, onAbort, toPromise, withReason } from '@cluster/core';
 import { controlTypeIds, messageTypeIds } from '../messages/messages.ts';
 import type { IsFar } from './directory.ts';
 import type { Loopback } from './loopback.ts';
@@ -39,28 +39,36 @@ export function messengerComponent(
     if (type === 'down') for (const lost of onLost.get(peer) ?? []) lost();
   });
 
+  /** It makes no signal of its own, because that would cost several times as much as the request. */
   const requestOrLose = async (
     to: string,
     typeId: number,
     bytes: Uint8Array,
     options: SendOptions = {},
   ): Promise<Uint8Array> => {
-    const controller = new AbortController();
-    const lost = (): void => controller.abort();
+    const { signal } = options;
+    if (signal?.aborted === true) return transport.request(to, typeId, bytes, options);
+    const engine = engineOf(transport);
+    let call: ReturnType<typeof engine.call> = null;
+    let isLost = false as boolean;
+    const cancel = (): void => void (call && engine.cancel(call));
+    const lost = (): void => {
+      isLost = true;
+      cancel();
+    };
     let waiting = onLost.get(to);
     if (waiting === undefined) onLost.set(to, (waiting = new Set()));
     waiting.add(lost);
-    const { signal } = options;
+    const stopWaiting = onAbort(signal, cancel);
     try {
-      return await withFirstAbort([signal, controller.signal], (first) =>
-        transport.request(to, typeId, bytes, { ...options, signal: first }),
-      );
+      return await toPromise((done) => (call = engine.call(to, typeId, bytes, options, done)));
     } catch (error) {
-      if (!controller.signal.aborted || signal?.aborted === true) throw error;
+      if (!isLost || signal?.aborted) throw withReason(error as Error, signal);
       throw managerError('MANAGER_PEER_LOST', `The connection to ${to} was lost before its answer came.`, {
         cause: error,
       });
     } finally {
+      stopWaiting();
       waiting.delete(lost);
       if (waiting.size === 0) onLost.delete(to);
     }

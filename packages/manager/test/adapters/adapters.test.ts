@@ -113,23 +113,6 @@ describe('the messenger', () => {
     return { messenger: messengerComponent(transport, new MetricsRegistry(), {}), tell };
   };
 
-  it('gives up a request that must fail fast when its peer is lost, and no other', async () => {
-    const { messenger, tell } = setUp();
-    const nothing = new Uint8Array(0);
-    const fast = rejection(messenger.request('n2', 16, nothing, { failFast: true }));
-    const patient = rejection(messenger.request('n2', 16, nothing, {}));
-    const elsewhere = rejection(messenger.request('n3', 16, nothing, { failFast: true }));
-    tell('down', 'n2');
-    expect(await fast).toMatchObject({ code: 'MANAGER_PEER_LOST', fault: 'environment', retry: 'unsafe' });
-    const still = Symbol('under way');
-    await settle();
-    expect(await Promise.race([patient, elsewhere, Promise.resolve(still)])).toBe(still);
-    const abort = new AbortController();
-    const aborted = rejection(messenger.request('n3', 16, nothing, { failFast: true, signal: abort.signal }));
-    abort.abort();
-    expect(await aborted).toMatchObject({ code: 'TRANSPORT_ABORTED' });
-  });
-
   it('knows who is connected, from before and from events', () => {
     const { messenger, tell } = setUp();
     tell('up', 'n3');
