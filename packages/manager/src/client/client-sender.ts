@@ -49,12 +49,8 @@ export class ClientSender {
   }
 
   readonly send: SendSessionRequest = (request, listener) => {
-    const stop = new AbortController();
-    void this.#send(request, listener, stop.signal);
-    return () => {
-      stop.abort();
-      this.#giveUp(request);
-    };
+    void this.#send(request, listener);
+    return () => this.#giveUp(request);
   };
 
   /** Tells the session that the caller has given up, so that its handler may end early. If the message is lost, the handler goes on. */
@@ -78,7 +74,9 @@ export class ClientSender {
       .catch(() => undefined);
   }
 
-  async #send(request: SessionRequest, listener: CallListener, signal: AbortSignal): Promise<void> {
+  async #send(request: SessionRequest, listener: CallListener): Promise<void> {
+    const { signal } = listener;
+    const isGivenUp = (): boolean => signal?.aborted === true;
     const { clock, attemptTimeoutMs, messenger, targets } = this.#options;
     const slot = slotOf(request.sessionId);
     const dueMs = clock.nowMs() + request.timeoutMs;
@@ -91,9 +89,9 @@ export class ClientSender {
     for (let attempt = 1; ; attempt++) {
       const hasPlace = places?.takeNow() !== false || (await this.#awaitPlace(dueMs, signal));
       const leftMs = dueMs - clock.nowMs();
-      if (!hasPlace || signal.aborted || leftMs <= 0) {
+      if (!hasPlace || isGivenUp() || leftMs <= 0) {
         if (hasPlace) places?.giveBack();
-        return signal.aborted ? undefined : listener.onError(timedOut(request, isRepeated, last));
+        return isGivenUp() ? undefined : listener.onError(timedOut(request, isRepeated, last));
       }
       const nodes = targets();
       const at = this.#preferred;
@@ -114,7 +112,7 @@ export class ClientSender {
             failFast: true,
           }),
         );
-        if (signal.aborted) return;
+        if (isGivenUp()) return;
         const { kind } = answer;
         const hasLostNothing =
           kind === answerKinds.lost && answer.body.length === 0 && !isRepeated && !listener.hasKnown();
@@ -125,7 +123,7 @@ export class ClientSender {
         if (hasLearned) epoch = answer.epoch;
         else await this.#pause();
       } catch (error) {
-        if (signal.aborted) return;
+        if (isGivenUp()) return;
         last = asClusterError(error);
         if (last.code === 'TRANSPORT_CLOSED') return listener.onError(stoppedMeanwhile(last, isRepeated));
         // The request itself is wrong, for example too large, so every node would refuse it.
@@ -141,7 +139,7 @@ export class ClientSender {
   }
 
   /** False: the time is up, or the caller has gone. */
-  #awaitPlace(dueMs: number, signal: AbortSignal): Promise<boolean> {
+  #awaitPlace(dueMs: number, signal: AbortSignal | undefined): Promise<boolean> {
     const { clock } = this.#options;
     return this.#places.wait(new Deadline(clock, dueMs - clock.nowMs(), signal), 'MANAGER_OVERLOADED').then(
       () => true,

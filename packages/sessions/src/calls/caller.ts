@@ -39,6 +39,8 @@ export interface CallerOptions {
 
 /** Is told how a request ended: with an answer of the owner, or with an error if there was no answer. */
 export interface CallListener {
+  /** Aborts when the caller gives up. Absent: it never does. */
+  readonly signal?: AbortSignal | undefined;
   /** Whether the caller has ever had an answer from this session. If not, the loss of the state does not concern it. */
   hasKnown(): boolean;
   /**

@@ -110,6 +110,7 @@ export class EventStreams {
       };
       let stopWaiting = (): void => undefined;
       const cancel = this.#options.send(request, {
+        signal,
         hasKnown: () => false,
         onAnswer: (kind, _epoch, body) => {
           stopWaiting();

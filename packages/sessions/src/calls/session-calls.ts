@@ -102,7 +102,7 @@ export class SessionCalls {
       extras,
     };
     return new Promise((resolve, reject) => {
-      const pending = new PendingCall(this.#numbers, request, resolve, reject, beginCall?.());
+      const pending = new PendingCall(this.#numbers, request, signal, resolve, reject, beginCall?.());
       const cancel = send(request, pending, nowMs);
       if (signal !== undefined) pending.endWith(signal, cancel);
     });
@@ -118,6 +118,7 @@ const withoutLargeBuffer = (answer: Uint8Array): Uint8Array =>
 
 /** A call that has no answer yet. It is a class instead of closures to save memory, because there may be many. */
 class PendingCall implements CallListener {
+  readonly signal: AbortSignal | undefined;
   readonly #numbers: CallNumbers;
   readonly #request: SessionRequest;
   readonly #resolve: (answer: Uint8Array) => void;
@@ -129,12 +130,14 @@ class PendingCall implements CallListener {
   constructor(
     numbers: CallNumbers,
     request: SessionRequest,
+    signal: AbortSignal | undefined,
     resolve: (answer: Uint8Array) => void,
     reject: (error: ClusterError) => void,
     ended: (() => void) | undefined,
   ) {
     this.#numbers = numbers;
     this.#request = request;
+    this.signal = signal;
     this.#resolve = resolve;
     this.#reject = reject;
     this.#ended = ended;
