@@ -47,14 +47,20 @@ describe('the first of several signals', () => {
       return signal.reason as unknown;
     });
     expect(await reason).toBe('the second');
-    expect(await withFirstAbort([one.signal], async ({ aborted }) => aborted)).toBe(true);
+    expect(await withFirstAbort([one.signal, two.signal], async ({ aborted }) => aborted)).toBe(true);
+  });
+
+  it('is the signal itself if there is only one', async () => {
+    const { signal } = new AbortController();
+    expect(await withFirstAbort([undefined, signal], async (given) => given)).toBe(signal);
   });
 
   it('leaves nothing in them when the work is over, whether it succeeds or fails', async () => {
     const { signal } = new AbortController();
-    await withFirstAbort([signal], async () => expect(listeners(signal)).toBe(1));
+    const both = [signal, new AbortController().signal];
+    await withFirstAbort(both, async () => expect(listeners(signal)).toBe(1));
     expect(listeners(signal)).toBe(0);
-    const failing = withFirstAbort([signal], () => Promise.reject(new Error('no')));
+    const failing = withFirstAbort(both, () => Promise.reject(new Error('no')));
     await expect(failing).rejects.toThrow('no');
     expect(listeners(signal)).toBe(0);
   });

@@ -21,7 +21,7 @@ import type { Priority } from '../types.ts';
 import type { MessageCodec } from './codec.ts';
 import { CallsUnderWay } from './calls-under-way.ts';
 import { fanOut } from './fan-out.ts';
-import { unlessSilent } from './silence.ts';
+import { Silence } from './silence.ts';
 import {
   clientKinds,
   type ClusterMessage,
@@ -42,7 +42,7 @@ export type MessageHandler<K extends MessageKind> = (
 /** Options for sending a message. */
 export interface SendMessageOptions extends CallOptions {
   /** Default `Normal`. */
-  readonly priority?: Priority;
+  readonly priority?: Priority | undefined;
   /** `handled`: resolves when the remote handler has completed (default). `received`: on arrival, which promises no more. */
   readonly ack?: 'handled' | 'received';
   /** Rejects as soon as the connection is lost, instead of waiting for it to come back. Default false. */
@@ -117,6 +117,7 @@ export class Dispatcher {
   readonly #handlers = new Map<MessageKind, AnyHandler>();
   readonly #builtIn = new Map<MessageKind, AnyHandler>();
   #messenger: MessengerComponent | null = null;
+  #silence: Silence | null = null;
   #beginCall: PathsComponent['beginCall'];
   readonly #underWay: CallsUnderWay;
   readonly #serve: Serve;
@@ -159,6 +160,7 @@ export class Dispatcher {
    */
   bind(messenger: MessengerComponent, beginCall?: PathsComponent['beginCall']): void {
     this.#messenger = messenger;
+    this.#silence = new Silence(this.#clock, messenger);
     this.#beginCall = beginCall;
     for (const kind of messageKinds) {
       if (kind === 'Custom' && messenger.direct !== undefined) {
@@ -230,15 +232,15 @@ export class Dispatcher {
     message: ClusterMessageInput,
     options: SendMessageOptions,
   ): Promise<BroadcastOutcome> {
-    const messenger = this.#messenger;
-    if (messenger === null) throw managerError('MANAGER_NOT_RUNNING', 'There is no transport.');
+    const [messenger, silence] = [this.#messenger, this.#silence];
+    if (messenger === null || silence === null)
+      throw managerError('MANAGER_NOT_RUNNING', 'There is no transport.');
     const bytes = this.#codec.encode(message);
     const send = async (nodeId: string, timeoutMs: number): Promise<BroadcastResult> => {
       try {
-        const peer = { clock: this.#clock, messenger, nodeId, signal: options.signal };
         const typeId = messageTypeIds[message.kind];
-        const answer = await unlessSilent(peer, (signal) =>
-          sendBytes(messenger, nodeId, typeId, bytes, { ...options, signal, timeoutMs }),
+        const answer = await silence.unlessSilent(nodeId, options.signal, (signal) =>
+          sendBytes(messenger, nodeId, typeId, bytes, Object.assign({}, options, { signal, timeoutMs })),
         );
         return { nodeId, status: 'delivered', answer: this.decodeAnswer(answer) };
       } catch (error) {

@@ -1,4 +1,5 @@
-import { failure, ManualClock } from '@cluster/sim/testing';
+import { onAbort } from '@cluster/core';
+import { failure, ManualClock, settle } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
 import type { MessengerComponent, PeerContext } from '../../src/components.ts';
 import { MessageCodec } from '../../src/messages/codec.ts';
@@ -65,4 +66,40 @@ it('a broadcast waits for a slow node until the time is up, and for a frozen one
   await clock.advance(5000);
   expect(ended).toEqual(['2000 frozen failed,well delivered', '4000 slow delivered,well delivered']);
   expect((await frozen).failed).toMatchObject([{ nodeId: 'frozen', error: { code: 'MANAGER_PEER_LOST' } }]);
+});
+
+it('broadcasts that begin together share the pings of a frozen node, and a later one has its own two seconds', async () => {
+  const clock = new ManualClock();
+  const dispatcher = new Dispatcher(new MessageCodec(), clock, () => expect.unreachable());
+  const messenger = new FakeMessenger();
+  const request: MessengerComponent['request'] = (_to, _typeId, _bytes, { signal }) =>
+    new Promise((_, reject) => onAbort(signal, () => reject(failure('TRANSPORT_ABORTED', 'unsafe'))));
+  const pingedMs: number[] = [];
+  messenger.pingPlan = () => {
+    pingedMs.push(clock.nowMs());
+    return new Promise((_, reject) =>
+      clock.setTimer(1000, () => reject(failure('TRANSPORT_TIMEOUT', 'unsafe'))),
+    );
+  };
+  dispatcher.bind(Object.assign(messenger, { request }));
+  const ended = new Map<string, number>();
+  const broadcast = async (options = {}): Promise<void> => {
+    const { failed } = await dispatcher.broadcast(['frozen'], [], { kind: 'Custom', topic: 'x' }, options);
+    const end = `${clock.nowMs()} ${failed[0]?.error.code}`;
+    ended.set(end, (ended.get(end) ?? 0) + 1);
+  };
+  const first = new AbortController();
+  void broadcast({ signal: first.signal });
+  for (let count = 0; count < 1000; count++) void broadcast();
+  await clock.advance(700);
+  first.abort();
+  void broadcast();
+  await settle();
+  await clock.advance(5000);
+  expect(pingedMs).toEqual([1000, 1700]);
+  expect([...ended]).toEqual([
+    ['700 TRANSPORT_ABORTED', 1],
+    ['2000 MANAGER_PEER_LOST', 1000],
+    ['2700 MANAGER_PEER_LOST', 1],
+  ]);
 });
