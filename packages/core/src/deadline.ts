@@ -24,21 +24,31 @@ export class Deadline<Code extends string> {
   readonly #clock: Clock;
   /** When the time is up, by the clock. */
   readonly dueMs: number;
-  readonly signal: AbortSignal | undefined;
+  #signal: AbortSignal | (() => AbortSignal) | undefined;
   readonly #details: ErrorDetails;
 
+  /** @param signal a function is for a signal that is costly to make. It is called when the call first has to wait, and until then nothing has aborted. */
   constructor(
     fail: ErrorMaker<Code>,
     clock: Clock,
     timeoutMs: number,
-    signal: AbortSignal | undefined,
+    signal: AbortSignal | (() => AbortSignal) | undefined,
     details: ErrorDetails = {},
   ) {
     this.#fail = fail;
     this.#clock = clock;
     this.dueMs = clock.nowMs() + timeoutMs;
-    this.signal = signal;
+    this.#signal = signal;
     this.#details = details;
+  }
+
+  get signal(): AbortSignal | undefined {
+    if (typeof this.#signal === 'function') this.#signal = this.#signal();
+    return this.#signal;
+  }
+
+  get #isOver(): boolean {
+    return (typeof this.#signal !== 'function' && this.#signal?.aborted === true) || this.leftMs <= 0;
   }
 
   get leftMs(): number {
@@ -59,12 +69,12 @@ export class Deadline<Code extends string> {
 
   /** The same deadline with further details for its errors. */
   with(details: ErrorDetails): Deadline<Code> {
-    return new Deadline(this.#fail, this.#clock, this.dueMs - this.#clock.nowMs(), this.signal, details);
+    return new Deadline(this.#fail, this.#clock, this.dueMs - this.#clock.nowMs(), this.#signal, details);
   }
 
   /** @throws ClusterError `MANAGER_ABORTED`, or `code` when the time is up. */
   check(code: Code, cause?: unknown): void {
-    if (this.signal?.aborted === true || this.leftMs <= 0) throw this.error(code, cause);
+    if (this.#isOver) throw this.error(code, cause);
   }
 
   /** The error of a call that has ended: `MANAGER_ABORTED`, or else `code`. */
@@ -78,7 +88,7 @@ export class Deadline<Code extends string> {
 
   /** As `check`, for a call that has not begun. */
   checkFirst(code: Code): void {
-    if (this.signal?.aborted === true || this.leftMs <= 0) throw this.with(notBegun).error(code);
+    if (this.#isOver) throw this.with(notBegun).error(code);
   }
 
   /** Resolves after the pause, at the deadline, on abort, or when `subscribe`'s listener is called, whichever is first. */

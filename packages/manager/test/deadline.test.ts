@@ -45,3 +45,16 @@ test('a call without time says that nothing has happened, and one that had time 
     message: 'The time for the call is up. The last attempt said: no leader',
   });
 });
+
+test('a signal that is costly to make is asked for when the call first waits, and counts from then on', async () => {
+  let made = 0;
+  const first = new Deadline(new ManualClock(), 1000, () => (made++, AbortSignal.abort()));
+  const deadline = first.ofRead();
+  deadline.check('MANAGER_QUERY_TIMEOUT');
+  expect(made).toBe(0);
+  await deadline.sleep(500);
+  expect(() => deadline.check('MANAGER_QUERY_TIMEOUT')).toThrow(
+    expect.objectContaining({ code: 'MANAGER_ABORTED' }),
+  );
+  expect(made).toBe(1);
+});

@@ -219,14 +219,13 @@ function remotePort(parts: ClusterClientParts): RemotePort {
   const codec = new MessageCodec();
   return {
     targets: () => parts.nodes,
-    query: async (to, { params, ...query }, call) => {
-      const timeoutMs = Math.max(1, Math.ceil(call.timeoutMs));
-      const bytes = codec.encode({ ...query, kind: 'Query', params: [...params], timeoutMs });
-      const answer = await messenger.request(to, messageTypeIds.Query, bytes, { ...call, failFast: true });
+    query: async (to, message, call) => {
+      const bytes = codec.pack(message);
+      const answer = await messenger.request(to, messageTypeIds.Query, bytes, { failFast: true, ...call });
       if (answer[0] !== messageTypeIds.QueryResult) {
         throw managerError('MANAGER_MESSAGE_REFUSED', `${to} answered a query with something else.`);
       }
-      return codec.decode('QueryResult', answer.subarray(1));
+      return codec.decode('QueryResult', answer, 1);
     },
     openWriter: async (to, _owner, call) =>
       decodeWriterAnswer(

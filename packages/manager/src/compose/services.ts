@@ -134,16 +134,7 @@ export class Services {
       attemptTimeoutMs: config.attemptTimeoutMs,
       port: {
         targets: () => this.replicas().filter((id) => messenger.isConnected(id)),
-        query: (to, message, { priority, signal, timeoutMs }) =>
-          send(
-            to,
-            { ...message, kind: 'Query', params: [...message.params], timeoutMs },
-            {
-              timeoutMs,
-              ...(priority === undefined ? {} : { priority }),
-              ...(signal === undefined ? {} : { signal }),
-            },
-          ),
+        query: send,
         openWriter: async (to, owner, call) =>
           decodeWriterAnswer(
             await messenger.request(to, controlTypeIds.openSession, encodeWriterRequest(owner), call),
@@ -339,7 +330,7 @@ export class Services {
     message: ClusterMessageInput,
     options: Parameters<QueryServiceOptions['send']>[2],
   ): Promise<MessageOf<'QueryResult'>> {
-    const answer = await this.#dispatcher.send(to, message, { ...options, failFast: true });
+    const answer = await this.#dispatcher.send(to, message, { failFast: true, ...options });
     if (answer?.kind === 'QueryResult') return answer;
     throw managerError(
       'MANAGER_MESSAGE_REFUSED',

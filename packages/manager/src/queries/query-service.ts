@@ -22,7 +22,7 @@ import { AppliedWatch } from './applied-watch.ts';
 import type { OwnWrites, ReadNeeds } from './own-writes.ts';
 import type { Proposer } from './proposer.ts';
 import { RecentMaximum } from './recent-maximum.ts';
-import type { RemoteQueries } from './remote.ts';
+import { queryMessage, type RemotePort, type RemoteQueries } from './remote.ts';
 import { ReplicaChoice, type RouteRequest } from './replica-choice.ts';
 import { WriteLine } from './write-line.ts';
 
@@ -82,11 +82,7 @@ export interface QueryServiceOptions {
   readonly released?: (deadline: Deadline) => Promise<void>;
   /** Waits for the outcome of the transaction that is being decided, so that others see it. Undefined: there is none. */
   readonly decided?: (deadline: Deadline) => Promise<void> | undefined;
-  readonly send: (
-    to: string,
-    message: ClusterMessageInput,
-    options: { readonly priority?: Priority; readonly signal?: AbortSignal; readonly timeoutMs: number },
-  ) => Promise<MessageOf<'QueryResult'>>;
+  readonly send: RemotePort['query'];
 }
 
 interface ReadRequest extends ReadNeeds, Pick<RouteRequest, 'sessionId' | 'ownerId' | 'key'> {
@@ -105,6 +101,8 @@ interface Origin extends Pick<RouteRequest, 'ownerId'> {
   readonly isRouted?: boolean | undefined;
   /** The writes of the caller, which a read sees by default; absent: the caller checks that itself. */
   readonly own?: OwnWrites;
+  /** Of a query from the network. It takes the place of the timeout and the signal of the options. */
+  readonly deadline?: Deadline;
 }
 
 interface LocalRead extends Pick<ReadRequest, 'sql' | 'params' | 'consistency' | 'minIndex' | 'caller'> {
@@ -189,7 +187,8 @@ export class QueryService {
     const { key, priority, sessionId } = options;
     const { own, ownerId, actor: caller = this.#self } = origin;
     const { sql, params } = withNumbers(text, options.params, 'query(options.params)');
-    const deadline = new Deadline(clock, options.timeoutMs ?? queryTimeoutMs, options.signal);
+    const deadline =
+      origin.deadline ?? new Deadline(clock, options.timeoutMs ?? queryTimeoutMs, options.signal);
     const startMs = clock.nowMs();
     try {
       const { readOnly } = this.#database().classify(sql, params);
@@ -224,7 +223,7 @@ export class QueryService {
   async serve(message: MessageOf<'Query'>, context: PeerContext): Promise<ClusterMessageInput> {
     const { clock, nodeId, load } = this.#options;
     try {
-      const deadline = new Deadline(clock, message.timeoutMs, context.signal);
+      const deadline = new Deadline(clock, message.timeoutMs, () => context.signal);
       const sender = identityOf(context.role, context.from);
       const actor = context.role === 'node' ? (message.actor ?? sender) : sender;
       const execute = (): Promise<QueryResult> =>
@@ -235,11 +234,14 @@ export class QueryService {
       // Other nodes choose replicas by their applied index.
       const appliedIndex = context.role === 'node' ? this.#appliedIndex() : null;
       return {
-        ...result,
-        index: result.index ?? appliedIndex,
+        kind: 'QueryResult',
         columns: [...result.columns],
         rows: result.rows.map((row) => [...row]),
-        kind: 'QueryResult',
+        rowsAffected: result.rowsAffected,
+        lastInsertRowid: result.lastInsertRowid,
+        nodeId: result.nodeId,
+        index: result.index ?? appliedIndex,
+        failure: null,
         load: load.report(),
       };
     } catch (error) {
@@ -305,18 +307,16 @@ export class QueryService {
       params,
       consistency,
       minIndex,
-      timeoutMs: Math.max(1, deadline.leftMs),
-      signal: deadline.signal,
       ...(session === null ? {} : { session }),
       ...(key === null ? {} : { key }),
     };
-    return this.#query(sql, options, { actor });
+    return this.#query(sql, options, { actor, deadline });
   }
 
   async #executeHere(message: MessageOf<'Query'>, actor: string, deadline: Deadline): Promise<QueryResult> {
     const { sql, params, session } = message;
     if (this.#database().classify(sql, params).readOnly)
-      return this.#readHere({ ...message, caller: actor }, deadline.ofRead());
+      return this.#readHere({ caller: actor, ...message }, deadline.ofRead());
     if (session === null) throw managerError('MANAGER_SESSION_REQUIRED', 'A write came without a session.');
     if (this.#options.proposer === null)
       throw managerError('MANAGER_NOT_VOTER', 'A write was sent to this node, which takes part in no log.');
@@ -423,7 +423,7 @@ export class QueryService {
     let isRefused = false;
     for (;;) {
       deadline.check('MANAGER_QUERY_TIMEOUT', last);
-      const route = this.pick({ ...request, readOnly: true, exclude: failed });
+      const route = this.pick({ readOnly: true, exclude: failed, ...request });
       if (route === null) {
         if (isRefused) {
           // All replicas are behind, e.g. because all have just started. That passes.
@@ -501,25 +501,9 @@ export class QueryService {
       }
       const { sql, params, consistency, minIndex, key, priority, caller } = request;
       const timeoutMs = Math.max(1, Math.ceil(Math.min(attemptTimeoutMs, deadline.leftMs)));
-      const message = {
-        sql,
-        params: [...params],
-        consistency,
-        minIndex,
-        key: key ?? null,
-        routed: true,
-        timeoutMs,
-        actor: caller,
-      };
-      const answer = await this.#options.send(
-        route.nodeId,
-        { kind: 'Query', ...message },
-        {
-          timeoutMs,
-          ...(priority === undefined ? {} : { priority }),
-          ...(deadline.signal === undefined ? {} : { signal: deadline.signal }),
-        },
-      );
+      const query = { sql, params, consistency, minIndex, key: key ?? null, routed: true, actor: caller };
+      const call = { priority, signal: deadline.signal, timeoutMs };
+      const answer = await this.#options.send(route.nodeId, queryMessage(query, null, timeoutMs), call);
       const { failure, load, columns, rows, rowsAffected, lastInsertRowid, index } = answer;
       // A bad statement does not count against the node. Nor does a replica that is behind, which says nothing about its speed.
       if (failure?.code !== 'MANAGER_REPLICA_BEHIND')

@@ -27,7 +27,7 @@ export interface RemoteCall {
 export interface RemotePort {
   /** Nodes to ask. */
   targets(): readonly string[];
-  query(to: string, message: QueryToSend, call: RemoteCall): Promise<MessageOf<'QueryResult'>>;
+  query(to: string, message: MessageOf<'Query'>, call: RemoteCall): Promise<MessageOf<'QueryResult'>>;
   /** @param owner identity for which it is opened; null = this process itself. */
   openWriter(to: string, owner: string | null, call: RemoteCall): Promise<number>;
   /** The leader of the log, as this node knows it; null: it knows none. */
@@ -38,13 +38,30 @@ export interface QueryToSend {
   readonly sql: string;
   readonly params: readonly SqlValue[];
   readonly consistency: 'stale' | 'linearizable';
-  readonly session: SessionMark | null;
   /** The identity for which this process asks; null = itself. */
   readonly actor: string | null;
   readonly key: string | null;
   readonly minIndex: number;
   readonly routed: boolean;
 }
+
+/** The codec is fastest with all fields, in this order. */
+export const queryMessage = (
+  { sql, params, consistency, minIndex, actor, key, routed }: QueryToSend,
+  session: SessionMark | null,
+  timeoutMs: number,
+): MessageOf<'Query'> => ({
+  kind: 'Query',
+  sql,
+  params: [...params],
+  consistency,
+  minIndex,
+  session,
+  actor,
+  key,
+  routed,
+  timeoutMs,
+});
 
 export interface RemoteOptions {
   readonly clock: Clock;
@@ -72,7 +89,7 @@ export class RemoteQueries {
 
   /** @returns null when the statement is a write, or may be one; then nothing has happened. */
   async read(
-    query: Omit<QueryToSend, 'session'>,
+    query: QueryToSend,
     priority: Priority | undefined,
     deadline: Deadline,
   ): Promise<QueryResult | null> {
@@ -82,7 +99,7 @@ export class RemoteQueries {
     if (places?.takeNow() === false) await places.wait(ofRead, 'MANAGER_QUERY_TIMEOUT');
     try {
       // Nodes refuse a write without a mark.
-      return await this.#askAs({ ...query, session: null }, priority, ofRead);
+      return await this.#askAs(query, null, priority, ofRead);
     } catch (error) {
       if (!ClusterError.is(error) || error.code !== 'MANAGER_SESSION_REQUIRED') throw error;
       return null;
@@ -93,13 +110,13 @@ export class RemoteQueries {
 
   /** Executes any statement, exactly once. @param session default: the next mark of this process' own writer. */
   async write(
-    query: Omit<QueryToSend, 'session'>,
+    query: QueryToSend,
     session: SessionMark | undefined,
     priority: Priority | undefined,
     deadline: Deadline,
   ): Promise<QueryResult> {
-    if (session !== undefined) return this.#askAs({ ...query, session }, priority, deadline);
-    return this.#writer.use(deadline, (mark) => this.#askAs({ ...query, session: mark }, priority, deadline));
+    if (session !== undefined) return this.#askAs(query, session, priority, deadline);
+    return this.#writer.use(deadline, (mark) => this.#askAs(query, mark, priority, deadline));
   }
 
   /** Runs the work with the next mark of this process' own writer. */
@@ -114,14 +131,15 @@ export class RemoteQueries {
   }
 
   async #askAs(
-    message: QueryToSend,
+    query: QueryToSend,
+    session: SessionMark | null,
     priority: Priority | undefined,
     deadline: Deadline,
   ): Promise<QueryResult> {
     // A statement that is to run at the node that is asked is not taken to the leader.
-    const seeksLeader = message.session !== null && !message.routed;
+    const seeksLeader = session !== null && !query.routed;
     const answer = await this.#failover(deadline, seeksLeader, async (to, timeoutMs, attempt) => {
-      const result = await this.#options.port.query(to, message, {
+      const result = await this.#options.port.query(to, queryMessage(query, session, timeoutMs), {
         priority,
         signal: deadline.signal,
         timeoutMs,

@@ -82,7 +82,7 @@ export class ReplicaPositions {
     // It is unknown when indexes before the first mark appeared.
     const keepsUp =
       missing === this.#marks.length || (missing > 0 && this.#knownForMs(missing, nowMs) < keepsUpMs);
-    this.#positions.set(id, { ...position, keepsUp });
+    this.#positions.set(id, { keepsUp, ...position });
     this.reached(position.appliedIndex, nowMs);
   }
 

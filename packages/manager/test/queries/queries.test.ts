@@ -18,7 +18,7 @@ import {
 import { OwnWrites } from '../../src/queries/own-writes.ts';
 import { Proposer } from '../../src/queries/proposer.ts';
 import { QueryService } from '../../src/queries/query-service.ts';
-import { type QueryToSend, RemoteQueries } from '../../src/queries/remote.ts';
+import { RemoteQueries } from '../../src/queries/remote.ts';
 import { FakeBalancer, FakeDatabase, FakeLog } from '../fakes.ts';
 
 const context: PeerContext = { from: 'n2', role: 'node', signal: new AbortController().signal };
@@ -41,7 +41,7 @@ function setUp(
   const state = { fresh: true };
   const sent: { readonly to: string; readonly message: ClusterMessageInput }[] = [];
   const metrics = new ManagerMetrics(new MetricsRegistry());
-  const asked: { readonly to: string; readonly message: QueryToSend }[] = [];
+  const asked: { readonly to: string; readonly message: MessageOf<'Query'> }[] = [];
   const remote = new RemoteQueries({
     clock,
     attemptTimeoutMs: 1000,
@@ -553,7 +553,7 @@ describe('the query service', () => {
 
 describe('queries asked of other nodes', () => {
   const remoteWith = (
-    answer: (to: string, message: QueryToSend, attempt: number) => Promise<MessageOf<'QueryResult'>>,
+    answer: (to: string, message: MessageOf<'Query'>, attempt: number) => Promise<MessageOf<'QueryResult'>>,
     leader: string | null = null,
   ) => {
     const clock = new ManualClock();
