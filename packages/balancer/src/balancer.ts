@@ -93,12 +93,14 @@ function checkText(name: string, value: string | undefined): void {
 }
 
 /** Without what is absent, and with lists of its own: a recorded input must not change with those of the caller. */
-const recorded = (restrictions: Restrictions): Restrictions =>
-  Object.fromEntries(
-    Object.entries(restrictions).flatMap(([name, value]) =>
-      value === undefined ? [] : [[name, Array.isArray(value) ? [...value] : value]],
-    ),
-  );
+function recorded(restrictions: Restrictions): Restrictions {
+  const input: Record<string, unknown> = {};
+  for (const name in restrictions) {
+    const value = restrictions[name as keyof Restrictions];
+    if (value !== undefined) input[name] = Array.isArray(value) ? [...value] : value;
+  }
+  return input;
+}
 
 /** The nodes that the caller prefers and that hold the data; if there are none, all that the caller prefers. */
 function preferredOf(

@@ -85,8 +85,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #expectedMs = 0;
   /** Places of the endpoints whose figures have changed since the last view; null while nobody looks. */
   #changed: Set<number> | null = null;
-  /** The last pick that was chosen by costs, for the view. */
-  #picked: Explanation | null = null;
+  /** The last pick that was chosen by costs, as the view tells it. */
+  #picked: string | null = null;
 
   constructor(config: BalancerConfig, seed: number) {
     this.#config = config;
@@ -130,7 +130,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     for (const place of this.#changed ?? []) view[`endpoint ${this.#table.nameOf(place)}`] = null;
     this.#changed = new Set();
     for (const key in view) view[key] = this.#describe(key.slice('endpoint '.length));
-    return { strategy: this.#strategy, pick: this.#picked && explanationLine(this.#picked), ...view };
+    return { strategy: this.#strategy, pick: this.#picked, ...view };
   }
 
   #describe(nodeId: string): string | null {
@@ -388,7 +388,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     if (this.#changed !== null) {
       const nodeId = this.#table.nameOf(place);
       const by = this.#trial.mode === 'on' ? 'learned' : 'adaptive';
-      this.#picked = { nodeId, by, nodes: [{ nodeId, ...this.#costs.termsOf(chosen) }] };
+      this.#picked = explanationLine({ nodeId, by, nodes: [{ nodeId, ...this.#costs.termsOf(chosen) }] });
     }
     adaptive.chosen?.(this.#table, place, among, this.#view);
     return place;
