@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { silentLogger } from '@cluster/core';
 import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
 import { ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { sqlite } from '../src/node/database.ts';
 
 const clusterName = 'rights';
@@ -63,6 +63,19 @@ it('a client does what it may, and is told at once which right is missing', asyn
     break;
   }
   await expect(stranger.query('SELECT 1', options)).rejects.toMatchObject(missing('neither its name'));
+});
+
+it('short queries and calls of sessions make no signal, which would cost more than the rest', async () => {
+  const shop = await connect('shop');
+  await shop.sessions.call('often', Uint8Array.of(1));
+  const signals = vi.spyOn(AbortController.prototype, 'signal', 'get');
+  onTestFinished(() => signals.mockRestore());
+  for (let count = 0; count < 200; count++) {
+    expect((await shop.query('SELECT ?', { params: [count] })).rows).toEqual([[count]]);
+    await shop.sessions.call('often', Uint8Array.of(1));
+  }
+  // The node has work of its own meanwhile.
+  expect(new Set(signals.mock.contexts).size).toBeLessThan(100);
 });
 
 it('an own handler of queries acts for the client that asked', async () => {

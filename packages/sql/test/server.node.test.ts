@@ -226,3 +226,13 @@ it('listens for other machines only with a certificate and a token', async () =>
   expect(status).toBe(200);
   await secure.close();
 });
+
+it('tells the types of the columns as they are now, also when a table was made anew', async () => {
+  const typeAs = async (type: string): Promise<unknown> => {
+    await manager.query(`DROP TABLE IF EXISTS kinds; CREATE TABLE kinds (id INTEGER PRIMARY KEY, v ${type})`);
+    const { results } = await pipeline([execute('SELECT v FROM kinds WHERE id = 1')]);
+    return results[0]?.response;
+  };
+  for (const decltype of ['TEXT', 'DATETIME'])
+    expect(await typeAs(decltype)).toMatchObject({ result: { cols: [{ name: 'v', decltype }] } });
+});

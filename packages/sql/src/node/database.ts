@@ -248,7 +248,8 @@ export class SqliteDatabase implements Database {
 
   /** The columns that a statement returns, with their declared types; none for a statement that does not compile here. */
   async columnsOf(sql: string): Promise<readonly SqlColumn[]> {
-    return this.#read((thread, done) => thread.call('columnsOf', [sql], done));
+    const { reading } = await this.#ready();
+    return reading.columnsOf(sql);
   }
 
   load(): { readonly queueDepth: number; readonly utilization: number; readonly stuckMs: number } {

@@ -7,7 +7,7 @@
 import { type Done, onAbort, StatementTimes, toPromise } from '@cluster/core';
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { accepted } from '../errors.ts';
-import type { SqlResult } from '../results.ts';
+import type { SqlColumn, SqlResult } from '../results.ts';
 import type { ReaderCalls } from './messages.ts';
 import { type Place, Places } from './places.ts';
 import { Readers, type ReaderThread } from './readers.ts';
@@ -58,6 +58,10 @@ export class Reading {
   /** Runs a query in this thread, in this turn of the event loop or in the next one. Null: it has to wait for a thread, with `query`. */
   queryNow(query: Statement, resultBytesMax: number): ShortResult | Promise<ShortResult> {
     return this.#short.read(query, resultBytesMax);
+  }
+
+  async columnsOf(sql: string): Promise<readonly SqlColumn[]> {
+    return this.#short.columnsOf(sql) ?? this.run((thread, done) => thread.call('columnsOf', [sql], done));
   }
 
   /** Called when writes were applied: the next query sees them. */

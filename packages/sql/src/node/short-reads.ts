@@ -8,6 +8,7 @@
  * always sees what this process has heard of.
  */
 import type { Statement, StatementResult } from '@cluster/transactions';
+import type { SqlColumn } from '../results.ts';
 import { parseStatements } from '../statements.ts';
 import { bound, Connection } from './connection.ts';
 import type { PreparedStatement } from './driver.ts';
@@ -33,7 +34,7 @@ export type ShortResult = StatementResult | null;
 interface ShortQuery {
   readonly statement: PreparedStatement;
   /** They cannot change while the schema does not. */
-  readonly columns: readonly string[];
+  readonly columns: readonly SqlColumn[];
   /** Whether it has so few rows that they can all be read at once. */
   readonly isWhole: boolean;
 }
@@ -62,15 +63,12 @@ export class ShortReads {
     const nowMs = performance.now();
     if (this.#beganMs !== null && nowMs > this.#beganMs + turnMs)
       return this.#inNextTurn(query, resultBytesMax);
-    if (query.sql.length > textLengthMax || nowMs < this.#pausedUntilMs) return null;
-    try {
-      if (this.#beganMs === null) this.#begin(nowMs);
-      const short = this.#find(query.sql);
-      return short && run(short, query, resultBytesMax);
-    } catch {
-      // A thread finds out the same error, or does better.
-      return null;
-    }
+    return this.#ifShort(query.sql, nowMs, (short) => run(short, query, resultBytesMax));
+  }
+
+  /** Null: a thread has to tell them. */
+  columnsOf(sql: string): readonly SqlColumn[] | null {
+    return this.#ifShort(sql, performance.now(), ({ columns }) => columns.map((column) => ({ ...column })));
   }
 
   close(): void {
@@ -78,6 +76,18 @@ export class ShortReads {
     this.endSnapshot();
     this.#serveWaiting();
     this.#connection.close();
+  }
+
+  #ifShort<T>(sql: string, nowMs: number, use: (short: ShortQuery) => T): T | null {
+    if (sql.length > textLengthMax || nowMs < this.#pausedUntilMs) return null;
+    try {
+      if (this.#beganMs === null) this.#begin(nowMs);
+      const short = this.#find(sql);
+      return short && use(short);
+    } catch {
+      // A thread finds out the same error, or does better.
+      return null;
+    }
   }
 
   #begin(nowMs: number): void {
@@ -122,7 +132,7 @@ export class ShortReads {
     const sql = withoutOwnTables(query.sql);
     const statement = this.#connection.prepareQuery(sql);
     const reach = this.#connection.comesAtOnceTo(sql);
-    return reach && { statement, columns: statement.columns, isWhole: reach === 'end' };
+    return reach && { statement, columns: statement.typedColumns, isWhole: reach === 'end' };
   }
 
   #inNextTurn(query: Statement, resultBytesMax: number): Promise<ShortResult> | null {
@@ -149,5 +159,10 @@ function run(
   const collector = new RowCollector(resultBytesMax);
   const rows = isWhole ? statement.all(values) : statement.rows(values);
   for (const row of rows) if (collector.rows.length === rowsMax || !collector.add(row)) return null;
-  return { columns: [...columns], rows: collector.rows, rowsAffected: 0, lastInsertRowid: null };
+  return {
+    columns: columns.map(({ name }) => name),
+    rows: collector.rows,
+    rowsAffected: 0,
+    lastInsertRowid: null,
+  };
 }

@@ -108,7 +108,7 @@ export class Connection {
   async execute(statement: Statement): Promise<SqlAnswer> {
     try {
       const result = await this.#execute(statement);
-      return { ...result, types: await this.#typesOf(statement.sql, result) };
+      return { types: await this.#typesOf(statement.sql, result), ...result };
     } catch (error) {
       throw SqliteError.from(error);
     }
