@@ -45,6 +45,23 @@ function nodesWithLeases(...names: string[]) {
 }
 
 describe('leases by name', () => {
+  it('cause no work for the lease controller', async () => {
+    const { cluster, at, held, within } = nodesWithLeases('a', 'b');
+    let passes = 0;
+    cluster.nodes.get('a')?.addReconciler({
+      step: 'load',
+      reconcile: (_, done) => {
+        passes++;
+        done({ ok: true, value: { left: new Set() } });
+      },
+    });
+    await held(at('b').acquire('first'));
+    const before = passes;
+    await within(100, (await held(at('b').acquire('second'))).release());
+    expect(before).toBeGreaterThan(0);
+    expect(passes).toBe(before);
+  });
+
   it('a name has one holder at a time, in the order in which callers asked, and a higher fence for each', async () => {
     const { at, held, within, claims } = nodesWithLeases('a', 'b', 'c');
     const first = await held(at('b').acquire('report'));

@@ -19,6 +19,7 @@ import {
 } from '@cluster/core';
 import type { Cancellable, Commit, ControlStore, Entry, Put } from '../store/control-store.ts';
 import {
+  claimRecord,
   type FailoverRecord,
   failoverRecord,
   type FailoverStep,
@@ -73,6 +74,8 @@ const stepsAtOnce = 50;
 /** How many completed failovers stay in the records, for operators. */
 const completedMax = 100;
 const stepRank = (step: FailoverStep): number => failoverSteps.indexOf(step);
+
+const isClaim = (key: string): boolean => key !== claimRecord.prefix && claimRecord.nameOf(key) !== null;
 
 /** Confirms the leases of all nodes, ends those of silent nodes, and runs the reconcilers. */
 export class LeaseController {
@@ -333,7 +336,8 @@ export class LeaseController {
   }
 
   #recordsChanged(keys: ReadonlySet<string>): void {
-    if (!this.isServing) return;
+    // Reconcilers do not see claims, and a pass looks at every slot of sessions.
+    if (!this.isServing || (keys.size > 0 && [...keys].every(isClaim))) return;
     const { records } = this.#options;
     for (const key of keys) {
       const node = nodeLeaseRecord.nameOf(key);
