@@ -408,9 +408,6 @@ importers:
       '@cluster/core':
         specifier: workspace:^
         version: link:../core
-      msgpackr:
-        specifier: 'catalog:'
-        version: 2.1.3
       xstate:
         specifier: 'catalog:'
         version: 5.33.3
@@ -424,6 +421,9 @@ importers:
       '@peculiar/x509':
         specifier: 'catalog:'
         version: 2.2.0
+      msgpackr:
+        specifier: 'catalog:'
+        version: 2.1.3
       reflect-metadata:
         specifier: 'catalog:'
         version: 0.2.2

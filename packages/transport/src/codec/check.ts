@@ -8,6 +8,7 @@
  */
 import type * as z from 'zod';
 import { ClusterError } from '@cluster/core';
+import { generate, quoted } from './generate.ts';
 
 /** Whether a value is right. */
 export type Check = (value: unknown) => boolean;
@@ -169,11 +170,14 @@ function objectCheck(schema: z.ZodObject, at: string): Check {
   const fields = Object.keys(schema.shape);
   const tests = fields.map((field) => compileCheck(schema.shape[field] as z.ZodType, `${at}.${field}`));
   const known = new Set(fields);
+  const calls = fields.map((field, i) => `test${i}(value[${quoted(field)}])`);
+  const scope = Object.fromEntries(tests.map((test, i) => [`test${i}`, test]));
+  const hasRightFields =
+    generate<Check>(`(value) => ${[...calls, 'true'].join(' && ')}`, scope) ??
+    ((value) => fields.every((field, i) => tests[i]?.((value as Record<string, unknown>)[field])));
   return (value) => {
-    if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
-    for (let i = 0; i < fields.length; i++) {
-      if (!(tests[i] as Check)((value as Record<string, unknown>)[fields[i] as string])) return false;
-    }
+    if (typeof value !== 'object' || value === null || Array.isArray(value) || !hasRightFields(value))
+      return false;
     // Fields mostly come in the order of the schema, and then need no look-up.
     let at = 0;
     for (const field in value) if (field !== fields[at++] && !known.has(field)) return false;

@@ -2,12 +2,11 @@
  * Packs values as msgpack with fixed shared structures. A packed record contains no field names, and decodes two to three
  * times as fast as a map.
  *
- * msgpackr would also decode extension types (it makes regular expressions, errors and dates of them) and structures that
- * are defined in the stream (in a table that grows as a peer likes). A peer must not be able to cause either. Therefore the
- * bytes are scanned first, and only plain values and known structures reach the decoder.
+ * Bytes are scanned before they are read, so a peer can send only plain values and known structures.
  */
 import { scanMsgpack } from '@cluster/core';
-import { Packr, RESERVE_START_SPACE, RESET_BUFFER_MODE } from 'msgpackr';
+import { RecordReader } from './record-reader.ts';
+import { RecordWriter, type StructureTree, treeOf } from './record-writer.ts';
 
 /** Which records a packer knows, and how large they may be. */
 export interface RecordPackerOptions {
@@ -19,22 +18,21 @@ export interface RecordPackerOptions {
   readonly copyBytes: boolean;
 }
 
+/** The writers of all packers, for bytes that stay and for borrowed ones. Null while one is at work: a getter of a value may pack, too. */
+const writers: [RecordWriter | null, RecordWriter | null] = [null, null];
+
 /** Packs plain objects as records of their structure, and each `Map` with its keys. */
 export class RecordPacker {
   readonly #bytesMax: number;
   readonly #fieldCounts: readonly number[];
-  readonly #packr: Packr;
+  readonly #structures: StructureTree;
+  readonly #reader: RecordReader;
 
   constructor({ structures, bytesMax, copyBytes }: RecordPackerOptions) {
     this.#bytesMax = bytesMax;
     this.#fieldCounts = structures.map(({ length }) => length);
-    this.#packr = new Packr({
-      structures: structures.map((fields) => [...fields]),
-      maxSharedStructures: structures.length,
-      variableMapSize: true,
-      mapsAsObjects: true,
-      copyBuffers: copyBytes,
-    });
+    this.#structures = treeOf(structures);
+    this.#reader = new RecordReader(structures, copyBytes);
   }
 
   /**
@@ -42,14 +40,17 @@ export class RecordPacker {
    * @param isBorrowed the next packing by any packer may overwrite the result. Otherwise it stays, in a block that lives as long
    * as any result in it.
    * @param headBytes so many bytes before the value are for the caller to fill.
-   * @throws Error when it is too large.
+   * @throws Error when it is too large, or holds a value that `unpack` could not read.
    */
   pack(value: unknown, isBorrowed: boolean, headBytes = 0): Uint8Array {
-    const mode = (isBorrowed ? RESET_BUFFER_MODE : 0) | (headBytes > 0 ? RESERVE_START_SPACE | headBytes : 0);
-    const { buffer, byteOffset, length } = this.#packr.pack(value, mode);
-    if (length - headBytes > this.#bytesMax)
-      throw new Error(`it takes ${length} bytes, and ${this.#bytesMax} are allowed`);
-    return new Uint8Array(buffer, byteOffset, length);
+    const use = isBorrowed ? 1 : 0;
+    const writer = writers[use] ?? new RecordWriter();
+    writers[use] = null;
+    const bytes = writer.write(value, this.#structures, headBytes, isBorrowed);
+    if (bytes.length - headBytes > this.#bytesMax)
+      throw new Error(`it takes ${bytes.length} bytes, and ${this.#bytesMax} are allowed`);
+    writers[use] = writer;
+    return bytes;
   }
 
   /** @throws Error that says why the bytes are refused. */
@@ -58,8 +59,7 @@ export class RecordPacker {
       throw new Error(`${bytes.length} bytes are more than ${this.#bytesMax}`);
     const problem = scanMsgpack(bytes, this.#fieldCounts);
     if (problem !== null) throw new Error(problem);
-    // Given a Buffer, the decoder would make Buffers of byte fields. Given this view, it makes plain arrays.
-    return this.#packr.unpack(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
+    return this.#reader.read(bytes);
   }
 }
 
