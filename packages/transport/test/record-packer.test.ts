@@ -92,6 +92,13 @@ describe('a packer', () => {
     expect(packed.map((bytes) => packer.unpack(bytes))).toEqual(values);
   });
 
+  it.each([false, true])('goes on after a result was transferred (borrowed: %s)', (isBorrowed) => {
+    const packer = packerOf();
+    const { buffer } = packer.pack({ a: 1 }, isBorrowed);
+    structuredClone(buffer, { transfer: [buffer as ArrayBuffer] });
+    expect(packer.pack({ a: 5 }, isBorrowed)).toEqual(Uint8Array.of(0x40, 5));
+  });
+
   it.each([false, true])('lets a getter pack, too (borrowed: %s)', (isBorrowed) => {
     const packer = packerOf();
     const value = {

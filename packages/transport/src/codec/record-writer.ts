@@ -52,7 +52,9 @@ export class RecordWriter {
    */
   write(value: unknown, structures: StructureTree, headBytes: number, reuses: boolean): Uint8Array {
     this.#structures = structures;
-    this.#start = this.#at = reuses ? 0 : this.#at;
+    // The block is empty if the caller has transferred an earlier result to a thread.
+    if (this.#block.length === 0) this.#block = new Uint8Array(0);
+    this.#start = this.#at = reuses ? 0 : Math.min(this.#at, this.#block.length);
     this.#makeRoom(headBytes);
     this.#at += headBytes;
     this.#value(value);
