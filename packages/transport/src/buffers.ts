@@ -6,6 +6,7 @@
  * - `PayloadPool` provides memory for large payloads that come in.
  * - `ReadBuffer` copies payloads that are needed longer than the read that brought them.
  */
+import type { TransportPorts } from './ports.ts';
 import { wideZero } from './wide-zero.ts';
 import { chunkBytes, headerBytes, wholeBytesMax } from './wire/frame.ts';
 
@@ -322,6 +323,7 @@ const none = new Uint8Array(0);
  * one copy.
  */
 export class ReadBuffer {
+  readonly #markShared: TransportPorts['markShared'];
   #bytes: Uint8Array = none;
   #copy: Uint8Array = none;
   /** Where in `bytes` the copy begins. */
@@ -329,7 +331,11 @@ export class ReadBuffer {
   /** Where a batch is gathered that comes in several reads. It is used again, unless a payload in it is retained. */
   #gathered: Uint8Array = none;
 
-  /** The rest of this read has been copied. */
+  constructor(markShared: TransportPorts['markShared']) {
+    this.#markShared = markShared;
+  }
+
+  /** The rest of this read is in lasting memory. */
   get isCopied(): boolean {
     return this.#copy !== none;
   }
@@ -366,8 +372,9 @@ export class ReadBuffer {
   /**
    * Gives the payload in lasting memory. To be called in the order of the payloads. A payload that is not in the read
    * buffer is returned unchanged.
+   * @param isLent false: the read itself is lasting memory, and is not copied.
    */
-  retain(payload: Uint8Array): Uint8Array {
+  retain(payload: Uint8Array, isLent: boolean): Uint8Array {
     const bytes = this.#bytes;
     if (payload.buffer !== bytes.buffer || payload.length === 0) return payload;
     const at = payload.byteOffset - bytes.byteOffset;
@@ -375,7 +382,8 @@ export class ReadBuffer {
       this.#copiedFrom = at;
       const isGivenAway = this.isGathered(bytes);
       if (isGivenAway) this.#gathered = none;
-      this.#copy = isGivenAway ? bytes.subarray(at) : bytes.slice(at);
+      this.#copy = isLent && !isGivenAway ? bytes.slice(at) : bytes.subarray(at);
+      if (this.#copy.length > payload.length) this.#markShared?.(this.#copy.buffer);
     }
     return this.#copy.subarray(at - this.#copiedFrom, at - this.#copiedFrom + payload.length);
   }

@@ -107,7 +107,7 @@ export class Connection implements FrameSink {
     sequence: 0,
     payload: empty,
   };
-  readonly #readBuffer = new ReadBuffer();
+  readonly #readBuffer: ReadBuffer;
   /**
    * Writes and reads, for `records`: each write may end in a record that is not full, and each read brings at least one record.
    */
@@ -151,6 +151,7 @@ export class Connection implements FrameSink {
     this.dialled = dialled;
     this.#local = local;
     this.parser = new FrameParser(helloBytesMax, this, local.payloads.take);
+    this.#readBuffer = new ReadBuffer(local.ports.markShared);
     this.#pool = new BlockPool(local.ports.allocate ?? zeroed);
     this.openedMs = nowMs;
     this.lastHeardMs = nowMs;
@@ -215,7 +216,7 @@ export class Connection implements FrameSink {
     sequence: number,
     length: number,
   ): Uint8Array | null {
-    if (type === frameTypes.batch && this.lendsReads)
+    if (type === frameTypes.batch)
       return this.#readBuffer.gather(length, this.#local.ports.allocate ?? zeroed);
     return this.peer?.placeFor(type, flags, typeId, sequence, length) ?? null;
   }
@@ -230,12 +231,7 @@ export class Connection implements FrameSink {
 
   /** Gives a payload that stays valid after the read that brought it. It is copied only where that is necessary. */
   readonly retain = (payload: Uint8Array): Uint8Array =>
-    this.lendsReads ? this.#readBuffer.retain(payload) : payload;
-
-  /** What is read is valid only until it has been handled. */
-  get lendsReads(): boolean {
-    return this.stream?.lendsReads === true;
-  }
+    this.#readBuffer.retain(payload, this.stream?.lendsReads === true);
 
   /** `retain` copies nothing more for this read. */
   get isRetained(): boolean {

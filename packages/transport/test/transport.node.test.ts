@@ -64,6 +64,29 @@ describe('two nodes over TLS', () => {
     expect(nodes.metrics.value('connections_open')).toBe(1);
     expect(await a.ping('b')).toBeLessThan(1000);
   });
+
+  // A busy connection reads into other memory than a new one.
+  it.each([1, 100])(
+    'lose nothing when handlers and callers transfer their bytes, after %i calls',
+    async (calls) => {
+      const nodes = new Nodes();
+      const a = await nodes.start('a');
+      const b = await nodes.start('b');
+      const transferred = (body: Uint8Array<ArrayBuffer>): Uint8Array => {
+        try {
+          return structuredClone(body, { transfer: [body.buffer] });
+        } catch {
+          // From Node 21 on, shared memory is refused instead of copied.
+          return body;
+        }
+      };
+      b.handle(64, transferred);
+      for (let i = 0; i < calls; i++) await a.request('b', 64, bytes('first'));
+      const texts = Array.from({ length: 300 }, (_, i) => `${i} `.repeat(i < 280 ? 1 + (i % 200) : 700));
+      const answers = texts.map(async (sent) => text(transferred(await a.request('b', 64, bytes(sent)))));
+      expect(await Promise.all(answers)).toEqual(texts);
+    },
+  );
 });
 
 /** Polls; real sockets have no virtual time. */

@@ -24,7 +24,7 @@ export interface ObjectCodecOptions<S extends Schemas> {
   readonly kinds: S;
   /** Bytes of one object at most, encoded. Default 16 MiB. */
   readonly bytesMax?: number;
-  /** Byte fields of a decoded object are copies. Default false: views into what was decoded, as the transport lends it. */
+  /** Byte fields of a decoded object are copies. Default false: views into the bytes that were decoded, and valid as long as these. */
   readonly copyBytes?: boolean;
 }
 

@@ -70,6 +70,9 @@ export async function startTransport(options: StartOptions, ports: StartPorts): 
     defer: (run: () => void) => void setImmediate(run),
     // As a plain array: methods of Buffer differ from it in what they copy.
     allocate: (bytes: number) => new Uint8Array(Buffer.allocUnsafeSlow(bytes).buffer),
+    // Loaded when it is needed, because it takes 0.4 MiB.
+    markShared: (memory: ArrayBufferLike) =>
+      process.getBuiltinModule('node:worker_threads').markAsUntransferable(memory),
     compressor: nodeDeflate(config.compressionLevel),
     logger: ports.logger,
     metrics: ports.metrics,

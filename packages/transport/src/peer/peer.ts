@@ -434,7 +434,7 @@ export class Peer implements ConnectedPeer {
     let messages = 0;
     if (payload.length === 0 || payload.length > batchBytesMax) return badBatch;
     let bytes = payload;
-    let retain = connection.lendsReads ? connection.retain : asItIs;
+    let { retain } = connection;
     for (let at = 0; at < bytes.length; messages++) {
       // Once there is a lasting copy, the messages are taken from that, and need no second view each.
       if (retain !== asItIs && connection.isRetained) {
