@@ -11,6 +11,7 @@ export {
   type LineLoggerOptions,
   pinoLogger,
 } from './node/logger.ts';
+export { markShared } from './node/mark-shared.ts';
 export { systemRandom } from './node/random.ts';
 export { resolveAddress } from './node/resolve.ts';
 export { tcpStreams } from './node/streams.ts';

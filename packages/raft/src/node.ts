@@ -8,7 +8,14 @@ import {
   toPromise,
   type Tracer,
 } from '@cluster/core';
-import { fileDisk, lockFolder, systemClock, systemRandom, systemWallClock } from '@cluster/core/node';
+import {
+  fileDisk,
+  lockFolder,
+  markShared,
+  systemClock,
+  systemRandom,
+  systemWallClock,
+} from '@cluster/core/node';
 import { calls } from './arguments.ts';
 import type { RaftConfigInput, WalConfigInput } from './generated/options.ts';
 import { dataNotTaken } from './errors.ts';
@@ -141,7 +148,10 @@ export async function openGroupStore(options: GroupStoreOptions): Promise<GroupS
 /** An open folder: what the replicas of one or several groups need of this machine. */
 export interface LogFolder {
   readonly ports: Required<
-    Pick<RaftPorts, 'afterPoll' | 'afterTurn' | 'clock' | 'snapshots' | 'storage' | 'wallClock'>
+    Pick<
+      RaftPorts,
+      'afterPoll' | 'afterTurn' | 'clock' | 'markShared' | 'snapshots' | 'storage' | 'wallClock'
+    >
   >;
   /** Closes the files, and releases the folder. The replicas must have stopped. */
   readonly close: () => Promise<void>;
@@ -168,7 +178,13 @@ export async function openLogFolder({
   // too.
   const storage = new WriteAheadLog({ ...wal, disk, metrics, afterTurn: queueMicrotask });
   const snapshots = new SnapshotFiles({ disk });
-  const system = { clock: systemClock, wallClock: systemWallClock, afterTurn: queueMicrotask, afterPoll };
+  const system = {
+    clock: systemClock,
+    wallClock: systemWallClock,
+    afterTurn: queueMicrotask,
+    afterPoll,
+    markShared,
+  };
   const close = async (): Promise<void> => {
     try {
       await toPromise<void>((done) => snapshots.close(done));

@@ -52,7 +52,8 @@ export interface StateMachine {
   restore(done: Done<{ readonly appliedIndex: number; readonly sessions: readonly SessionRecord[] }>): void;
   /**
    * Applies a batch, and returns one result per entry. Only one batch is applied at a time, and it never holds a
-   * duplicate of a session's command. A command may be a view of a larger buffer, so copy what you keep of it for long.
+   * duplicate of a session's command. A command may be a view of the log's memory, so copy it to keep it for long, to
+   * change it, or to transfer it.
    * A command that the application refuses also has a result: an error here stops the replica.
    */
   apply(batch: ApplyBatch, done: Done<readonly Uint8Array[]>): void;
@@ -186,6 +187,8 @@ export interface RaftPorts {
    * up to 1 ms for callers that were just answered. Without it they do not wait.
    */
   readonly afterPoll?: ((run: () => void) => void) | undefined;
+  /** Keeps the state machine from transferring the log's memory to a thread; on Node: `markShared` of `@cluster/core/node`. */
+  readonly markShared?: ((memory: ArrayBufferLike) => void) | undefined;
   /** Shows when the monotonic clock stood still. Without it there are no lease reads. */
   readonly wallClock?: WallClock | undefined;
   readonly logger?: Logger | undefined;

@@ -98,6 +98,7 @@ export class RaftReplica {
       stateMachine,
       groupId: this.config.groupId,
       clock,
+      markShared: ports.markShared,
       log: (level, message, more) => this.#log(level, message, more),
     });
     const { applyEveryMs = 0 } = this.config;

@@ -14,12 +14,13 @@ import {
 } from '@cluster/core';
 import { stateMachineFailed } from './errors.ts';
 import type { AppliedState } from './snapshots/executor.ts';
-import type { ApplyBatch, StateImages, StateMachine } from './ports.ts';
+import type { ApplyBatch, RaftPorts, StateImages, StateMachine } from './ports.ts';
 
 export interface StateMachineCallerOptions {
   readonly stateMachine: StateMachine;
   readonly groupId: number;
   readonly clock: Clock;
+  readonly markShared?: RaftPorts['markShared'];
   readonly log: (level: LogLevel, message: string, more: Readonly<Record<string, unknown>>) => void;
 }
 
@@ -47,13 +48,15 @@ export class StateMachineCaller implements StateMachine {
   restore: StateMachine['restore'] = (done) =>
     this.#call('restore()', (answer) => this.#options.stateMachine.restore(answer), mistakeInState, done);
 
-  apply: StateMachine['apply'] = (batch, done) =>
+  apply: StateMachine['apply'] = (batch, done) => {
+    for (const { command } of batch.entries) this.#options.markShared?.(command.buffer);
     this.#call<readonly Uint8Array[]>(
       batch,
       (answer) => this.#options.stateMachine.apply(batch, answer),
       (results) => mistakeInResults(results, batch),
       (outcome) => done(outcome.ok ? outcome : this.#failure(batch, outcome.error)),
     );
+  };
 
   stop(): void {
     this.#timer?.cancel();

@@ -20,7 +20,7 @@ import type { SessionLimits } from './limits.ts';
 import { type HomeOptions, Homes } from './serving/homes.ts';
 import { answerListing, isListing } from './serving/listing.ts';
 import type { PendingRequest } from './serving/request-queue.ts';
-import { RunningRequests } from './serving/running-requests.ts';
+import { type MarkShared, RunningRequests } from './serving/running-requests.ts';
 import { SessionStore } from './serving/session-store.ts';
 import { Slots } from './serving/slots.ts';
 import { servingLeases } from './slots/serving-leases.ts';
@@ -66,6 +66,8 @@ export interface SessionEngineOptions {
   readonly wallClock?: WallClock;
   /** Tells which request makes a call, so that circles of calls are noticed. */
   readonly running?: AsyncContext<PendingRequest> | undefined;
+  /** Keeps handlers from transferring the memory of a request, which holds other requests and may be needed again. */
+  readonly markShared?: MarkShared | undefined;
   readonly tracer: Tracer | undefined;
   readonly controlStore: Pick<ControlStore, 'read'>;
   readonly records: RecordsView;
@@ -128,7 +130,7 @@ export class SessionEngine {
 
   constructor(options: SessionEngineOptions) {
     this.#options = options;
-    this.#running = new RunningRequests(options.running);
+    this.#running = new RunningRequests(options.running, options.markShared);
     this.table = new SlotTable(options.slotCount);
     const { nodeId, clock, records, lease, channel, limits } = options;
     this.usage = new Usage(limits);

@@ -18,7 +18,7 @@ export interface SessionCall {
 
 /** Your code behind one open session. */
 export interface SessionHandler {
-  /** Answers a request with at most 64 KiB. Called for one request at a time. When it fails, the session is opened again as it was last saved. */
+  /** Answers a request with at most 64 KiB. Called for one request at a time. When it fails, the session is opened again as it was last saved. The request shares its `buffer` with others: copy it before you transfer it. */
   handle(request: Uint8Array, call: SessionCall): Promise<Uint8Array> | Uint8Array;
   /**
    * Returns the state of the session after a request, at most 64 KiB. Put larger state into the database, and return its key here. Without this

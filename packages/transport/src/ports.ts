@@ -98,7 +98,7 @@ export interface TransportPorts {
   readonly defer?: (run: () => void) => void;
   /** A buffer of its own that need not be zeroed; every byte is written before it is used. Default: `new Uint8Array`. */
   readonly allocate?: (bytes: number) => Uint8Array;
-  /** Called for memory that holds several received messages. It must keep their handlers from transferring it to a thread. */
+  /** Keeps handlers from transferring memory that holds several messages; on Node: `markShared` of `@cluster/core/node`. */
   readonly markShared?: (memory: ArrayBufferLike) => void;
   /** Needed where `compression` is on. */
   readonly compressor?: Compressor | undefined;

@@ -14,7 +14,7 @@ import type { MemberDirectory } from './directory.ts';
 export interface LogFolder {
   readonly ports: Pick<
     RaftPorts,
-    'afterPoll' | 'afterTurn' | 'clock' | 'snapshots' | 'storage' | 'wallClock'
+    'afterPoll' | 'afterTurn' | 'clock' | 'markShared' | 'snapshots' | 'storage' | 'wallClock'
   >;
   readonly close: () => Promise<void>;
 }

@@ -54,6 +54,8 @@ export interface Environment {
   readonly afterCallback?: ((run: () => void) => void) | undefined;
   /** Makes a value known to all that a function does, also later; absent: sessions do not notice when they call one another in a circle. */
   readonly asyncContext?: <V>() => AsyncContext<V>;
+  /** Keeps handlers of sessions from transferring memory that the node still needs. */
+  readonly markShared?: ((memory: ArrayBufferLike) => void) | undefined;
   /** Turns the entries of `join` into addresses; absent: they are addresses. */
   readonly seedsOf?: (join: readonly string[]) => Promise<readonly string[]>;
   /** Opens everything, or closes what it has opened and rejects. */

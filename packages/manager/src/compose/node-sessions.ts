@@ -30,6 +30,7 @@ export interface NodeSessionsOptions {
   readonly clock: Clock;
   readonly wallClock: WallClock;
   readonly running: AsyncContext<PendingRequest> | undefined;
+  readonly markShared: Environment['markShared'];
   readonly afterTurn: Environment['afterTurn'];
   readonly afterCallback: Environment['afterCallback'];
   readonly tracer: Tracer | undefined;
@@ -87,6 +88,7 @@ export class NodeSessions {
       ...shared,
       wallClock: options.wallClock,
       running: options.running,
+      markShared: options.markShared,
       channel,
       afterTurn,
       afterCallback: options.afterCallback,

@@ -41,6 +41,7 @@ export function openSessions({
     clock,
     wallClock,
     running: environment.asyncContext?.(),
+    markShared: environment.markShared,
     afterTurn: environment.afterTurn,
     afterCallback: environment.afterCallback,
     tracer,

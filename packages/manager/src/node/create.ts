@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import type { BalancerConfigInput } from '@cluster/balancer';
 import { type Address, type Logger, MetricsRegistry, RingRecorder, Tracer } from '@cluster/core';
-import { jsonLogger, lineLogger, systemClock, systemWallClock } from '@cluster/core/node';
+import { jsonLogger, lineLogger, markShared, systemClock, systemWallClock } from '@cluster/core/node';
 import type { HealthConfigInput } from '@cluster/health';
 import type { RaftConfigInput, WalConfigInput } from '@cluster/raft';
 import type { SwimConfigInput } from '@cluster/swim';
@@ -164,6 +164,7 @@ export class ClusterNetworkManager extends PortableManager {
       // A tick that is asked for in a microtask waits until there are no more microtasks.
       afterCallback: (run) => void Promise.resolve().then(() => process.nextTick(run)),
       asyncContext: () => new AsyncLocalStorage(),
+      markShared,
       seedsOf,
       writeBackup: writeBackupFile,
       writeFile: (path, text) => writeFile(path, text, { mode: 0o600 }),

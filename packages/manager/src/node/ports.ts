@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { describeError, type Logger, memoryDisk, type Metrics } from '@cluster/core';
-import { fileDisk, systemClock, systemRandom, systemWallClock } from '@cluster/core/node';
+import { fileDisk, markShared, systemClock, systemRandom, systemWallClock } from '@cluster/core/node';
 import { MemoryLogStorage, SnapshotFiles } from '@cluster/raft';
 import { openLogFolder } from '@cluster/raft/node';
 import { startSwim } from '@cluster/swim/node';
@@ -37,6 +37,7 @@ const folderInMemory = (): NodeFolder => ({
       storage: new MemoryLogStorage(),
       snapshots: new SnapshotFiles({ disk: memoryDisk() }),
       afterTurn: queueMicrotask,
+      markShared,
     },
     close: async () => undefined,
   }),

@@ -10,23 +10,27 @@ import type { SessionCall, SessionHandler } from '../handler.ts';
 import type { PendingRequest } from './request-queue.ts';
 
 export type Handled = ReturnType<SessionHandler['handle']>;
+export type MarkShared = (memory: ArrayBufferLike) => void;
 
 const requestsWithoutCalls = 1000;
 
 export class RunningRequests {
   readonly #context: AsyncContext<PendingRequest> | undefined;
+  readonly #markShared: MarkShared | undefined;
   /** So many more requests are carried. */
   #left = requestsWithoutCalls;
   /** The request whose handler has not returned yet, if it is not carried. */
   #current: PendingRequest | undefined;
 
   /** @param context absent: circles are not noticed. */
-  constructor(context: AsyncContext<PendingRequest> | undefined) {
+  constructor(context: AsyncContext<PendingRequest> | undefined, markShared?: MarkShared) {
     this.#context = context;
+    this.#markShared = markShared;
   }
 
   run(pending: PendingRequest, handler: SessionHandler, call: SessionCall): Handled {
     const { body, extras } = pending.request;
+    this.#markShared?.(body.buffer);
     if (this.#context === undefined) return handler.handle(body, call);
     if (handler.reentrant === true || (extras?.callers.length ?? 0) > 0) this.carryAll();
     if (this.#left-- > 0) return this.#context.run(pending, handler.handle.bind(handler, body, call));

@@ -7,7 +7,7 @@ import {
   type Tracer,
   type WallClock,
 } from '@cluster/core';
-import { readTextFile, systemClock, systemWallClock } from '@cluster/core/node';
+import { markShared, readTextFile, systemClock, systemWallClock } from '@cluster/core/node';
 import { calls } from '../arguments.ts';
 import { parseTransportConfig } from '../config.ts';
 import type { TransportConfigInput } from '../generated/options.ts';
@@ -70,9 +70,7 @@ export async function startTransport(options: StartOptions, ports: StartPorts): 
     defer: (run: () => void) => void setImmediate(run),
     // As a plain array: methods of Buffer differ from it in what they copy.
     allocate: (bytes: number) => new Uint8Array(Buffer.allocUnsafeSlow(bytes).buffer),
-    // Loaded when it is needed, because it takes 0.4 MiB.
-    markShared: (memory: ArrayBufferLike) =>
-      process.getBuiltinModule('node:worker_threads').markAsUntransferable(memory),
+    markShared,
     compressor: nodeDeflate(config.compressionLevel),
     logger: ports.logger,
     metrics: ports.metrics,

@@ -1,0 +1,51 @@
+// A program may try to transfer the bytes that it is given to a thread. That must not empty memory that the node still needs.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { silentLogger } from '@cluster/core';
+import { decode, encode } from '@cluster/sim/testing';
+import { expect, it, onTestFinished } from 'vitest';
+import type { StateMachine } from '../src/index.ts';
+import { ClusterNetworkManager } from '../src/node.ts';
+
+/** Tries to transfer the bytes, and answers with their text and the length that is left of them. */
+function echo(bytes: Uint8Array): Uint8Array {
+  const text = decode(bytes);
+  try {
+    structuredClone(bytes, { transfer: [bytes.buffer as ArrayBuffer] });
+  } catch {
+    // From Node 21 on, shared memory is refused instead of copied.
+  }
+  return encode(`${text} ${bytes.length}`);
+}
+
+const texts = Array.from({ length: 50 }, (_, i) => `text ${i}`.repeat(20));
+const expected = texts.map((text) => `${text} ${text.length}`);
+
+async function started(
+  options: Parameters<typeof ClusterNetworkManager.create>[0] = {},
+): Promise<ClusterNetworkManager> {
+  const node = await ClusterNetworkManager.create({ ...options, logger: silentLogger });
+  onTestFinished(() => node.stop());
+  await node.start();
+  return node;
+}
+
+it('the handler of a session cannot empty requests', async () => {
+  const node = await started();
+  node.sessions.serve(() => ({ handle: echo }));
+  const answers = await Promise.all(texts.map((text) => node.sessions.call('one', encode(text))));
+  expect(answers.map(decode)).toEqual(expected);
+});
+
+it.each([false, true])('a state machine cannot empty the log (on disk: %s)', async (isOnDisk) => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'transfer-'));
+  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const stateMachine: StateMachine = {
+    restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
+    apply: ({ entries }, done) => done({ ok: true, value: entries.map(({ command }) => echo(command)) }),
+  };
+  const node = await started({ stateMachine, nodeId: 'a', ...(isOnDisk && { dataDir }) });
+  const answers = await Promise.all(texts.map((text) => node.propose(encode(text))));
+  expect(answers.map(({ result }) => decode(result))).toEqual(expected);
+});
