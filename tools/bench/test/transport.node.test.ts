@@ -65,6 +65,15 @@ it('bench transport measures ours, the limit and the peers in processes of their
   expect(readdirSync(folder).filter((name) => name.startsWith('cluster-bench-'))).toEqual([]);
 }, 240_000);
 
+it('bench transport gives ours with ObjectCodec rows of its own, beside the same baseline', async () => {
+  const options = { ...transportQuick, rounds: 1, compileMs: 60, runMs: 20, cases: ['in-flight-1'] };
+  const { rows } = await benchTransport({ ...options, peers: ['ours-objects', 'tls-objects'] });
+  expect(rows.map((row) => [row.case, row.ours > 0, row.limit, Object.keys(row.peers)])).toEqual([
+    ['1 in flight, p50', true, rows[0]?.limit, ['tls-objects']],
+    ['1 in flight, p50, ObjectCodec', true, rows[0]?.limit, ['tls-objects']],
+  ]);
+}, 240_000);
+
 it('bench transport compares with the packages of another checkout in pairs, in place of the limit and the peers', async () => {
   const root = fileURLToPath(new URL('../../..', import.meta.url));
   const options = { ...transportQuick, rounds: 1, compileMs: 60, runMs: 20, idleConnections: 5, peers };

@@ -14,7 +14,7 @@ import { otherCheckout } from '../process/other-checkout.ts';
 import { type Foreign, hasCommand, Workplace } from '../process/workplace.ts';
 import { type BenchResult, type BenchRow, type Expectation, pairedRow, slowerThanBefore } from '../result.ts';
 import { type Interval, medianInterval, quartiles } from '../statistics.ts';
-import { type LoadCase, loadCases } from './cases.ts';
+import { type LoadCase, loadCases, type Reading } from './cases.ts';
 import {
   type Identities,
   type IdleCost,
@@ -75,7 +75,17 @@ export const transportDefaults: TransportBenchOptions = {
   idleWatchMs: 9000,
   stoppedReader: { trials: 3, offeredBytes: 1024 * 1024 * 1024, stoppedMs: 5000 },
   cases: transportCases,
-  peers: ['ours-lent', 'tls-fresh', 'net', 'http2', 'grpc-js', 'nats.js', 'yamux'],
+  peers: [
+    'ours-lent',
+    'ours-objects',
+    'tls-fresh',
+    'tls-objects',
+    'net',
+    'http2',
+    'grpc-js',
+    'nats.js',
+    'yamux',
+  ],
 };
 
 /** Says whether it works, in seconds; its figures are worth little. */
@@ -150,6 +160,8 @@ interface Bundles {
   readonly before: Programs | null;
 }
 
+/** The figures of all rounds, by contender. */
+type Runs = Readonly<Record<string, readonly number[]>>;
 type Samples = Map<string, RunResult[][]>;
 
 /** A peer that is neither ours nor raw TLS. It gets fewer rounds. */
@@ -277,11 +289,18 @@ class TransportBench {
       this.#addRow(`bulk ${size}, 40 MB of live objects`, 'GB/s', ofSize);
   }
 
-  #addRow(name: string, unit: string, rates: Readonly<Record<string, readonly number[]>>): void {
-    const { ours = [], [this.#rival]: limit = [], ...peers } = rates;
-    this.#furtherRows.push(
-      pairedRow({ case: name, unit, higherIsBetter: true, ours, limit, peers, interval: this.#interval }),
-    );
+  #addRow(name: string, unit: string, rates: Runs): void {
+    this.#furtherRows.push(...this.#rowsOf({ case: name, unit, higherIsBetter: true }, rates));
+  }
+
+  /** A row for ours, and one for ours with `ObjectCodec` if that was measured. */
+  #rowsOf(names: Omit<Reading, 'read'>, runs: Runs): BenchRow[] {
+    const { ours = [], [this.#rival]: limit = [], 'ours-objects': objects, ...peers } = runs;
+    const row = { ...names, limit, peers, interval: this.#interval };
+    const rows = [pairedRow({ ...row, ours })];
+    if (objects !== undefined)
+      rows.push(pairedRow({ ...row, case: `${names.case}, ObjectCodec`, ours: objects }));
+    return rows;
   }
 
   async idle(): Promise<void> {
@@ -364,16 +383,12 @@ class TransportBench {
   }
 
   #rows({ readings }: LoadCase, index: number): BenchRow[] {
-    return readings.map(({ read, ...names }) => {
-      const of = (contender: string): number[] => (this.#samples.get(contender)?.[index] ?? []).map(read);
-      const peers = [...this.#samples.keys()].filter((peer) => peer !== 'ours' && peer !== this.#rival);
-      return pairedRow({
-        ...names,
-        ours: of('ours'),
-        limit: of(this.#rival),
-        peers: Object.fromEntries(peers.map((peer) => [peer, of(peer)])),
-        interval: this.#interval,
-      });
+    return readings.flatMap(({ read, ...names }) => {
+      const runs = Array.from(
+        this.#samples,
+        ([name, cases]) => [name, (cases[index] ?? []).map(read)] as const,
+      );
+      return this.#rowsOf(names, Object.fromEntries(runs));
     });
   }
 

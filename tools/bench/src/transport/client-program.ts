@@ -12,7 +12,7 @@ const idle: Link[] = [];
 serveParent({
   connect: async ({ place, server }: { place: Place; server: Address }): Promise<void> => {
     const chosen = await contender(process.argv[2] ?? '');
-    driver.use(await chosen.connect(place, server, driver.onAnswer), chosen.copies);
+    driver.use(await chosen.connect(place, server, driver.onAnswer), chosen);
   },
   fillHeap,
   run: (load: Load): Promise<LoadResult> => driver.run(load),

@@ -1,6 +1,7 @@
 /** What a way of carrying messages has to offer to be measured. */
 import type { Address } from '@cluster/core';
 import type { Priority } from '@cluster/transport';
+import type { Codec } from './message.ts';
 
 /** PEM text, as the certificate entry of the manager issues it. */
 export interface Credentials {
@@ -36,6 +37,8 @@ export interface Link {
 export interface Contender {
   /** It copies at once what it is given, so that the codec may write the next message to the same memory. */
   readonly copies: boolean;
+  /** Default: msgpackr. */
+  readonly codec?: Codec;
   listen(place: Place, receive: Receive): Promise<Listening>;
   connect(place: Place, server: Address, onAnswer: (bytes: Uint8Array) => void): Promise<Link>;
 }

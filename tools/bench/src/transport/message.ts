@@ -1,5 +1,5 @@
 /**
- * The object that every contender carries, and the fastest codec there is for it here: msgpackr with a fixed structure, and no check of what comes.
+ * The object that every contender carries, and the fastest library for it: msgpackr with a fixed structure, and no check of what comes.
  * A contender is measured by what it does with bytes, not by what it does with objects.
  */
 import { Packr, RESET_BUFFER_MODE } from 'msgpackr';
@@ -15,6 +15,11 @@ export interface Message {
 /** `bulk`: a request whose payload is not sent back. */
 export const kinds = { post: 1, request: 2, reply: 3, bulk: 4 } as const;
 
+export interface Codec {
+  readonly encode: (message: Message, isBorrowed: boolean) => Uint8Array;
+  readonly decode: (bytes: Uint8Array) => Message;
+}
+
 const packr = new Packr({ structures: [['t', 'id', 'k', 'p']], maxSharedStructures: 1 });
 
 /** @param isBorrowed the memory is written again by the next message: for contenders that copy at once what they are given. */
@@ -27,6 +32,8 @@ export function encode(message: Message, isBorrowed = false): Uint8Array {
 export const decode = (bytes: Uint8Array): Message =>
   // Of a Buffer the decoder would make Buffers, which are slower to make.
   packr.unpack(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)) as Message;
+
+export const msgpackr: Codec = { encode, decode };
 
 /** Payloads are random, so that nothing can compress them; keys are few, as in an application. */
 export const keys: readonly string[] = Array.from({ length: 64 }, (_, i) => `orders:${1000 + i}`);

@@ -3,12 +3,12 @@ import { fillHeap, settledBytes } from '../process/memory.ts';
 import { serveParent } from '../process/remote.ts';
 import { contender } from './contenders/index.ts';
 import type { Listening, Place } from './contender.ts';
-import { decode, encode, kinds } from './message.ts';
+import { type Codec, kinds, msgpackr } from './message.ts';
 
 let posts = 0;
 
 /** An answer says how many posts have come before it since the last one that was asked for. */
-function receive(bytes: Uint8Array, isBorrowed: boolean): Uint8Array | null {
+function receive(bytes: Uint8Array, isBorrowed: boolean, { encode, decode }: Codec): Uint8Array | null {
   const { t, id, k, p } = decode(bytes);
   if (t === kinds.post) {
     posts++;
@@ -31,7 +31,7 @@ function receive(bytes: Uint8Array, isBorrowed: boolean): Uint8Array | null {
 serveParent({
   listen: async (place: Place): Promise<Listening> => {
     const chosen = await contender(process.argv[2] ?? '');
-    return await chosen.listen(place, (bytes) => receive(bytes, chosen.copies));
+    return await chosen.listen(place, (bytes) => receive(bytes, chosen.copies, chosen.codec ?? msgpackr));
   },
   memory: settledBytes,
   fillHeap,

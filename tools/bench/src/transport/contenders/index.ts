@@ -6,6 +6,8 @@ export const contenders: Readonly<Record<string, () => Promise<Contender>>> = {
   /** The same program, bundled with the packages of another checkout. */
   before: async () => (await import('./ours.ts')).ours,
   'ours-lent': async () => (await import('./ours.ts')).oursBorrowed,
+  'ours-objects': async () => (await import('./objects.ts')).withObjects(await contender('ours')),
+  'tls-objects': async () => (await import('./objects.ts')).withObjects(await contender('tls')),
   tls: async () => (await import('./raw.ts')).rawTls,
   'tls-fresh': async () => (await import('./raw.ts')).freshTls,
   /** For idle connections alone: pinged as often as ours. */
