@@ -145,11 +145,17 @@ export function sessionRows(
         row('CPU of all nodes for each', 'µs', false, ({ allUs }) => allUs),
       ];
     };
+    const limitOf = (standIn: ContenderName, what: string): BenchRow => ({
+      ...(rowsOf(standIn, `${what} in place of ours`)[0] as BenchRow),
+      standIn,
+    });
     return {
       rows: [
         ...rowsOf('messages', 'sendMessage', 'copied'),
         ...rowsOf('calls', 'calls to sessions', 'bare'),
         ...rowsOf('callsFromOutside', 'calls from a node that serves none'),
+        limitOf('copied', 'bare requests with a buffer for each body'),
+        limitOf('bare', 'sessions without a protocol'),
       ],
       expectations: [{ what: 'every session ran every request once', held: isRight }],
     };
