@@ -36,6 +36,9 @@ export interface ProposalResult {
   readonly result: Uint8Array;
 }
 
+/** Of a Buffer it is a Buffer, whose own `slice` would copy nothing. */
+const copyOf = (bytes: Uint8Array): Uint8Array => Uint8Array.prototype.slice.call(bytes);
+
 interface Waiting {
   readonly done: Done<ProposalResult>;
   readonly kind: 'command' | 'sessionCommand' | 'read';
@@ -247,7 +250,9 @@ export class Calls {
       const tookMs = clock.nowMs() - waiting.startedMs;
       (isRead ? metrics.readMs : metrics.proposalMs).observe(tookMs);
       if (!isRead) this.#returning.answered(tookMs);
-      const { index, term, result } = answer;
+      const { index, term } = answer;
+      // A session keeps the result, for repetitions and snapshots. The caller may change or transfer its own.
+      const result = waiting.kind === 'sessionCommand' ? copyOf(answer.result) : answer.result;
       return waiting.done({ ok: true, value: { index, term, result } });
     }
     (isRead ? metrics.readsFailed : metrics.proposalsFailed).add();

@@ -37,6 +37,16 @@ describe('the service', () => {
     expect(raft.status()).toMatchObject({ role: 'leader', appliedIndex: 6 });
   });
 
+  it('repeats the result of a session’s command, whatever its caller has done to it', async () => {
+    const { raft, clock } = await startAlone();
+    clock.advance(600);
+    const session = { clientId: await raft.openSession(), sequence: 1 };
+    const propose = async (): Promise<Uint8Array> => (await raft.propose(text('x'), { session })).result;
+    (await propose()).fill(0);
+    structuredClone(null, { transfer: [(await propose()).buffer as ArrayBuffer] });
+    expect(words(await propose())).toBe('1');
+  });
+
   it('refuses an argument that is wrong before anything happens', async () => {
     const { raft, clock } = await startAlone();
     clock.advance(600);
