@@ -89,6 +89,7 @@ export {
   type Histogram,
   type Logger,
   type LogLevel,
+  type MarkShared,
   type MetricOptions,
   type Metrics,
   type Outcome,

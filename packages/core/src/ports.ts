@@ -170,3 +170,6 @@ export interface Metrics {
   /** How many values fell into each range. */
   histogram(name: string, options: MetricOptions): Histogram;
 }
+
+/** Keeps a program from emptying this memory by a transfer to a thread. */
+export type MarkShared = (memory: ArrayBufferLike) => void;

@@ -77,7 +77,7 @@ export class PortableManager implements AsyncDisposable {
   readonly leases: NamedLeases;
   /** Transactions over several databases: all of one happens, or nothing. */
   readonly transactions: Transactions;
-  /** The leader of the replicated log, as this node knows it. */
+  /** The leader of the replicated log, as this node knows it. Once a program asks, the log no longer rests (`raft.rests`). */
   readonly leadership: Leadership;
   /** A key-value map of every node, each written by its owner and held by all. */
   readonly metadata: ClusterMetadata;

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
+import { formatAddress, silentLogger } from '@cluster/core';
 import { decode, encode } from '@cluster/sim/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import type { StateMachine } from '../src/index.ts';
@@ -36,6 +36,16 @@ it('the handler of a session cannot empty requests', async () => {
   node.sessions.serve(() => ({ handle: echo }));
   const answers = await Promise.all(texts.map((text) => node.sessions.call('one', encode(text))));
   expect(answers.map(decode)).toEqual(expected);
+});
+
+it('the caller of sessions cannot empty the answers to other calls', async () => {
+  const [owner, caller] = [await started(), await started()];
+  await caller.joinCluster(formatAddress(owner.gossipAddress));
+  owner.sessions.serve(() => ({ handle: (request) => request }));
+  await caller.sessions.call('first', encode(''));
+  const answers = await Promise.all(texts.map((text, i) => caller.sessions.call(`${i}`, encode(text))));
+  const seen = answers.map((answer) => decode(echo(answer)).replace(/ \d+$/, ''));
+  expect(seen).toEqual(texts);
 });
 
 it.each([false, true])('a state machine cannot empty the log (on disk: %s)', async (isOnDisk) => {

@@ -1,5 +1,5 @@
 /** What a replica needs from outside. Ports use callbacks, so that the simulator can control the order of events. */
-import type { Clock, Done, Logger, Metrics, Tracer, WallClock } from '@cluster/core';
+import type { Clock, Done, Logger, MarkShared, Metrics, Tracer, WallClock } from '@cluster/core';
 import type {
   AppliedEntry,
   Entry,
@@ -188,7 +188,7 @@ export interface RaftPorts {
    */
   readonly afterPoll?: ((run: () => void) => void) | undefined;
   /** Keeps the state machine from transferring the log's memory to a thread; on Node: `markShared` of `@cluster/core/node`. */
-  readonly markShared?: ((memory: ArrayBufferLike) => void) | undefined;
+  readonly markShared?: MarkShared | undefined;
   /** Shows when the monotonic clock stood still. Without it there are no lease reads. */
   readonly wallClock?: WallClock | undefined;
   readonly logger?: Logger | undefined;

@@ -2,7 +2,7 @@
  * Sessions at one node: the sessions that it serves, its copies of others, and the calls that it makes or passes on. The engine uses only
  * callbacks (decision 0002); `service.ts` adds promises.
  */
-import type { Clock, ClusterError, Done, Tracer, WallClock } from '@cluster/core';
+import type { Clock, ClusterError, Done, MarkShared, Tracer, WallClock } from '@cluster/core';
 import {
   type Cancellable,
   type ControlStore,
@@ -20,7 +20,7 @@ import type { SessionLimits } from './limits.ts';
 import { type HomeOptions, Homes } from './serving/homes.ts';
 import { answerListing, isListing } from './serving/listing.ts';
 import type { PendingRequest } from './serving/request-queue.ts';
-import { type MarkShared, RunningRequests } from './serving/running-requests.ts';
+import { RunningRequests } from './serving/running-requests.ts';
 import { SessionStore } from './serving/session-store.ts';
 import { Slots } from './serving/slots.ts';
 import { servingLeases } from './slots/serving-leases.ts';
@@ -66,7 +66,7 @@ export interface SessionEngineOptions {
   readonly wallClock?: WallClock;
   /** Tells which request makes a call, so that circles of calls are noticed. */
   readonly running?: AsyncContext<PendingRequest> | undefined;
-  /** Keeps handlers from transferring the memory of a request, which holds other requests and may be needed again. */
+  /** Keeps handlers and callers from transferring memory that holds other requests or answers. */
   readonly markShared?: MarkShared | undefined;
   readonly tracer: Tracer | undefined;
   readonly controlStore: Pick<ControlStore, 'read'>;
@@ -161,6 +161,7 @@ export class SessionEngine {
       clock,
       table: this.table,
       afterTurn: options.afterTurn,
+      markShared: options.markShared,
       send: (to, bytes, timeoutMs, done) => channel.call(to, bytes, timeoutMs, this.#hearing(to, done)),
       receive: (slot, request, from, reply, nowMs) => {
         this.#homes?.count(slot, self);

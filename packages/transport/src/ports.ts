@@ -8,6 +8,7 @@ import type {
   DuplexHandlers,
   DuplexListener,
   Logger,
+  MarkShared,
   Metrics,
   Tracer,
 } from '@cluster/core';
@@ -99,7 +100,7 @@ export interface TransportPorts {
   /** A buffer of its own that need not be zeroed; every byte is written before it is used. Default: `new Uint8Array`. */
   readonly allocate?: (bytes: number) => Uint8Array;
   /** Keeps handlers from transferring memory that holds several messages; on Node: `markShared` of `@cluster/core/node`. */
-  readonly markShared?: (memory: ArrayBufferLike) => void;
+  readonly markShared?: MarkShared;
   /** Needed where `compression` is on. */
   readonly compressor?: Compressor | undefined;
   /** Called once when the transport has stopped by itself, on a bug (`TRANSPORT_BUG`). */

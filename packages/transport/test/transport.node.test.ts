@@ -66,9 +66,14 @@ describe('two nodes over TLS', () => {
   });
 
   // A busy connection reads into other memory than a new one.
-  it.each([1, 100])(
-    'lose nothing when handlers and callers transfer their bytes, after %i calls',
-    async (calls) => {
+  it.each([
+    [1, false],
+    [100, false],
+    [1, true],
+    [100, true],
+  ])(
+    'lose nothing when handlers and callers transfer their bytes, after %i calls (lent: %s)',
+    async (calls, lent) => {
       const nodes = new Nodes();
       const a = await nodes.start('a');
       const b = await nodes.start('b');
@@ -80,7 +85,7 @@ describe('two nodes over TLS', () => {
           return body;
         }
       };
-      b.handle(64, transferred);
+      b.handle(64, transferred, { lent });
       for (let i = 0; i < calls; i++) await a.request('b', 64, bytes('first'));
       const texts = Array.from({ length: 300 }, (_, i) => `${i} `.repeat(i < 280 ? 1 + (i % 200) : 700));
       const answers = texts.map(async (sent) => text(transferred(await a.request('b', 64, bytes(sent)))));

@@ -1,5 +1,13 @@
 /** The environment of a manager. `adapters/open-node.ts` composes it for real and for simulated nodes; tests provide fakes. */
-import type { Clock, Logger, MetricsRegistry, RingRecorder, Tracer, WallClock } from '@cluster/core';
+import type {
+  Clock,
+  Logger,
+  MarkShared,
+  MetricsRegistry,
+  RingRecorder,
+  Tracer,
+  WallClock,
+} from '@cluster/core';
 import type { AsyncContext } from '@cluster/sessions';
 import type { Database, Participant } from '@cluster/transactions';
 import type { Components, OnComponentFailed } from '../components.ts';
@@ -55,7 +63,7 @@ export interface Environment {
   /** Makes a value known to all that a function does, also later; absent: sessions do not notice when they call one another in a circle. */
   readonly asyncContext?: <V>() => AsyncContext<V>;
   /** Keeps handlers of sessions from transferring memory that the node still needs. */
-  readonly markShared?: ((memory: ArrayBufferLike) => void) | undefined;
+  readonly markShared?: MarkShared | undefined;
   /** Turns the entries of `join` into addresses; absent: they are addresses. */
   readonly seedsOf?: (join: readonly string[]) => Promise<readonly string[]>;
   /** Opens everything, or closes what it has opened and rejects. */

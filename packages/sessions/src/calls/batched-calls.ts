@@ -16,6 +16,7 @@ import {
   type Done,
   type Due,
   DueTimes,
+  type MarkShared,
   type Outcome,
 } from '@cluster/core';
 import {
@@ -64,6 +65,7 @@ export interface BatchedCallsOptions<T extends BatchedCall> {
   readonly clock: Clock;
   readonly afterTurn: (run: () => void) => void;
   readonly send: SendMessage;
+  readonly markShared?: MarkShared | undefined;
   /** @param answer for `readSessionAnswer`. Null: the request has arrived and is not finished. It has to be sent again for the answer. */
   readonly onAnswer: (call: T, attempt: number, answer: Unpacker | null) => void;
   readonly onFailure: (call: T, attempt: number, error: ClusterError) => void;
@@ -176,6 +178,7 @@ export class BatchedCalls<T extends BatchedCall> {
     let answers: readonly (Unpacker | null)[];
     try {
       if (!outcome.ok) throw outcome.error;
+      this.#options.markShared?.(outcome.value.buffer);
       answers = readAnswers(outcome.value, calls);
     } catch (error) {
       const failure = asClusterError(error);

@@ -5,7 +5,14 @@
  * A request keeps its number, so sending it twice does no harm. It is sent again when its slot has moved, and when the connection has failed.
  * It is not sent again because an answer takes long, because the owner may be waiting for its copy.
  */
-import { asClusterError, type Clock, type ClusterError, type Due, DueTimes } from '@cluster/core';
+import {
+  asClusterError,
+  type Clock,
+  type ClusterError,
+  type Due,
+  DueTimes,
+  type MarkShared,
+} from '@cluster/core';
 import { sessionsError } from '../errors.ts';
 import type { SlotTable } from '../slots/table.ts';
 import {
@@ -27,6 +34,7 @@ export interface CallerOptions {
   readonly afterTurn: (run: () => void) => void;
   /** Sends requests to another node. */
   readonly send: SendMessage;
+  readonly markShared?: MarkShared | undefined;
   /** Hands a request to a session of this node. False: this node does not serve the slot. */
   readonly receive: (
     slot: number,

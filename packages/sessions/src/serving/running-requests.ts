@@ -5,12 +5,12 @@
  * sessions by a quarter. So a node stops it when its handlers have long called no session, and begins again for good at the first sign that they do. Only
  * a circle that begins at a session which is not reentrant can come before such a sign. It waits until its time is up, and a long wait is a sign, too.
  */
+import type { MarkShared } from '@cluster/core';
 import type { AsyncContext } from '../async-context.ts';
 import type { SessionCall, SessionHandler } from '../handler.ts';
 import type { PendingRequest } from './request-queue.ts';
 
 export type Handled = ReturnType<SessionHandler['handle']>;
-export type MarkShared = (memory: ArrayBufferLike) => void;
 
 const requestsWithoutCalls = 1000;
 

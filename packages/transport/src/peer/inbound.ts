@@ -152,6 +152,7 @@ export class InboundMessages {
           this.#answered,
         )
       : this.#oneWay(frame);
+    if (taken.borrows) this.#local.ports.markShared?.(payload.buffer);
     let body = taken.borrows ? payload : retain(payload);
     if ((flags & flagBits.traced) !== 0) {
       message.traceparent = readTrace(body);
