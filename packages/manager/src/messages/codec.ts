@@ -44,25 +44,43 @@ export interface MessageCodecOptions {
 /** What the codec knows of a kind of message. */
 interface Kind {
   readonly schema: z.ZodObject;
-  /** Whether a value is a message with every field. The schema also takes one without the fields that have a default, and fills them in. */
+  /** Whether a value is a message with every field. */
   readonly isComplete: Check;
+  /** The same, but fields that have a default may be missing. */
+  readonly isInput: Check;
+  readonly defaults: Readonly<Record<string, unknown>>;
 }
 
-const kinds = new Map(
-  Object.entries(messageSchemas).map(([name, schema]): [string, Kind] => {
-    const fields = Object.entries<z.ZodType>(schema.shape).map(([field, inner]) => [
-      field,
-      inner instanceof z.ZodDefault ? inner.def.innerType : inner,
-    ]);
-    return [name, { schema, isComplete: compileCheck(z.strictObject(Object.fromEntries(fields)), name) }];
-  }),
-);
+function kindOf(name: string, schema: z.ZodObject): Kind {
+  const [complete, input] = [{ ...schema.shape }, { ...schema.shape }];
+  const defaults: Record<string, unknown> = {};
+  for (const [field, inner] of Object.entries(schema.shape)) {
+    if (!(inner instanceof z.ZodDefault)) continue;
+    complete[field] = inner.def.innerType;
+    input[field] = z.optional(inner.def.innerType);
+    defaults[field] = inner.def.defaultValue;
+  }
+  const checkOf = (shape: z.ZodRawShape): Check => compileCheck(z.strictObject(shape), name);
+  return { schema, isComplete: checkOf(complete), isInput: checkOf(input), defaults };
+}
+
+/** A kind is compiled when it is first used, because most nodes use few. */
+const kinds = new Map<string, Kind>();
+
+function kindNamed(name: MessageKind): Kind {
+  let kind = kinds.get(name);
+  if (kind !== undefined) return kind;
+  if (!Object.hasOwn(messageSchemas, name))
+    throw managerError('MANAGER_MESSAGE_INVALID', `There is no kind ${name}.`);
+  kinds.set(name, (kind = kindOf(name, messageSchemas[name])));
+  return kind;
+}
 
 /** Encodes and decodes messages, and checks the bytes of peers. */
 export class MessageCodec {
   readonly #bytesMax: number;
   readonly #packer: RecordPacker;
-  readonly #custom = new CustomCodec();
+  readonly #custom = new CustomCodec(structureNames.indexOf('Custom'));
   readonly #copier = new BlockCopier();
 
   constructor({ bytesMax = 16 * 1024 * 1024 }: MessageCodecOptions = {}) {
@@ -84,19 +102,10 @@ export class MessageCodec {
   pack(message: ClusterMessageInput, headBytes = 0, isLent = false): Uint8Array {
     const known = message.kind === 'Custom' ? this.#custom.encode(message, headBytes) : null;
     if (known !== null && known.length <= this.#bytesMax) return isLent ? known : this.#copier.copy(known);
-    const kind = kinds.get(message.kind);
-    if (kind === undefined)
-      throw managerError('MANAGER_MESSAGE_INVALID', `There is no kind ${message.kind}.`);
-    const isComplete = kind.isComplete(message);
-    const custom = isComplete && message.kind === 'Custom' ? (message as MessageOf<'Custom'>) : null;
-    // Checked before the message is copied: a copy of one that is far too large would take seconds and all memory.
-    if (isOver(message, this.#bytesMax))
-      throw tooLarge(`it takes more than ${this.#bytesMax} bytes, and ${this.#bytesMax} are allowed`);
-    const checked = isComplete ? message : withDefaults(kind.schema, message);
+    const { isInput, schema, defaults } = kindNamed(message.kind);
+    const checked = isInput(message) ? message : parsed(schema, message);
     try {
-      const bytes = this.#packer.pack(toRecord(checked, message.kind), false, headBytes);
-      if (custom !== null) this.#custom.learn(bytes.subarray(headBytes), custom, false);
-      return bytes;
+      return this.#packer.pack(toRecord(checked, message.kind, defaults), isLent, headBytes);
     } catch (error) {
       throw tooLarge(describeError(error));
     }
@@ -111,11 +120,7 @@ export class MessageCodec {
   decode<K extends MessageKind>(kind: K, whole: Uint8Array, from = 0): MessageOf<K> {
     const isCustom = kind === 'Custom' && whole.length - from <= this.#bytesMax;
     const known = isCustom ? this.#custom.decode(whole, from) : null;
-    if (known !== null) return known as MessageOf<K>;
-    const bytes = from === 0 ? whole : whole.subarray(from);
-    const message = this.#decode(kind, bytes);
-    if (isCustom) this.#custom.learn(bytes, message as MessageOf<'Custom'>, true);
-    return message;
+    return (known as MessageOf<K> | null) ?? this.#decode(kind, from === 0 ? whole : whole.subarray(from));
   }
 
   #decode<K extends MessageKind>(kind: K, bytes: Uint8Array): MessageOf<K> {
@@ -125,7 +130,7 @@ export class MessageCodec {
     } catch (error) {
       throw refused(kind, describeError(error));
     }
-    const { isComplete, schema } = kinds.get(kind) as Kind;
+    const { isComplete, schema } = kindNamed(kind);
     if (isComplete(value)) return value as MessageOf<K>;
     const checked = schema.safeParse(value);
     if (!checked.success) throw refused(kind, why(checked.error));
@@ -133,7 +138,7 @@ export class MessageCodec {
   }
 }
 
-function withDefaults(schema: z.ZodObject, message: ClusterMessageInput): object {
+function parsed(schema: z.ZodObject, message: ClusterMessageInput): object {
   const checked = schema.safeParse(message);
   if (checked.success) return checked.data;
   // Check it again, for a description of what each field was and may be.
@@ -149,18 +154,19 @@ const hasParts = (field: string): boolean => isNested(field) || field === 'state
 function isRecord(value: object, fields: readonly string[]): boolean {
   if (value.constructor !== Object) return false;
   let at = 0;
-  for (const field in value)
-    if (field !== fields[at++] || (hasParts(field) && (value as Record<string, unknown>)[field] !== null))
-      return false;
+  for (const field in value) {
+    const inner = (value as Record<string, unknown>)[field];
+    if (field !== fields[at++] || inner === undefined || (inner !== null && hasParts(field))) return false;
+  }
   return at === fields.length;
 }
 
-function toRecord(value: object, name: string): object {
+function toRecord(value: object, name: string, defaults?: Kind['defaults']): object {
   const fields = fieldsByName.get(name) ?? [];
   if (isRecord(value, fields)) return value;
   const record: Record<string, unknown> = {};
   for (const field of fields) {
-    const inner = (value as Record<string, unknown>)[field] ?? null;
+    const inner = (value as Record<string, unknown>)[field] ?? defaults?.[field] ?? null;
     record[field] = isNested(field) && inner !== null ? toRecord(inner, field) : withNames(field, inner);
   }
   return record;
@@ -170,26 +176,6 @@ function toRecord(value: object, name: string): object {
 function withNames(field: string, value: unknown): unknown {
   if (field === 'statements') return (value as object[]).map((one) => new Map(Object.entries(one)));
   return field === 'entries' && !Array.isArray(value) ? new Map(Object.entries(value as object)) : value;
-}
-
-/** No schema of a message is deeper. */
-const depthMax = 4;
-
-/** Whether the texts and byte arrays alone exceed the limit: each character takes at least one byte. */
-function isOver(message: unknown, bytesMax: number): boolean {
-  let left = bytesMax;
-  const count = (value: unknown, depth: number): void => {
-    if (typeof value === 'string') left -= value.length;
-    else if (value instanceof Uint8Array) left -= value.byteLength;
-    else if (typeof value === 'object' && value !== null && depth < depthMax) {
-      for (const inner of Array.isArray(value) ? value : Object.values(value)) {
-        if (left < 0) return;
-        count(inner, depth + 1);
-      }
-    }
-  };
-  count(message, 0);
-  return left < 0;
 }
 
 const tooLarge = (problem: string): ReturnType<typeof managerError> =>

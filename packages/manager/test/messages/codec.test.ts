@@ -1,7 +1,9 @@
 import { ClusterError } from '@cluster/core';
+import { ObjectCodec } from '@cluster/transport/codec';
 import fc from 'fast-check';
 import { Packr } from 'msgpackr';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import * as z from 'zod';
 import { MessageCodec, messageCodecHash } from '../../src/messages/codec.ts';
 import {
   type ClusterMessageInput,
@@ -134,6 +136,68 @@ describe('the message codec', () => {
     const { body } = codec.decode('Custom', bytes);
     bytes.fill(0);
     expect([...body]).toEqual([1, 2, 3]);
+  });
+
+  it('gives a body of its own also from a Buffer', () => {
+    const bytes = Buffer.from(codec.encode(examples.Custom));
+    const { body } = codec.decode('Custom', bytes);
+    bytes.fill(0);
+    expect(body).toEqual(Uint8Array.of(1, 2, 3));
+  });
+
+  it('writes and reads Custom messages as released versions do, whatever their topics', () => {
+    const structures = Object.values(messageSchemas).map(({ shape }) => Object.keys(shape));
+    const released = new Packr({ structures, maxSharedStructures: structures.length });
+    const topics = [
+      ...[1, 31, 32, 255, 256].flatMap((length) => ['x'.repeat(length), 'ü'.padStart(length)]),
+      // More than it remembers.
+      ...Array.from({ length: 300 }, (_, i) => `room/${i}`),
+    ];
+    for (const length of [0, 255, 256, 1024, 1025])
+      for (const topic of topics) {
+        const message = { kind: 'Custom', topic, body: new Uint8Array(length).fill(7) } as const;
+        const bytes = codec.encode(message);
+        const read = codec.decode('Custom', bytes);
+        expect(released.pack(message).equals(bytes)).toBe(true);
+        expect([read.topic, Buffer.compare(read.body, message.body)]).toEqual([topic, 0]);
+      }
+  });
+
+  it.each([
+    ['is empty', [0xa0]],
+    ['is empty, with a long header', [0xd9, 0]],
+    ['is longer than the message', [0xd9, 200, 0x74]],
+    ['is a number', [1, 0x74]],
+  ])('refuses a topic that %s', (_name, topic) => {
+    const bytes = Uint8Array.of(...codec.encode(examples.Custom).subarray(0, 8), ...topic, 0xc4, 0);
+    expect(refusal(() => codec.decode('Custom', bytes))).toMatch(/^MANAGER_MESSAGE_REFUSED/);
+  });
+
+  it.each<ClusterMessageInput>([{ kind: 'Custom', topic: 'grüße' }, examples.Query, examples.HeartBeat])(
+    'fills in the defaults of $kind without its schema, which takes long',
+    (message) => {
+      const parse = vi.spyOn(messageSchemas[message.kind] as z.ZodType, 'safeParse');
+      onTestFinished(() => parse.mockRestore());
+      codec.decode(message.kind, codec.encode(message));
+      expect(parse).not.toHaveBeenCalled();
+    },
+  );
+
+  it('does not overwrite a body that another codec has lent', () => {
+    const objects = new ObjectCodec({
+      name: 'a',
+      version: 1,
+      kinds: { A: z.strictObject({ a: z.string() }) },
+    });
+    const value = { a: 'text'.repeat(500) };
+    const bytes = codec.pack({ kind: 'Custom', topic: 't', body: objects.lend('A', value) }, 0, true);
+    expect(objects.decode('A', codec.decode('Custom', bytes).body)).toEqual(value);
+  });
+
+  it('gives up a message that is far too large before it has copied it', () => {
+    const entries = Array<Uint8Array>(65_536).fill(new Uint8Array(1024 * 1024));
+    const message = { kind: 'ReplicationLog', term: 1, fromIndex: 1, entries } as const;
+    expect(refusal(() => codec.encode(message))).toMatch(/^MANAGER_MESSAGE_INVALID: .*more than 16777216/);
   });
 
   it('has a hash that two builds can compare', () => {

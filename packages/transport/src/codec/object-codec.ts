@@ -74,7 +74,7 @@ export class ObjectCodec<S extends Schemas> {
   }
 
   /**
-   * Encodes an object into shared memory, which the next encoding by any codec overwrites. Use it where the bytes are
+   * Encodes an object into shared memory, which the next `lend` overwrites. Use it where the bytes are
    * copied at once: `post`, `send` and `request` of the transport do that, and so do answers of its handlers. It leaves
    * no garbage, which is most of what large messages cost their sender.
    */

@@ -18,8 +18,8 @@ export interface RecordPackerOptions {
   readonly copyBytes: boolean;
 }
 
-/** The writers of all packers, for bytes that stay and for borrowed ones. Null while one is at work: a getter of a value may pack, too. */
-const writers: [RecordWriter | null, RecordWriter | null] = [null, null];
+/** After a larger value, a packer gives up its memory. */
+const keptBytesMax = 4 * 1024 * 1024;
 
 /** Packs plain objects as records of their structure, and each `Map` with its keys. */
 export class RecordPacker {
@@ -27,6 +27,8 @@ export class RecordPacker {
   readonly #fieldCounts: readonly number[];
   readonly #structures: StructureTree;
   readonly #reader: RecordReader;
+  /** For bytes that stay, and for borrowed ones. Null while one is at work: a getter of a value may pack, too. */
+  readonly #writers: [RecordWriter | null, RecordWriter | null] = [null, null];
 
   constructor({ structures, bytesMax, copyBytes }: RecordPackerOptions) {
     this.#bytesMax = bytesMax;
@@ -37,19 +39,19 @@ export class RecordPacker {
 
   /**
    * @param value whose objects have the fields of a structure, in its order.
-   * @param isBorrowed the next packing by any packer may overwrite the result. Otherwise it stays, in a block that lives as long
+   * @param isBorrowed the next packing may overwrite the result. Otherwise it stays, in a block that lives as long
    * as any result in it.
    * @param headBytes so many bytes before the value are for the caller to fill.
    * @throws Error when it is too large, or holds a value that `unpack` could not read.
    */
   pack(value: unknown, isBorrowed: boolean, headBytes = 0): Uint8Array {
     const use = isBorrowed ? 1 : 0;
-    const writer = writers[use] ?? new RecordWriter();
-    writers[use] = null;
-    const bytes = writer.write(value, this.#structures, headBytes, isBorrowed);
+    const writer = this.#writers[use] ?? new RecordWriter(this.#structures, this.#bytesMax);
+    this.#writers[use] = null;
+    const bytes = writer.write(value, headBytes, isBorrowed);
     if (bytes.length - headBytes > this.#bytesMax)
       throw new Error(`it takes ${bytes.length} bytes, and ${this.#bytesMax} are allowed`);
-    writers[use] = writer;
+    if (bytes.length <= keptBytesMax) this.#writers[use] = writer;
     return bytes;
   }
 

@@ -39,19 +39,25 @@ const encoder = new TextEncoder();
 
 /** Fills blocks of memory with one value after another. */
 export class RecordWriter {
+  readonly #structures: StructureTree;
+  readonly #bytesMax: number;
   #memory = new ArrayBuffer(0);
   #block = new Uint8Array(0);
   #view = new DataView(this.#memory);
   #start = 0;
   #at = 0;
-  #structures = treeOf([]);
+
+  /** @param bytesMax it gives up on a value that is far larger, whose copy could take seconds and all memory. */
+  constructor(structures: StructureTree, bytesMax: number) {
+    this.#structures = structures;
+    this.#bytesMax = bytesMax;
+  }
 
   /**
    * @param reuses it may overwrite what it has written before.
    * @throws Error for a value that is not plain, or an object without a structure.
    */
-  write(value: unknown, structures: StructureTree, headBytes: number, reuses: boolean): Uint8Array {
-    this.#structures = structures;
+  write(value: unknown, headBytes: number, reuses: boolean): Uint8Array {
     // The block is empty if the caller has transferred an earlier result to a thread.
     if (this.#block.length === 0) this.#block = new Uint8Array(0);
     this.#start = this.#at = reuses ? 0 : Math.min(this.#at, this.#block.length);
@@ -67,6 +73,9 @@ export class RecordWriter {
 
   #moveToNewBlock(bytes: number): void {
     const written = this.#block.subarray(this.#start, this.#at);
+    // A text asks for up to three times what it takes.
+    if (written.length + bytes / 3 > this.#bytesMax + blockBytes)
+      throw new Error(`it takes more than ${this.#bytesMax} bytes, and ${this.#bytesMax} are allowed`);
     this.#memory = new ArrayBuffer(2 * written.length + bytes + blockBytes);
     this.#block = new Uint8Array(this.#memory);
     this.#view = new DataView(this.#memory);
