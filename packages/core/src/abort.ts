@@ -3,7 +3,9 @@
  * program. Node 20 warns of a leak when eleven calls listen to one signal, and `AbortSignal.any` leaves an entry in the
  * signal for each call. Here all calls share one listener, which is removed with the last of them.
  */
-const callbacksOf = new WeakMap<object, Set<() => void>>();
+import { CallbackList } from './callback-list.ts';
+
+const callbacksOf = new WeakMap<object, CallbackList>();
 const nothing = (): void => undefined;
 
 /**
@@ -16,19 +18,21 @@ export function onAbort(signal: AbortSignal | undefined, run: () => void): () =>
     run();
     return nothing;
   }
-  const callbacks = callbacksOf.get(signal) ?? new Set();
-  callbacksOf.set(signal, callbacks);
-  if (callbacks.size === 0) signal.addEventListener('abort', runAll, { once: true });
-  callbacks.add(run);
+  const callbacks = callbacksOf.get(signal) ?? new CallbackList();
+  if (callbacks.isEmpty) {
+    callbacksOf.set(signal, callbacks);
+    signal.addEventListener('abort', runAll, { once: true });
+  }
+  const link = callbacks.add(run);
   return () => {
-    if (callbacks.delete(run) && callbacks.size === 0) signal.removeEventListener('abort', runAll);
+    if (callbacks.delete(link) && callbacks.isEmpty) signal.removeEventListener('abort', runAll);
   };
 }
 
 function runAll({ target }: Event): void {
-  const callbacks = callbacksOf.get(target as AbortSignal) ?? [];
+  const callbacks = callbacksOf.get(target as AbortSignal);
   callbacksOf.delete(target as AbortSignal);
-  for (const run of callbacks) run();
+  callbacks?.runAll();
 }
 
 /**

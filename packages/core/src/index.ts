@@ -33,6 +33,7 @@ export type { ProtocolCore, Sink, TimerEffect, TimerInput, Typed } from './core.
 export { complete, isPromise } from './complete.ts';
 export { type BrokenConstraint, brokenConstraint } from './broken-constraint.ts';
 export { BlockCopier } from './block-copier.ts';
+export { CallbackList } from './callback-list.ts';
 export { Deadline, notBegun } from './deadline.ts';
 export { Driver, type DriverOptions } from './driver.ts';
 export {

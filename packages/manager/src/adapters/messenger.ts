@@ -2,7 +2,15 @@ import type { Transport } from '@cluster/transport';
 import { engineOf, handlerError } from '@cluster/transport/internal';
 import type { MessengerComponent, SendOptions } from '../components.ts';
 import { managerError } from '../errors.ts';
-import { complete, type Done, type MetricsRegistry, onAbort, toPromise, withReason } from '@cluster/core';
+import {
+  CallbackList,
+  complete,
+  type Done,
+  type MetricsRegistry,
+  onAbort,
+  toPromise,
+  withReason,
+} from '@cluster/core';
 import { controlTypeIds, messageTypeIds } from '../messages/messages.ts';
 import type { IsFar } from './directory.ts';
 import type { Loopback } from './loopback.ts';
@@ -30,13 +38,13 @@ export function messengerComponent(
   );
   /** Peers whose connection was closed because it was idle: the next message opens another. */
   const closedIdle = new Set<string>();
-  const onLost = new Map<string, Set<() => void>>();
+  const onLost = new Map<string, CallbackList>();
   transport.onEvent(({ type, peer, reason }) => {
     if (type === 'up') connected.add(peer);
     else connected.delete(peer);
     if (reason === 'TRANSPORT_CONNECTION_IDLE') closedIdle.add(peer);
     else closedIdle.delete(peer);
-    if (type === 'down') for (const lost of onLost.get(peer) ?? []) lost();
+    if (type === 'down') onLost.get(peer)?.runAll();
   });
 
   /** It makes no signal of its own, because that would cost several times as much as the request. */
@@ -57,8 +65,8 @@ export function messengerComponent(
       cancel();
     };
     let waiting = onLost.get(to);
-    if (waiting === undefined) onLost.set(to, (waiting = new Set()));
-    waiting.add(lost);
+    if (waiting === undefined) onLost.set(to, (waiting = new CallbackList()));
+    const link = waiting.add(lost);
     const stopWaiting = onAbort(signal, cancel);
     try {
       return await toPromise((done) => (call = engine.call(to, typeId, bytes, options, done)));
@@ -69,8 +77,8 @@ export function messengerComponent(
       });
     } finally {
       stopWaiting();
-      waiting.delete(lost);
-      if (waiting.size === 0) onLost.delete(to);
+      waiting.delete(link);
+      if (waiting.isEmpty) onLost.delete(to);
     }
   };
 

@@ -195,7 +195,8 @@ describe('the message codec', () => {
   });
 
   it('gives up a message that is far too large before it has copied it', () => {
-    const entries = Array<Uint8Array>(65_536).fill(new Uint8Array(1024 * 1024));
+    const entry = new Uint8Array(1024 * 1024);
+    const entries = Array.from({ length: 65_536 }, () => entry);
     const message = { kind: 'ReplicationLog', term: 1, fromIndex: 1, entries } as const;
     expect(refusal(() => codec.encode(message))).toMatch(/^MANAGER_MESSAGE_INVALID: .*more than 16777216/);
   });
