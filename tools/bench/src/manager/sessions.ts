@@ -154,8 +154,8 @@ export function sessionRows(
         ...rowsOf('messages', 'sendMessage', 'copied'),
         ...rowsOf('calls', 'calls to sessions', 'bare'),
         ...rowsOf('callsFromOutside', 'calls from a node that serves none'),
-        limitOf('copied', 'bare requests with a buffer for each body'),
-        limitOf('bare', 'sessions without a protocol'),
+        limitOf('copied', 'copied requests'),
+        limitOf('bare', 'bare sessions'),
       ],
       expectations: [{ what: 'every session ran every request once', held: isRight }],
     };
