@@ -73,6 +73,12 @@ describe('records are the bytes of released versions', () => {
     expectAsReleased({ a: items, b: new Map(items.map((i) => [`k${i}`, i])) });
   });
 
+  it.each(['ä', '中', '😀'])('for a text of %s, wherever the end of a block cuts it', (letter) => {
+    for (let before = 16_150; before < 16_400; before++)
+      expectAsReleased([new Uint8Array(before), letter.repeat(70), 'behind']);
+    for (const first of ['', 'x', 'xx', 'xxx']) expectAsReleased({ a: first + letter.repeat(32_768), b: 1 });
+  });
+
   it('for values that become others', () => {
     class Point {
       a = 1;
@@ -90,6 +96,10 @@ describe('a packer', () => {
     const values = Array.from({ length: 400 }, (_, i) => ({ b: { a: 'x'.repeat(i * 7) }, a: { a: i } }));
     const packed = values.map((value) => (packer.pack('other', true), packer.pack(value, false)));
     expect(packed.map((bytes) => packer.unpack(bytes))).toEqual(values);
+  });
+
+  it('takes little more memory for a long text than it has bytes', () => {
+    expect(packerOf().pack('x'.repeat(500_000), false).buffer.byteLength).toBeLessThan(550_000);
   });
 
   it.each([false, true])('goes on after a result was transferred (borrowed: %s)', (isBorrowed) => {

@@ -151,18 +151,36 @@ export class RecordWriter {
   /** Most texts are ASCII, which has as many bytes as characters. */
   #text(text: string): void {
     const { length } = text;
-    this.#makeRoom(signBytesMax + 3 * length);
-    const block = this.#block;
-    const from = this.#at + textSignBytes(length);
-    let written = length;
-    if (length > shortTextMax || !copyAscii(text, block, from)) {
-      ({ written } = encoder.encodeInto(text, new Uint8Array(this.#memory, from)));
-      const to = this.#at + textSignBytes(written);
-      if (to !== from) block.copyWithin(to, from, from + written);
-    }
-    if (written < 32) block[this.#at++] = 0xa0 + written;
-    else this.#unsigned(0xd9, written);
+    this.#makeRoom(signBytesMax + length);
+    const isCopied = length <= shortTextMax && copyAscii(text, this.#block, this.#at + textSignBytes(length));
+    const bytes = isCopied ? length : this.#encodeBehindSign(text);
+    if (bytes < 32) this.#block[this.#at++] = 0xa0 + bytes;
+    else this.#unsigned(0xd9, bytes);
+    this.#at += bytes;
+  }
+
+  /** Encodes a text, and leaves the position where its sign belongs. @returns its bytes. */
+  #encodeBehindSign(text: string): number {
+    const offset = this.#at - this.#start;
+    const guessedSignBytes = textSignBytes(text.length);
+    this.#at += guessedSignBytes;
+    const read = this.#encode(text);
+    // Only what did not fit gets room for the worst case: new memory costs more than the encoding.
+    this.#makeRoom(signBytesMax + 3 * (text.length - read));
+    if (read < text.length) this.#encode(text.slice(read));
+    const from = this.#start + offset + guessedSignBytes;
+    const bytes = this.#at - from;
+    this.#at = this.#start + offset;
+    const to = this.#at + textSignBytes(bytes);
+    if (to !== from) this.#block.copyWithin(to, from, from + bytes);
+    return bytes;
+  }
+
+  /** Encodes as much as fits into the block. @returns how many characters that were. */
+  #encode(text: string): number {
+    const { read, written } = encoder.encodeInto(text, new Uint8Array(this.#memory, this.#at));
     this.#at += written;
+    return read;
   }
 
   #number(value: number): void {
