@@ -391,7 +391,11 @@ export class PortableManager implements AsyncDisposable {
     options: SendMessageOptions = noOptions,
   ): Promise<ClusterMessage | undefined> {
     // The usual call has a quick check of its own.
-    const isUsual = options === noOptions && message?.kind === 'Custom' && rules.name.accepts(nodeId);
+    const isUsual =
+      message?.kind === 'Custom' &&
+      rules.name.accepts(nodeId) &&
+      (options === noOptions ||
+        (calls.mistake('sendMessage', {}, options) === null && !options.signal?.aborted));
     if (isUsual && this.#environment.tracing === undefined && this.#lifecycle.isOpen)
       return this.#runtime.dispatcher.send(nodeId, message, options, true);
     return this.#sendChecked(nodeId, message, options);

@@ -4,6 +4,7 @@ import type { MessengerComponent, SendOptions } from '../components.ts';
 import { managerError } from '../errors.ts';
 import {
   CallbackList,
+  type ClusterError,
   complete,
   type Done,
   type MetricsRegistry,
@@ -17,6 +18,11 @@ import type { Loopback } from './loopback.ts';
 
 /** Statements and rows. Not sessions and messages of the application: the compressed length could give away a secret in them. */
 const compressible: ReadonlySet<number> = new Set([messageTypeIds.Query, controlTypeIds.rows]);
+
+type Call = ReturnType<ReturnType<typeof engineOf>['call']>;
+
+const peerLost = (peer: string, cause: ClusterError): ClusterError =>
+  managerError('MANAGER_PEER_LOST', `The connection to ${peer} was lost before its answer came.`, { cause });
 
 /**
  * @param scope label of the transport's series in the registry.
@@ -47,59 +53,72 @@ export function messengerComponent(
     if (type === 'down') onLost.get(peer)?.runAll();
   });
 
-  /** It makes no signal of its own, because that would cost several times as much as the request. */
-  const requestOrLose = async (
+  /**
+   * Starts a call that ends early when its signal aborts or, with `failFast`, when its connection is lost. It makes no signal of its own,
+   * because that would cost several times as much as the request.
+   */
+  const cancellable = (
+    to: string,
+    { signal, failFast }: SendOptions,
+    start: (done: Done<Uint8Array>) => Call,
+    done: Done<Uint8Array>,
+  ): void => {
+    let call: Call = null;
+    let isLost = false;
+    const cancel = (): void => {
+      isLost = signal?.aborted !== true;
+      if (call !== null) engineOf(transport).cancel(call);
+    };
+    const stopForAbort = onAbort(signal, cancel);
+    const stopForLoss = failFast === true ? whenLost(to, cancel) : null;
+    call = start((outcome) => {
+      stopForAbort();
+      stopForLoss?.();
+      if (outcome.ok) return done(outcome);
+      done({ ok: false, error: isLost ? peerLost(to, outcome.error) : withReason(outcome.error, signal) });
+    });
+  };
+
+  /** @returns a function that stops waiting. */
+  const whenLost = (peer: string, run: () => void): (() => void) => {
+    const waiting = onLost.get(peer) ?? new CallbackList();
+    if (waiting.isEmpty) onLost.set(peer, waiting);
+    const link = waiting.add(run);
+    return () => {
+      if (waiting.delete(link) && waiting.isEmpty) onLost.delete(peer);
+    };
+  };
+
+  /** @param how its signal has not aborted. */
+  const call = (
     to: string,
     typeId: number,
     bytes: Uint8Array,
-    options: SendOptions = {},
-  ): Promise<Uint8Array> => {
-    const { signal } = options;
-    if (signal?.aborted === true) return transport.request(to, typeId, bytes, options);
+    how: SendOptions,
+    lent: boolean,
+    done: Done<Uint8Array>,
+  ): void => {
+    const { failFast, priority, signal, timeoutMs, traceparent } = how;
+    const compress = compressible.has(typeId) && isFar?.(to);
+    const options = { priority, timeoutMs, traceparent, compress, lent };
     const engine = engineOf(transport);
-    let call: ReturnType<typeof engine.call> = null;
-    let isLost = false as boolean;
-    const cancel = (): void => void (call && engine.cancel(call));
-    const lost = (): void => {
-      isLost = true;
-      cancel();
-    };
-    let waiting = onLost.get(to);
-    if (waiting === undefined) onLost.set(to, (waiting = new CallbackList()));
-    const link = waiting.add(lost);
-    const stopWaiting = onAbort(signal, cancel);
-    try {
-      return await toPromise((done) => (call = engine.call(to, typeId, bytes, options, done)));
-    } catch (error) {
-      if (!isLost || signal?.aborted) throw withReason(error as Error, signal);
-      throw managerError('MANAGER_PEER_LOST', `The connection to ${to} was lost before its answer came.`, {
-        cause: error,
-      });
-    } finally {
-      stopWaiting();
-      waiting.delete(link);
-      if (waiting.isEmpty) onLost.delete(to);
-    }
+    if (signal === undefined && failFast !== true) engine.call(to, typeId, bytes, options, done);
+    else cancellable(to, how, (ended) => engine.call(to, typeId, bytes, options, ended), done);
   };
 
+  /** A separate function, so that a call that waits does not hold its message in memory. */
+  const forgetIfFailed = (peer: string, answer: Promise<unknown>): void =>
+    void answer.catch(() => closedIdle.delete(peer));
+
   const { requestTimeoutMs } = transport;
-  const request: MessengerComponent['request'] = (
-    to,
-    typeId,
-    bytes,
-    { failFast, priority, signal, timeoutMs, traceparent },
-  ) => {
-    if (loopback?.isFor(to) === true)
-      return loopback.request(typeId, bytes, { signal, timeoutMs: timeoutMs ?? requestTimeoutMs });
-    const compress = isFar?.(to) === true ? compressible.has(typeId) : undefined;
-    const isPlain = (priority ?? signal ?? timeoutMs ?? traceparent ?? compress) === undefined;
-    const options = isPlain ? undefined : { priority, signal, timeoutMs, traceparent, compress };
-    const answer =
-      failFast === true
-        ? requestOrLose(to, typeId, bytes, options)
-        : transport.request(to, typeId, bytes, options);
+  const request: MessengerComponent['request'] = (to, typeId, bytes, options) => {
+    const { signal, timeoutMs = requestTimeoutMs } = options;
+    if (loopback?.isFor(to) === true) return loopback.request(typeId, bytes, { signal, timeoutMs });
+    // The transport refuses it.
+    if (signal?.aborted === true) return transport.request(to, typeId, bytes, { signal });
+    const answer = toPromise<Uint8Array>((done) => call(to, typeId, bytes, options, false, done));
     // The first message shows whether the peer can still be reached.
-    if (closedIdle.has(to)) answer.catch(() => closedIdle.delete(to));
+    if (closedIdle.has(to)) forgetIfFailed(to, answer);
     return answer;
   };
   const requestFor = (done: Done<Uint8Array>, ...sent: Parameters<typeof request>): void =>
@@ -116,12 +135,9 @@ export function messengerComponent(
     direct: {
       errorOf: handlerError,
       request: (to, typeId, bytes, options, done) => {
-        const { failFast, priority, signal, timeoutMs, traceparent } = options;
-        const isPlain =
-          (signal ?? traceparent) === undefined && failFast !== true && !compressible.has(typeId);
-        if (!isPlain || loopback?.isFor(to) === true || closedIdle.has(to))
+        if (options.signal?.aborted === true || loopback?.isFor(to) === true || closedIdle.has(to))
           requestFor(done, to, typeId, bytes, options);
-        else engineOf(transport).call(to, typeId, bytes, { priority, timeoutMs, lent: true }, done);
+        else call(to, typeId, bytes, options, true, done);
       },
       handle: (typeId, handler) => {
         engineOf(transport).handle(typeId, handler, { roles: ['node'], lent: true });
