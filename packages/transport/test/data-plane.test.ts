@@ -1,9 +1,10 @@
 import { strict as assert } from 'node:assert';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Prng, TokenBuckets } from '@cluster/core';
+import { CountingClock } from '@cluster/sim/testing';
 import { Assembly } from '../src/peer/assembly.ts';
 import { CallTable } from '../src/peer/call-table.ts';
-import { type Deadline, DeadlineWheel } from '../src/peer/deadlines.ts';
+import { CallDeadlines, type Deadline, DeadlineWheel } from '../src/peer/deadlines.ts';
 import type { OutgoingFrame, FrameListener } from '../src/peer/outgoing.ts';
 import { ReceiveCredit, SendCredit } from '../src/peer/flow-control.ts';
 import { SendQueue } from '../src/peer/send-queue.ts';
@@ -393,6 +394,8 @@ describe('token buckets', () => {
   });
 });
 
+const deadlineOf = (expire: () => void) => ({ dueTick: 0, previous: null, next: null, expire });
+
 describe('the deadline wheel', () => {
   it('expires each deadline once, not early, and at most a tick late', () => {
     const prng = Prng.fromSeed(4);
@@ -441,11 +444,48 @@ describe('the deadline wheel', () => {
     expect(taken.filter((index) => expired.has(index))).toEqual([]);
   });
 
+  it('loses no deadline when the end of one call ends another', () => {
+    const wheel = new DeadlineWheel(10, 0);
+    const [ended, later] = [deadlineOf(vi.fn()), deadlineOf(vi.fn())];
+    // All three are in one slot.
+    wheel.add(later, 5220);
+    wheel.add(ended, 100);
+    wheel.add(
+      deadlineOf(() => wheel.remove(ended)),
+      100,
+    );
+    wheel.advance(100);
+    wheel.advance(5220);
+    expect(ended.expire).not.toHaveBeenCalled();
+    expect(later.expire).toHaveBeenCalledOnce();
+    expect(wheel.size).toBe(0);
+  });
+
+  it('sleeps until the first deadline, also if that comes last or after a long pause', async () => {
+    const clock = new CountingClock();
+    const timers = vi.spyOn(clock, 'setTimer');
+    const deadlines = new CallDeadlines(clock);
+    await clock.advance(1_000_000);
+    const expiredMs: number[] = [];
+    for (const timeoutMs of [12_000, 5120, 995, 30, 0])
+      deadlines.add(
+        deadlineOf(() => expiredMs.push(clock.nowMs() - 1_000_000)),
+        clock.nowMs() + timeoutMs,
+      );
+    await clock.advance(20_000);
+    expect(expiredMs).toEqual([10, 30, 1000, 5120, 12_000]);
+    expect(timers.mock.calls.length).toBeLessThan(25);
+    expect(clock.waiting.size).toBe(0);
+  });
+
   it('misses nothing when nobody looked for a long time', () => {
     const wheel = new DeadlineWheel(10, 0);
     let expired = 0;
     for (let i = 1; i <= 100; i++) {
-      wheel.add({ dueTick: 0, previous: null, next: null, expire: () => void expired++ }, i * 777);
+      wheel.add(
+        deadlineOf(() => expired++),
+        i * 777,
+      );
     }
     wheel.advance(10_000_000);
     expect(expired).toBe(100);

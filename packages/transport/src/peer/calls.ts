@@ -71,7 +71,6 @@ export class Call implements FrameListener, Deadline {
   readonly #session: PeerSession;
   readonly #calls: CallTable<Call>;
   #done: Done<Uint8Array> | null;
-  #isArmed = true;
   #hasArrived = false;
 
   constructor(
@@ -164,7 +163,6 @@ export class Call implements FrameListener, Deadline {
   }
 
   expire(): void {
-    this.#isArmed = false;
     this.cancel(timedOut(this.peer, this.plan.timeoutMs, this.sent));
   }
 
@@ -172,8 +170,7 @@ export class Call implements FrameListener, Deadline {
     const done = this.#done;
     this.#done = null;
     if (done === null) return null;
-    if (this.#isArmed) this.#local.deadlines.remove(this);
-    this.#isArmed = false;
+    this.#local.deadlines.remove(this);
     this.#calls.take(this.stream);
     this.#countAnswers(-1);
     if (this.frame?.listener === this) this.frame.listener = null;

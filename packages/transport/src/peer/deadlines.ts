@@ -12,6 +12,8 @@ export interface Deadline {
 }
 
 const slots = 512;
+/** The tick of a deadline that is not in the wheel any more. */
+const removed = -1;
 
 export class DeadlineWheel {
   size = 0;
@@ -36,15 +38,25 @@ export class DeadlineWheel {
     this.size++;
   }
 
-  /** Call it once for each deadline that has not expired. */
-  remove(deadline: Deadline): void {
+  /** False: it has expired, or was removed before. */
+  remove(deadline: Deadline): boolean {
     const { previous, next } = deadline;
+    if (deadline.dueTick === removed) return false;
     if (previous !== null) previous.next = next;
     else this.#heads[deadline.dueTick % slots] = next;
     if (next !== null) next.previous = previous;
     deadline.previous = null;
     deadline.next = null;
+    deadline.dueTick = removed;
     this.size--;
+    return true;
+  }
+
+  /** A time before which nothing is due, and at most `untilMs`. */
+  nextMs(untilMs: number): number {
+    for (let tick = this.#tick + 1; tick * this.#tickMs < untilMs; tick++)
+      if (this.#heads[tick % slots] !== null) return tick * this.#tickMs;
+    return untilMs;
   }
 
   /** Expires what is due. */
@@ -55,21 +67,26 @@ export class DeadlineWheel {
     if (target > this.#tick) this.#tick = target;
     for (let tick = from; tick <= target; tick++) {
       let deadline = this.#heads[tick % slots] ?? null;
+      if (deadline === null) continue;
       const due: Deadline[] = [];
       for (; deadline !== null; deadline = deadline.next) if (deadline.dueTick <= target) due.push(deadline);
-      for (const expired of due) this.remove(expired);
-      for (const expired of due) expired.expire();
+      // The end of one call may end another.
+      for (const expired of due) if (this.remove(expired)) expired.expire();
     }
   }
 }
 
 /** Deadlines are met at most this late. */
 const tickMs = 10;
+/** The timer stays when the last call ends, because the next one mostly follows. It keeps the process alive for this long at most. */
+const sleepMsMax = 1000;
 
-/** The deadlines of all calls of a node: one timer for all of them, and none while there are none. */
+/** The deadlines of all calls of a node: one timer for the first of them. */
 export class CallDeadlines extends DeadlineWheel {
   readonly #clock: Clock;
   #timer: TimerHandle | null = null;
+  /** When the timer fires. */
+  #wakeMs = Infinity;
 
   constructor(clock: Clock) {
     super(tickMs, clock.nowMs());
@@ -77,19 +94,28 @@ export class CallDeadlines extends DeadlineWheel {
   }
 
   override add(deadline: Deadline, dueMs: number): void {
-    // The wheel stands still while nobody waits.
-    if (this.size === 0) this.advance(this.#clock.nowMs());
     super.add(deadline, dueMs);
-    this.#timer ??= this.#clock.setTimer(tickMs, this.#expire);
+    if (dueMs <= this.#wakeMs) this.#wakeBy(deadline.dueTick * tickMs);
   }
 
   stop(): void {
     this.#timer?.cancel();
+    this.#wakeMs = -Infinity;
+  }
+
+  #wakeBy(dueMs: number): void {
+    const nowMs = this.#clock.nowMs();
+    const wakeMs = Math.min(Math.max(dueMs, nowMs + tickMs), nowMs + sleepMsMax);
+    if (wakeMs >= this.#wakeMs) return;
+    this.#timer?.cancel();
+    this.#wakeMs = wakeMs;
+    this.#timer = this.#clock.setTimer(wakeMs - nowMs, this.#expire);
   }
 
   readonly #expire = (): void => {
-    this.#timer = null;
-    this.advance(this.#clock.nowMs());
-    if (this.size > 0) this.#timer ??= this.#clock.setTimer(tickMs, this.#expire);
+    const nowMs = this.#clock.nowMs();
+    this.#wakeMs = Infinity;
+    this.advance(nowMs);
+    if (this.size > 0) this.#wakeBy(this.nextMs(nowMs + sleepMsMax));
   };
 }
