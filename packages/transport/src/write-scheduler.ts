@@ -28,8 +28,6 @@ const isUrgent = ({ queue, earlyBytes }: PeerSession): boolean =>
 
 export class WriteScheduler {
   #scheduled: Connection[] = [];
-  /** An empty array that takes the place of `#scheduled` while that is being worked on. */
-  #spare: Connection[] = [];
   readonly #local: LocalNode;
   readonly #soon: ((run: () => void) => void) | null;
   readonly #defer: (run: () => void) => void;
@@ -96,7 +94,7 @@ export class WriteScheduler {
     if (this.#isFlushing || this.#scheduled.length === 0) return;
     this.#isFlushing = true;
     const scheduled = this.#scheduled;
-    this.#scheduled = this.#spare;
+    this.#scheduled = [];
     for (const connection of scheduled) {
       const session = connection.session as PeerSession;
       if (isSingleOnly && session.queue.size > 1) {
@@ -108,8 +106,6 @@ export class WriteScheduler {
       this.#write(connection);
       connection.peer?.progressed();
     }
-    scheduled.length = 0;
-    this.#spare = scheduled;
     this.#isFlushing = false;
   }
 

@@ -22,6 +22,9 @@ import { secureSetupWithServer } from './secure-context.ts';
 import { TlsStreams } from './tls-streams.ts';
 import { youngCollections } from './young-collections.ts';
 
+/** Faster than queueMicrotask, which makes an AsyncResource for each call. */
+const soon = (run: () => void): void => void Promise.resolve().then(run);
+
 /** The settings of a transport on Node, including its certificates. */
 export interface StartOptions extends TransportConfigInput {
   readonly tls: TlsCredentials;
@@ -66,8 +69,9 @@ export async function startTransport(options: StartOptions, ports: StartPorts): 
     directory: ports.directory,
     seed: randomBytes(4).readUInt32LE(),
     bootId: randomBytes(12).toString('hex'),
-    soon: queueMicrotask,
-    defer: (run: () => void) => void setImmediate(run),
+    soon,
+    // A lone message is written first, and does not wait for the call of setImmediate.
+    defer: (run: () => void) => soon(() => void setImmediate(run)),
     // As a plain array: methods of Buffer differ from it in what they copy.
     allocate: (bytes: number) => new Uint8Array(Buffer.allocUnsafeSlow(bytes).buffer),
     markShared,
