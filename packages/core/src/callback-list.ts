@@ -35,6 +35,7 @@ export class CallbackList {
 
   /** Calls all in the order in which they were added, except those that are added or deleted meanwhile. */
   runAll(): void {
+    if (this.isEmpty) return;
     const links: Link[] = [];
     for (let link = this.#last; link !== null; link = link.before) links.push(link);
     for (const { run } of links.toReversed()) run?.();

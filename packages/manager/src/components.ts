@@ -270,6 +270,8 @@ export interface LogComponent {
   position?(): LogPosition;
   /** Says that somebody waits for `appliedIndex` to rise. */
   applyAtOnce?(): void;
+  /** Tells when `appliedIndex` has risen, and when the log stops. @returns a function that removes the listener; null: it cannot tell now. */
+  onProgress?(listener: () => void): (() => void) | null;
   /** Keeps the log from resting, so that a change of its leader is known as early as possible. */
   stayAwake?(): void;
   /** How much later this node may notice that it is cut off, because the log rests. */

@@ -3,6 +3,7 @@
  * production and in the simulator.
  */
 import {
+  CallbackList,
   type ClusterError,
   describeError,
   type Done,
@@ -68,6 +69,7 @@ export class RaftReplica {
   readonly #meter: Meter;
   readonly #driver: Driver<RaftInput, RaftEffect>;
   readonly #listeners = new Set<(event: RaftEvent) => void>();
+  readonly #progressListeners = new CallbackList();
   readonly #calls: Calls;
   readonly #stateMachine: StateMachineCaller;
   readonly #pace: ApplyPace | null;
@@ -335,6 +337,18 @@ export class RaftReplica {
     return () => void this.#listeners.delete(listener);
   }
 
+  /**
+   * Tells when `appliedIndex` has risen, and when the replica stops.
+   *
+   * @param listener must not throw.
+   * @returns a function that removes the listener; null if the replica does not run.
+   */
+  onProgress(listener: () => void): (() => void) | null {
+    if (this.#phase !== 'running') return null;
+    const link = this.#progressListeners.add(listener);
+    return () => void this.#progressListeners.delete(link);
+  }
+
   /** Stops at once, as a crash would. Calls that wait are answered with RAFT_STOPPED. The log stays open for its owner. */
   stop(): void {
     this.#end(null);
@@ -500,10 +514,13 @@ export class RaftReplica {
   }
 
   #dispatch(input: RaftInput): void {
+    const { appliedIndex } = this.core;
     this.#dispatching++;
     this.#driver.dispatch(input);
     // If this input arrived while another was being handled, the driver has only queued it.
-    if (--this.#dispatching === 0) this.#meter.update(this.core, this.#calls.size);
+    if (--this.#dispatching > 0) return;
+    this.#meter.update(this.core, this.#calls.size);
+    if (this.core.appliedIndex > appliedIndex) this.#progressListeners.runAll();
   }
 
   #persist({ sequence, hardState, base, truncateAfter, entries, storage: own }: PersistEffect): void {
@@ -584,6 +601,7 @@ export class RaftReplica {
     this.#pace?.release();
     this.#stateMachine.stop();
     this.#calls.end(error);
+    this.#progressListeners.runAll();
   }
 }
 

@@ -26,6 +26,7 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Req
       return { appliedIndex, commitIndex, standing, voters: configuration.voters };
     },
     applyAtOnce: () => raft.replica.applyAtOnce(),
+    onProgress: (listener) => raft.replica.onProgress(listener),
     stayAwake: () => raft.replica.stayAwake(),
     restMs: () => raft.replica.core.restMs,
     applied: (fromIndex) => raft.applied(fromIndex),

@@ -168,6 +168,7 @@ class ReplaceableLog {
       status: () => this.#current?.status() ?? noStatus,
       position: () => this.#current?.position() ?? noStatus,
       applyAtOnce: () => this.#current?.applyAtOnce(),
+      onProgress: (listener) => this.#current?.onProgress(listener) ?? null,
       stayAwake: () => this.#current?.stayAwake(),
       restMs: () => this.#current?.restMs() ?? 0,
       applied: (fromIndex) => current().applied(fromIndex),

@@ -11,7 +11,8 @@ type LogMessage = Extract<ClusterMessageInput, { kind: 'ReplicationLog' }>;
 
 /** How long an answer waits for changes. After that, the reader asks again. */
 export const patienceMs = 5000;
-const pollMs = 20;
+/** While commands keep coming, a reader that has all gets the next ones after this time. */
+const gatherMs = 20;
 const entriesMax = 10_000;
 
 export class ChangeSource {
@@ -60,9 +61,7 @@ export class ChangeSource {
   #watch(group: number): AppliedWatch {
     const known = this.#watches.get(group);
     if (known !== undefined) return known;
-    // Where the log is gone, the next look at it tells that.
-    const appliedIndex = (): number => this.#logOf(group)?.status().appliedIndex ?? Infinity;
-    const watch = new AppliedWatch(this.#clock, pollMs, appliedIndex);
+    const watch = new AppliedWatch(this.#clock, gatherMs, () => this.#logOf(group));
     this.#watches.set(group, watch);
     return watch;
   }

@@ -148,7 +148,7 @@ export class QueryService {
     this.#options = options;
     this.#self = identityOf('node', options.nodeId);
     this.#pending = new Shares(options.maxPending);
-    this.#applying = new AppliedWatch(options.clock, applyPollMs, () => this.#appliedIndex() ?? Infinity);
+    this.#applying = new AppliedWatch(options.clock, applyPollMs, () => options.log);
     this.#writes = options.log && new WriteLine(options.clock, options.log);
     this.#choice = new ReplicaChoice({ ...options, hasDatabase: options.database !== null });
   }

@@ -1,0 +1,56 @@
+// Whole nodes in virtual time. A node that only waits is as idle as one that does not.
+import type { Clock } from '@cluster/core';
+import { World } from '@cluster/sim';
+import { expect, it } from 'vitest';
+import { simulatedManager } from '../../src/simulated.ts';
+
+type Manager = ReturnType<typeof simulatedManager>;
+
+async function pair() {
+  const world = new World({ seed: 1 });
+  const managers: Manager[] = [];
+  let fired = 0;
+  for (const name of ['n1', 'n2'])
+    world.spawn(name, (ports) => {
+      const clock: Clock = {
+        nowMs: () => ports.clock.nowMs(),
+        setTimer: (delayMs, fire) => ports.clock.setTimer(delayMs, () => (fired++, fire())),
+      };
+      const join = name === 'n1' ? [] : [`${world.addressOf('n1')}:7946`];
+      const manager = simulatedManager({ ...ports, clock }, { config: { voters: ['n1'], join } });
+      managers.push(manager);
+      void manager.start();
+      return {};
+    });
+  await world.pass(2000);
+  /** Of both nodes, once they have calmed down. */
+  const timersPerSecond = async (): Promise<number> => {
+    await world.pass(20_000);
+    fired = 0;
+    await world.pass(20_000);
+    return fired / 20;
+  };
+  return { world, voter: managers[0] as Manager, other: managers[1] as Manager, timersPerSecond };
+}
+
+const nextChange = (manager: Manager) => manager.changes()[Symbol.asyncIterator]().next();
+
+it.each(['voter', 'other'] as const)('nobody polls while the %s waits for changes', async (reader) => {
+  const nodes = await pair();
+  const idle = await nodes.timersPerSecond();
+  void nextChange(nodes[reader]);
+  expect(idle).toBeGreaterThan(0);
+  expect(await nodes.timersPerSecond()).toBeLessThan(idle + 5);
+});
+
+it('a change after a pause reaches its reader as soon as its writer', async () => {
+  const { world, voter } = await pair();
+  // The first write also opens a session, so it follows no pause.
+  await world.settle(voter.propose(Uint8Array.of(0)));
+  for (const pauseMs of [103, 4999, 12_345]) {
+    const readMs = nextChange(voter).then(() => world.nowMs);
+    await world.pass(pauseMs);
+    const writtenMs = voter.propose(Uint8Array.of(1)).then(() => world.nowMs);
+    expect(await world.settle(readMs)).toBe(await world.settle(writtenMs));
+  }
+});
