@@ -29,7 +29,8 @@ export class Departures {
   /** Each with its process: it is back when another one has its name. */
   readonly #letGo = new Map<string, string | undefined>();
   #leading: { readonly term: number; readonly sinceMs: number } | null = null;
-  #committed = { index: Infinity, atMs: -Infinity };
+  // Not `{ index: Infinity, ... }`: V8 would then take the index of every `{ index, term }` for a fraction, which slows the log down.
+  #committed = { atMs: -Infinity, index: 0 };
 
   constructor(options: DeparturesOptions) {
     this.#options = options;
@@ -52,7 +53,7 @@ export class Departures {
       if (present !== undefined && present !== process) this.#letGo.delete(id);
     }
     const target = nowMs - this.#committed.atMs < rememberedMs ? this.#committed.index : status.commitIndex;
-    this.#committed = { index: status.commitIndex, atMs: nowMs };
+    this.#committed = { atMs: nowMs, index: status.commitIndex };
     if (this.#leading?.term !== status.term) return 'the leader does not lead yet';
     if (nowMs - this.#leading.sinceMs < firstMs) return 'the leader is new';
     const isUpToDate = (id: string): boolean => {
