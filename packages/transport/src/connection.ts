@@ -88,6 +88,8 @@ export class Connection implements FrameSink {
   isPinged = false;
   keepalivesSent = 0;
   isClosed = false;
+  /** The peer or the network has ended its stream. */
+  hasEnded = false;
   /** The connection was refused or replaced by another one: frames that still arrive are ignored. */
   isRefused = false;
   /**

@@ -208,6 +208,7 @@ export class Connections {
   #listenTo(connection: Connection): DuplexHandlers {
     const ended = (why = 'the peer closed it'): void => {
       const { stream, peer, peerKey } = connection;
+      connection.hasEnded = true;
       const refusal = peer === null ? closedInHandshake : lost(why);
       const redial = peerKey !== null && this.#local.isListed(peerKey);
       this.#local.dispatch({ type: 'CLOSED', connection: connection.id, refusal, redial });
@@ -319,9 +320,9 @@ export class Connections {
     if (stream === null) return;
     // The last frames (a goodbye, an acknowledgement) are sent first. If the peer does not close its half in time, the
     // stream is destroyed.
-    const linger = this.#local.clock.setTimer(lingerMs, () => stream.destroy());
+    const linger = connection.hasEnded ? null : this.#local.clock.setTimer(lingerMs, () => stream.destroy());
     const gone = (): void => {
-      linger.cancel();
+      linger?.cancel();
       stream.destroy();
     };
     stream.handlers = { onData: () => undefined, onEnd: gone, onClose: gone };

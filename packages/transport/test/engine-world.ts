@@ -5,6 +5,7 @@ import { nodeDeflate } from '@cluster/transport/node';
 import { FakeClock, MemoryNetwork, ProcessClock } from './memory-network.ts';
 
 export interface Booted {
+  readonly timers: ProcessClock['timers'];
   readonly engine: TransportEngine;
   readonly metrics: MetricsRegistry;
   readonly events: PeerEvent[];
@@ -103,7 +104,7 @@ export class EngineWorld {
       process.alive = false;
       this.network.cutAll();
     };
-    return { engine, metrics, events, logged, identity, kill };
+    return { engine, metrics, events, logged, identity, kill, timers: process.timers };
   }
 
   run(ms: number): void {

@@ -914,6 +914,21 @@ describe('backpressure', () => {
   });
 });
 
+it('no timer outlives a transport that still owed an acknowledgement to a lost peer', () => {
+  const world = new EngineWorld(1);
+  const [a, b] = [world.boot('a'), world.boot('b', { ackDelayMs: 1500 })];
+  echo(b);
+  a.engine.post('b', type, number(1));
+  world.run(50);
+  a.engine.post('b', type, number(2));
+  world.run(50);
+  a.kill();
+  world.run(50);
+  for (const { engine } of [a, b]) engine.close(() => undefined);
+  world.run(50);
+  expect(b.timers.size).toBe(0);
+});
+
 describe('a lone message', () => {
   it('leaves at the end of the callback; what follows in the same turn leaves together at its end', () => {
     const world = new EngineWorld(1);

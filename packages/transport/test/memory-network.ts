@@ -88,6 +88,8 @@ export class FakeClock implements Clock {
 /** The clock as one process sees it: when the process is dead, nothing fires. */
 export class ProcessClock implements Clock {
   alive = true;
+  /** Those that still wait. */
+  readonly timers = new Set<TimerHandle>();
   readonly #clock: FakeClock;
 
   constructor(clock: FakeClock) {
@@ -99,9 +101,12 @@ export class ProcessClock implements Clock {
   }
 
   setTimer(delayMs: number, fire: () => void): TimerHandle {
-    return this.#clock.setTimer(delayMs, () => {
+    const timer = this.#clock.setTimer(delayMs, () => {
+      this.timers.delete(timer);
       if (this.alive) fire();
     });
+    this.timers.add(timer);
+    return { cancel: () => (this.timers.delete(timer), timer.cancel()) };
   }
 }
 

@@ -241,6 +241,11 @@ export class Peer implements ConnectedPeer {
   detach(): void {
     this.connection = null;
     this.session.target = null;
+    if (this.#ackTimer === null) return;
+    // The next connection acknowledges. The timer would keep a process alive that has stopped its transport.
+    this.#ackTimer.cancel();
+    this.#ackTimer = null;
+    this.session.acknowledgeSoon();
   }
 
   /**
