@@ -474,8 +474,22 @@ describe('the deadline wheel', () => {
       );
     await clock.advance(20_000);
     expect(expiredMs).toEqual([10, 30, 1000, 5120, 12_000]);
-    expect(timers.mock.calls.length).toBeLessThan(25);
+    expect(timers).toHaveBeenCalledTimes(25);
     expect(clock.waiting.size).toBe(0);
+  });
+
+  it('leaves time to read the answer when a stall of the process ends just after the deadline', () => {
+    let nowMs = 0;
+    const timers: (() => void)[] = [];
+    const setTimer = (_delayMs: number, fire: () => void) => (timers.push(fire), { cancel: vi.fn() });
+    const deadline = deadlineOf(vi.fn());
+    new CallDeadlines({ nowMs: () => nowMs, setTimer }).add(deadline, 300);
+    nowMs = 320;
+    timers.shift()?.();
+    expect(deadline.expire).not.toHaveBeenCalled();
+    nowMs = 330;
+    timers.shift()?.();
+    expect(deadline.expire).toHaveBeenCalledOnce();
   });
 
   it('misses nothing when nobody looked for a long time', () => {

@@ -103,19 +103,25 @@ export class CallDeadlines extends DeadlineWheel {
     this.#wakeMs = -Infinity;
   }
 
+  /**
+   * A long sleep ends a tick early, and expires nothing, however late it ends. The process may have stood still meanwhile, and
+   * has to read the answers that have arrived.
+   */
   #wakeBy(dueMs: number): void {
     const nowMs = this.#clock.nowMs();
-    const wakeMs = Math.min(Math.max(dueMs, nowMs + tickMs), nowMs + sleepMsMax);
+    const wakeMs = Math.min(Math.max(dueMs - tickMs, nowMs + tickMs), nowMs + sleepMsMax);
     if (wakeMs >= this.#wakeMs) return;
     this.#timer?.cancel();
     this.#wakeMs = wakeMs;
-    this.#timer = this.#clock.setTimer(wakeMs - nowMs, this.#expire);
+    const isLong = wakeMs > nowMs + tickMs;
+    this.#timer = this.#clock.setTimer(wakeMs - nowMs, () =>
+      this.#expire(isLong ? wakeMs : this.#clock.nowMs()),
+    );
   }
 
-  readonly #expire = (): void => {
-    const nowMs = this.#clock.nowMs();
+  #expire(nowMs: number): void {
     this.#wakeMs = Infinity;
     this.advance(nowMs);
     if (this.size > 0) this.#wakeBy(this.nextMs(nowMs + sleepMsMax));
-  };
+  }
 }
