@@ -82,13 +82,13 @@ export class Coordination {
   /** Leases by name. */
   readonly leases: Leases;
   readonly #options: CoordinationOptions;
+  readonly #stopping = new AbortController();
   #timer: TimerHandle | null = null;
   /** How many heartbeats were given to other nodes to pass on. They take turns. */
   #passed = 0;
   #inUse = false;
   /** Another node has told this one that coordination is in use. */
   #woken = false;
-  #stopped = false;
 
   constructor(options: CoordinationOptions) {
     this.#options = options;
@@ -179,7 +179,14 @@ export class Coordination {
         case 'read':
         case 'commit':
         case 'watch':
-          serveRecords(replica(), members(), clock, question, (value) => done({ ok: true, value }));
+          serveRecords(
+            replica(),
+            members(),
+            clock,
+            question,
+            (value) => done({ ok: true, value }),
+            this.#stopping.signal,
+          );
       }
     } catch (error) {
       done({ ok: false, error: asClusterError(error) });
@@ -188,7 +195,7 @@ export class Coordination {
 
   /** Stops at once, as a crash would. A node that wants an orderly end calls `lease.end()` first. */
   stop(): void {
-    this.#stopped = true;
+    this.#stopping.abort();
     this.#timer?.cancel();
     this.leases.stop();
     this.lease.stop();
@@ -220,7 +227,7 @@ export class Coordination {
     // A node that was told by another one tells nobody, because the other one tells all nodes.
     if (!this.#woken) for (const node of others()) this.#wake(node);
     const tick = (): void => {
-      if (this.#stopped) return;
+      if (this.#stopping.signal.aborted) return;
       this.#timer = clock.setTimer(timings.heartbeatMs, tick);
       this.#updateElection();
       // Only a read shows that the records have been replaced. A watch does not.
@@ -259,7 +266,7 @@ export class Coordination {
 
   /** Makes this node the lease controller, or ends its term. There is a lease controller only while a lease stands or a failover is unfinished. */
   #updateElection(): void {
-    if (this.#stopped) return;
+    if (this.#stopping.signal.aborted) return;
     const { records } = this;
     const hasWork =
       [...records.all(nodeLeaseRecord).values()].some(({ value }) => !value.ended) ||

@@ -789,7 +789,9 @@ export class PortableManager implements AsyncDisposable {
     });
     const { components, dispatcher, metrics } = this.#runtime;
     const services = (): Services => this.#node.services('this message');
-    const logOf = (group: number): LogComponent | null => this.#runtime.logOf(group);
+    // The transport waits for all answers before it closes. So readers of changes are sent to another node.
+    const logOf = (group: number): LogComponent | null =>
+      this.#runtime.isClosing ? null : this.#runtime.logOf(group);
     handleBuiltInMessages(dispatcher, {
       nodeId: this.nodeId,
       clock,

@@ -7,6 +7,7 @@ import {
   type Clock,
   type ClusterError,
   type Done,
+  onAbort,
   type Outcome,
   type TimerHandle,
 } from '@cluster/core';
@@ -175,15 +176,20 @@ export class MemberStore implements ControlStore {
   }
 }
 
-/** Answers another node from this node's replica. A node without a replica names nodes that may have one. */
+/**
+ * Answers another node from this node's replica. A node without a replica names nodes that may have one.
+ * @param stopped when it aborts, a node that waits for news is sent to the others, too.
+ */
 export function serveRecords(
   store: LogStore | null,
   members: readonly string[],
   clock: Clock,
   question: StoreQuestion,
   done: (answer: Uint8Array) => void,
+  stopped?: AbortSignal,
 ): void {
-  if (store === null) return done(encodeEnvelope({ is: 'elsewhere', members: members.slice(0, 64) }));
+  const sendElsewhere = (): void => done(encodeEnvelope({ is: 'elsewhere', members: members.slice(0, 64) }));
+  if (store === null || stopped?.aborted === true) return sendElsewhere();
   const answer = <T>(outcome: Outcome<T>): void =>
     done(
       encodeEnvelope(
@@ -202,10 +208,16 @@ export function serveRecords(
       return store.read(question.spans, answer);
     case 'commit':
       return store.commit(question.commit, answer);
-    case 'watch':
-      waitForNews(store, clock, question.revision, question.waitMs, (news) =>
-        answer({ ok: true, value: news }),
-      );
+    case 'watch': {
+      const waiting = waitForNews(store, clock, question.revision, question.waitMs, (news) => {
+        stopListening();
+        answer({ ok: true, value: news });
+      });
+      const stopListening = onAbort(stopped, () => {
+        waiting.cancel();
+        sendElsewhere();
+      });
+    }
   }
 }
 

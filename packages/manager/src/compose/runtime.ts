@@ -438,6 +438,10 @@ export class Runtime {
     await this.components.membership.leave();
   }
 
+  get isClosing(): boolean {
+    return this.#closing !== null;
+  }
+
   /** Closes whatever is open, once. */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());

@@ -43,6 +43,31 @@ it.each(['voter', 'other'] as const)('nobody polls while the %s waits for change
   expect(await nodes.timersPerSecond()).toBeLessThan(idle + 5);
 });
 
+it.each([
+  ['changes', nextChange],
+  ['news of the records', (manager: Manager) => manager.leases.acquire('job')],
+])('a node stops at once while another waits there for %s', async (_, wait) => {
+  // A question is repeated every few seconds, so it may happen to end just then.
+  for (const waitMs of [3000, 3700]) {
+    const { world, voter, other } = await pair();
+    void wait(other);
+    await world.pass(waitMs);
+    const stopMs = world.nowMs;
+    await world.settle(voter.stop());
+    expect(world.nowMs - stopMs).toBeLessThan(100);
+  }
+});
+
+it('a reader ends at once with its own node', async () => {
+  const { world, voter } = await pair();
+  const next = nextChange(voter);
+  await world.pass(500);
+  const stopMs = world.nowMs;
+  void voter.stop();
+  expect(await world.settle(next)).toEqual({ done: true, value: undefined });
+  expect(world.nowMs - stopMs).toBeLessThan(100);
+});
+
 it('a change after a pause reaches its reader as soon as its writer', async () => {
   const { world, voter } = await pair();
   // The first write also opens a session, so it follows no pause.
