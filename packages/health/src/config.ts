@@ -75,6 +75,11 @@ export const healthConfigSchema = z
       'Datagrams in a probe while some are lost, to measure the loss better.',
       'More tell the loss more exactly.',
     ),
+    idleDatagrams: z.int().min(1).max(1000).optional().meta({
+      description:
+        'Datagrams in a probe while the path carries less than 1 kB/s and loses nothing. Default: as `datagrams`.',
+      advice: 'Fewer cost less, and notice later that loss begins.',
+    }),
     lossIntervalMs: ms(15_000, 'Time between two figures of packet loss.', 'Several probes long.'),
     bandwidthIntervalMs: ms(10_000, 'Time between two figures of bandwidth.', 'Shorter shows peaks.'),
     observers: count(

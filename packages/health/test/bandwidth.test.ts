@@ -99,6 +99,33 @@ describe('datagrams of a probe', () => {
     expect(metrics.value('packet_loss_rate', { peer: 'p' })).toBe(quality().packetLoss);
   });
 
+  const two = { idleDatagrams: 2 };
+  const answered = (count: number) => ({ roundTripMs: 5, datagrams: { sent: 2, answered: count } });
+  it.each([
+    ['nothing happens', two, 0, answered(2), 2, 2],
+    ['the path carries 999 B/s', two, 9990, answered(2), 2, 2],
+    ['the path carries 1 kB/s', two, 10_000, answered(2), 2, 6],
+    ['a datagram is lost', two, 0, answered(1), 2, 60],
+    ['a probe is lost', two, 0, 'silence', 2, 6],
+    ['nobody has asked for fewer', {}, 0, answered(2), 6, 6],
+    ['the usual ones are fewer still', { ...two, datagrams: 1 }, 0, answered(2), 1, 1],
+  ] as const)('on an idle path, when %s', (_, config, bytes, end, before, after) => {
+    let acknowledged = 0;
+    const { probe, sent } = workbench(config, { acknowledgedBytes: () => acknowledged });
+    for (let i = 0; i < 8; i++) probe(answered(2));
+    expect(sent.at(-1)?.datagrams).toBe(before);
+    acknowledged = bytes;
+    probe(end);
+    probe(answered(2));
+    expect(sent.at(-1)?.datagrams).toBe(after);
+  });
+
+  it('are the usual ones where the traffic is unknown', () => {
+    const { probe, sent } = workbench(two);
+    for (let i = 0; i < 8; i++) probe(answered(2));
+    expect(sent.at(-1)?.datagrams).toBe(6);
+  });
+
   it('that cannot be are not counted, and the answer is', () => {
     const { probe, quality } = workbench();
     for (const datagrams of [

@@ -212,14 +212,19 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
   }
 
   #probe(path: Path, nowMs: number, out: Out): void {
-    const { datagrams, intervalMs, jitter, lossyDatagrams, timeoutMs } = this.#config;
+    const { intervalMs, jitter, timeoutMs } = this.#config;
     const { peer } = path;
     path.probe = ++this.#probes;
     this.#probeLater(path, intervalMs * (1 + jitter * (2 * this.#prng.float() - 1)), nowMs, out);
     out.emit({ type: 'setTimer', timer: timeoutTimer + peer, delayMs: timeoutMs });
-    const isWorthMore = path.loss.isLossy && this.#machines.state(peer) !== 'down';
-    const count = isWorthMore ? Math.max(datagrams, lossyDatagrams) : datagrams;
-    out.emit({ type: 'sendProbe', peer, probe: path.probe, datagrams: count });
+    out.emit({ type: 'sendProbe', peer, probe: path.probe, datagrams: this.#datagramsFor(path) });
+  }
+
+  #datagramsFor(path: Path): number {
+    const { datagrams, idleDatagrams = datagrams, lossyDatagrams } = this.#config;
+    if (path.loss.isLossy && this.#machines.state(path.peer) !== 'down')
+      return Math.max(datagrams, lossyDatagrams);
+    return path.isIdle ? Math.min(datagrams, idleDatagrams) : datagrams;
   }
 
   #probeDone(input: Extract<HealthInput, { type: 'PROBE_DONE' }>, nowMs: number, out: Out): void {

@@ -56,6 +56,9 @@ export interface PathQuality {
 // RFC 3550 smooths jitter by a sixteenth.
 const jitterAlpha = 1 / 16;
 
+/** 1 kB/s. The heartbeats of logs that rest stay below it. */
+const idleMbps = 0.008;
+
 /** The states of the machines of a path. */
 export interface PathStates {
   readonly path: PathState;
@@ -96,6 +99,13 @@ export class Path {
 
   get lostInRow(): number {
     return this.#figures.lostInRow;
+  }
+
+  /** Whether the path is known to carry next to nothing, and to lose nothing. */
+  get isIdle(): boolean {
+    return (
+      (this.#bandwidth.mbps ?? Infinity) < idleMbps && this.loss.ratio === 0 && this.window.lossRatio === 0
+    );
   }
 
   addAnswer(roundTripMs: number, { smoothing }: HealthConfig): void {

@@ -31,6 +31,8 @@ export type HealthConfigInput = {
   datagrams?: HealthConfigInputValues['datagrams'];
   /** Datagrams in a probe while some are lost, to measure the loss better. More tell the loss more exactly. Default `60`, 1 to 1000. */
   lossyDatagrams?: HealthConfigInputValues['lossyDatagrams'];
+  /** Datagrams in a probe while the path carries less than 1 kB/s and loses nothing. Default: as `datagrams`. Fewer cost less, and notice later that loss begins. 1 to 1000. */
+  idleDatagrams?: HealthConfigInputValues['idleDatagrams'];
   /** Time between two figures of packet loss. Several probes long. Default `15000` ms, 1 to 86400000. */
   lossIntervalMs?: HealthConfigInputValues['lossIntervalMs'];
   /** Time between two figures of bandwidth. Shorter shows peaks. Default `10000` ms, 1 to 86400000. */

@@ -3,6 +3,7 @@ import {
   type HealthConfigInput,
   type HealthEvent,
   HealthMonitor,
+  type HealthPorts,
   type PathHealth,
   type ProbeAnswer,
 } from '../../src/index.ts';
@@ -34,7 +35,7 @@ export interface Workbench {
 }
 
 /** A monitor in virtual time, watching one path to `p`; probes end as the test says. */
-export function workbench(config: HealthConfigInput = {}): Workbench {
+export function workbench(config: HealthConfigInput = {}, ports: Partial<HealthPorts> = {}): Workbench {
   const clock = new VirtualClock();
   const metrics = new MetricsRegistry();
   const sent: Sent[] = [];
@@ -44,7 +45,7 @@ export function workbench(config: HealthConfigInput = {}): Workbench {
   };
   const monitor = new HealthMonitor(
     { jitter: 0, retryMs: 5000, ...config },
-    { clock, prober, metrics, seed: 5 },
+    { clock, prober, metrics, seed: 5, ...ports },
   );
   const events: HealthEvent[] = [];
   monitor.onEvent((event) => void events.push(event));

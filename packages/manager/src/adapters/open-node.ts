@@ -291,8 +291,10 @@ function openPaths(
 ): MeasuredPaths {
   const isDirect = (peer: string): boolean =>
     transport.channels().some(({ peer: to, connection }) => to === peer && connection?.isRelayed === false);
+  // With only one, each lost datagram would be a lost probe.
+  const idleDatagrams = config.health?.['datagrams'] === undefined ? 2 : undefined;
   const monitor = new HealthMonitor(
-    { nodeId, ...config.health },
+    { nodeId, idleDatagrams, ...config.health },
     {
       clock,
       prober: pathProber(membership, messenger, isDirect),

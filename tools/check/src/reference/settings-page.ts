@@ -86,6 +86,7 @@ const sections: readonly Section[] = [
     module: 'health/src/config.ts',
     schema: 'healthConfigSchema',
     owned: ['nodeId'],
+    defaults: { idleDatagrams: '`2`; as `datagrams` if you set that, and without a manager' },
   },
 ];
 
