@@ -41,6 +41,8 @@ export interface RunFigures {
 const requestType = 64;
 const copiedType = 65;
 const timeoutMs = 30_000;
+/** All calls copy it. New memory for each would slow the fastest most, and so flatter the others. */
+const body = new Uint8Array(stateBytes);
 let manager: ClusterNetworkManager | null = null;
 let transport: NodeTransport | null = null;
 let bareSessions: BareSessions | null = null;
@@ -52,7 +54,7 @@ let isRight = true;
 
 async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
   manager = await ClusterNetworkManager.create({ ...options, logger: silentLogger });
-  manager.onMessage('Custom', async (message) => message);
+  manager.onMessage('Custom', (message) => message);
   await manager.start();
   if (seeds.length > 0) await manager.joinCluster([...seeds]);
   return formatAddress(manager.gossipAddress);
@@ -60,8 +62,8 @@ async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
 
 async function startPlain({ options, server, other }: TransportOrder): Promise<Address> {
   transport = await startTransport(options, { directory: { lookup: () => server ?? undefined } });
-  transport.handle(requestType, (body) => new Uint8Array(body), { lent: true });
-  transport.handle(copiedType, async (body) => new Uint8Array(body), { lent: true });
+  transport.handle(requestType, (bytes) => bytes);
+  transport.handle(copiedType, (bytes) => new Uint8Array(bytes), { lent: true });
   bareSessions = new BareSessions(transport, other);
   return transport.local;
 }
@@ -80,7 +82,7 @@ async function callNext(
 ): Promise<void> {
   const client = (clients[at] ??= { sessionIds: sessionIdsOf(at), called: 0 });
   const sessionId = client.sessionIds[client.called % sessionsEach] as string;
-  const answer = await sessions.call(sessionId, new Uint8Array(stateBytes), { timeoutMs });
+  const answer = await sessions.call(sessionId, body, { timeoutMs });
   isRight &&= countIn(answer) === Math.ceil(++client.called / sessionsEach);
 }
 
@@ -88,15 +90,14 @@ const works: Readonly<Record<Work, (client: number, to: string) => Promise<void>
   session: (at) => callNext(running(manager).sessions, at),
   bareSession: (at) => callNext(running(bareSessions), at),
   message: async (_, to) => {
-    const body = new Uint8Array(stateBytes);
     await running(manager).sendMessage(to, { kind: 'Custom', topic: 'echo', body });
   },
   request: async (_, to) => {
-    await running(transport).request(to, requestType, new Uint8Array(stateBytes));
+    await running(transport).request(to, requestType, body);
   },
-  // What `sendMessage` gives besides: a handler that may wait, and an answer in a buffer of its own.
+  // What `sendMessage` gives besides: a buffer of its own for each message and each answer.
   copiedRequest: async (_, to) => {
-    (await running(transport).request(to, copiedType, new Uint8Array(stateBytes))).slice();
+    (await running(transport).request(to, copiedType, body)).slice();
   },
   proposal: async () => {
     await running(manager).propose(new Uint8Array(stateBytes), { timeoutMs });
@@ -106,11 +107,13 @@ const works: Readonly<Record<Work, (client: number, to: string) => Promise<void>
 async function run({ work, inFlight, runMs, to }: RunOrder): Promise<RunFigures> {
   const startMs = performance.now();
   let done = 0;
+  const over = { isDue: false };
+  setTimeout(() => (over.isDue = true), runMs);
   const client = async (_: unknown, at: number): Promise<void> => {
     do {
       await works[work](at, to);
       done++;
-    } while (performance.now() - startMs < runMs);
+    } while (!over.isDue);
   };
   await Promise.all(Array.from({ length: inFlight }, client));
   return { done, tookMs: performance.now() - startMs, isRight };
