@@ -91,7 +91,7 @@ export function proposalRows(
     });
     const samples = new Map(clients.map((count): [number, Record<string, number[]>] => [count, {}]));
     // The first runs warm up the processes.
-    for (const [, write] of contenders) await write(Math.max(...clients), runMs);
+    for (const [, write] of contenders) await write(Math.max(...clients), 5 * runMs);
     for (let round = 0; round < rounds; round++) {
       for (const [count, figures] of samples) {
         for (const [name, write] of inTurn(contenders, round))

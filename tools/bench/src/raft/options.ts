@@ -41,7 +41,7 @@ export const raftDefaults: RaftBenchOptions = {
   warmMs: 500,
   warmOperations: 2000,
   runMs: 2000,
-  compileMs: 6000,
+  compileMs: 15_000,
   failover: 0,
   steady: 0,
   away: 0,

@@ -81,6 +81,7 @@ export const loadCases: readonly LoadCase[] = [
   {
     name: 'in-flight-1',
     load: { kind: 'requests', payloadBytes: 256, inFlight: 1 },
+    hasNewCode: true,
     readings: [{ case: '1 in flight, p50', unit: 'ms', higherIsBetter: false, read: ({ p50Ms }) => p50Ms }],
   },
   bulk('64 KiB', 65_536),
