@@ -2,15 +2,18 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { bundle } from '@cluster/programs';
+import { bundle, freePorts } from '@cluster/programs';
 import type { Remote } from '../process/remote.ts';
-import { Workplace } from '../process/workplace.ts';
+import { hasCommand, Workplace } from '../process/workplace.ts';
 import { issueServers, serverNames } from '../raft/clusters.ts';
 import { type BenchRow, pairedRow } from '../result.ts';
+import { type Usage, usageOf } from '../swim/pool.ts';
 import { type SessionsBenchOptions, startManagers } from './sessions.ts';
 
-/** Before the first round, V8 gives back what the start has needed. That takes it some 20 s. */
-const settlingRuns = 8;
+/** Before the first round, V8 gives back what the start has needed. That may take it more than a minute. */
+const settlingRuns = 30;
+/** A round has to be long, because the question for its figures wakes a node, too. */
+const roundRuns = 5;
 
 /** With these entries, a bundle has a file for each package and all that it exports, as a release has. One large file takes more memory to load. */
 const packageEntries = Object.fromEntries(
@@ -61,21 +64,29 @@ export function idleRows(
       'idle node': [await managers('usual', true), await heartbeats(1000)],
       'idle node, no rest': [await managers('awake', false), await heartbeats(50)],
     } as const;
-    say(`idle nodes, ${((settlingRuns + rounds) * runMs) / 1000} s`);
+    const agents =
+      process.platform === 'linux' && hasCommand('serf', 'version') ? await startSerf(place) : null;
+    say(`idle nodes, ${((settlingRuns + rounds * roundRuns) * runMs) / 1000} s`);
     await sleep(settlingRuns * runMs);
-    const watch = async (nodes: readonly Remote[]): Promise<Record<'shares' | 'mebibytes', number[]>> => {
+    const watch = async (read: () => Promise<Usage>): Promise<Record<'shares' | 'mebibytes', number[]>> => {
       const [shares, mebibytes]: [number[], number[]] = [[], []];
-      for (let round = 0; round < rounds; round++) {
-        const beforeUs = await meanOf(nodes, 'cpuUs');
+      for (let round = 0, before = await read(); round < rounds; round++) {
         const startMs = performance.now();
-        await sleep(runMs);
-        shares.push(((await meanOf(nodes, 'cpuUs')) - beforeUs) / (performance.now() - startMs) / 10);
-        mebibytes.push((await meanOf(nodes, 'memory')) / 2 ** 20);
+        await sleep(roundRuns * runMs);
+        const now = await read();
+        shares.push((100 * (now.cpuMs - before.cpuMs)) / now.members / (performance.now() - startMs));
+        mebibytes.push(now.residentKib / now.members / 1024);
+        before = now;
       }
       return { shares, mebibytes };
     };
+    const watchingSerf = agents && watch(() => usageOf(agents, agents.length));
     const rows = Object.entries(clusters).map(async ([name, nodes]) => {
-      const [ours, limit] = await Promise.all([watch(nodes[0]), watch(nodes[1])]);
+      const [ours, limit, serf] = await Promise.all([
+        watch(() => askUsage(nodes[0])),
+        watch(() => askUsage(nodes[1])),
+        watchingSerf,
+      ]);
       const row = (what: string, unit: string, figure: keyof typeof ours): BenchRow =>
         pairedRow({
           case: `${name}: ${what}; limit: its heartbeats alone`,
@@ -83,6 +94,7 @@ export function idleRows(
           higherIsBetter: false,
           ours: ours[figure],
           limit: limit[figure],
+          peers: serf === null ? {} : { Serf: serf[figure] },
         });
       return [row('processor', '% of a core', 'shares'), row('memory', 'MiB', 'mebibytes')];
     });
@@ -90,7 +102,30 @@ export function idleRows(
   }, folder);
 }
 
-async function meanOf(nodes: readonly Remote[], figure: string): Promise<number> {
-  const figures = await Promise.all(nodes.map((node) => node.call<number>(figure)));
-  return figures.reduce((sum, one) => sum + one, 0) / nodes.length;
+async function askUsage(nodes: readonly Remote[]): Promise<Usage> {
+  const sumOf = async (figure: string): Promise<number> => {
+    const figures = await Promise.all(nodes.map((node) => node.call<number>(figure)));
+    return figures.reduce((sum, one) => sum + one, 0);
+  };
+  const [cpuUs, bytes] = await Promise.all([sumOf('cpuUs'), sumOf('memory')]);
+  return { cpuMs: cpuUs / 1000, residentKib: bytes / 1024, members: nodes.length };
+}
+
+/** @returns the process ids of three agents with encrypted gossip. */
+async function startSerf(place: Workplace): Promise<readonly number[]> {
+  const addresses = (await freePorts(2 * serverNames.length)).map((port) => `127.0.0.1:${port}`);
+  return serverNames.map((name, at) => {
+    const args = [
+      'agent',
+      `-node=${name}`,
+      `-bind=${addresses[2 * at]}`,
+      `-rpc-addr=${addresses[2 * at + 1]}`,
+      `-encrypt=${Buffer.alloc(32, 7).toString('base64')}`,
+      `-retry-join=${addresses[0]}`,
+      '-retry-interval=1s',
+    ];
+    return place.startForeign(`serf ${name}`, 'serf', args, (error) => {
+      throw error;
+    }).pid;
+  });
 }
