@@ -55,11 +55,16 @@ export interface CaseRuns {
 export function pairedRow({ ours, limit, peers = {}, interval = quartiles, ...names }: CaseRuns): BenchRow {
   const { median, spread } = summarize(ours);
   const ratio = limit.length === 0 ? null : pairedRatio(ours, limit, names.higherIsBetter, interval);
+  // A peer that has left out rounds has no pairs.
+  const paired = Object.entries(peers).filter(([, runs]) => runs.length === ours.length);
   return {
     ...names,
     ours: median,
     limit: ratio === null ? null : summarize(limit).median,
     peers: Object.fromEntries(Object.entries(peers).map(([peer, runs]) => [peer, summarize(runs).median])),
+    peerRatios: Object.fromEntries(
+      paired.map(([peer, runs]) => [peer, pairedRatio(ours, runs, names.higherIsBetter)]),
+    ),
     ratioToLimit: ratio?.median ?? null,
     ...(ratio === null ? {} : { ratioInterval: ratio.interval }),
     spread,
@@ -91,7 +96,7 @@ export function benchTable({ rows, limitName = 'baseline' }: BenchResult): strin
       const value = row.peers[peer];
       if (value === undefined) return '';
       const paired = row.peerRatios?.[peer];
-      if (paired !== undefined)
+      if (paired !== undefined && paired.interval.every(Number.isFinite))
         return `${figure(value)} (ours ${paired.median.toFixed(2)}x, ${range(paired.interval)})`;
       const times = row.higherIsBetter ? row.ours / value : value / row.ours;
       return Number.isFinite(times) ? `${figure(value)} (ours ${times.toFixed(1)}x)` : figure(value);

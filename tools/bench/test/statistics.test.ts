@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { pairedRatio, quantile, renderBench, summarize } from '@cluster/bench';
-import { slowerThanBefore } from '../src/result.ts';
+import { pairedRow, slowerThanBefore } from '../src/result.ts';
 import { medianInterval } from '../src/statistics.ts';
 
 describe('a ratio of pairs', () => {
@@ -91,6 +91,15 @@ describe('a table', () => {
       '500 (ours 2.5x)',
       '4000 (ours 0.30x, 0.25-0.35)',
     ]);
+  });
+
+  it('pairs the rounds of a peer with ours, unless it has left some out or has measured nothing', () => {
+    const peers = { all: [10, 40, 10], fewer: [5], nothing: [0, 0, 0] };
+    const rows = [pairedRow({ ...row, ours: [10, 20, 30], limit: [], peers })];
+    const line = renderBench({ name: 'raft', config: {}, rows })
+      .split('\n')
+      .find((one) => one.startsWith('| puts'));
+    expect(cellsOf(line ?? '').slice(-3)).toEqual(['10 (ours 1.00x, 0.75-2.00)', '5 (ours 4.0x)', '0']);
   });
 
   it('beside another checkout names that, and says which rows are slower: those whose whole interval is below 1', () => {

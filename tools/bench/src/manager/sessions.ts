@@ -20,8 +20,7 @@ import { bundle } from '@cluster/programs';
 import type { Remote } from '../process/remote.ts';
 import { inShortTurns } from '../measure.ts';
 import { Workplace } from '../process/workplace.ts';
-import type { BenchRow, Expectation } from '../result.ts';
-import { pairedRatio, summarize } from '../statistics.ts';
+import { type BenchRow, type Expectation, pairedRow } from '../result.ts';
 import type { ManagerOrder, RunFigures, RunOrder, TransportOrder, Work } from './session-program.ts';
 
 export interface SessionsBenchOptions {
@@ -120,25 +119,15 @@ export function sessionRows(
         unit: string,
         higherIsBetter: boolean,
         read: (one: Sample) => number,
-      ): BenchRow => {
-        const ours = samples[name].map(read);
-        const limit = samples.requests.map(read);
-        const ratio = pairedRatio(ours, limit, higherIsBetter);
-        const { median, spread } = summarize(ours);
-        return {
+      ): BenchRow =>
+        pairedRow({
           case: `${what}, ${figure}; limit: requests over the bare transport`,
           unit,
           higherIsBetter,
-          ours: median,
-          limit: summarize(limit).median,
-          peers: peer === undefined ? {} : { [peer]: summarize(samples[peer].map(read)).median },
-          peerRatios:
-            peer === undefined ? {} : { [peer]: pairedRatio(ours, samples[peer].map(read), higherIsBetter) },
-          ratioToLimit: ratio.median,
-          ratioInterval: ratio.interval,
-          spread,
-        };
-      };
+          ours: samples[name].map(read),
+          limit: samples.requests.map(read),
+          peers: peer === undefined ? {} : { [peer]: samples[peer].map(read) },
+        });
       return [
         row('rate on this machine', '/s', true, ({ perSecond }) => perSecond),
         row('CPU of the busiest node for each', 'µs', false, ({ busiestUs }) => busiestUs),

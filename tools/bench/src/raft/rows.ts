@@ -1,5 +1,5 @@
 import { type BenchRow, type Expectation, pairedRow } from '../result.ts';
-import { ascending, medianInterval, pairedRatio, quantile, quartiles, summarize } from '../statistics.ts';
+import { ascending, medianInterval, quantile, quartiles, summarize } from '../statistics.ts';
 import type { RaftLoadResult } from './client-program.ts';
 import { type PutPeerName, putPeerNames } from './peers/all.ts';
 
@@ -58,18 +58,15 @@ export function loadRows(
     const { name, unit, higherIsBetter, read } = figure;
     const of = (store: StoreName): number[] => (samples.get(`${store} ${key}`) ?? []).map(read);
     const peers = who.peers.filter((peer) => of(peer).length > 0);
-    const byPeer = <T>(value: (runs: readonly number[]) => T): Record<string, T> =>
-      Object.fromEntries(peers.map((peer) => [peer, value(of(peer))]));
-    const paired = pairedRow({
+    return pairedRow({
       case: what + name,
       unit,
       higherIsBetter,
       ours: of(who.ours),
       limit: who.limit === null ? [] : of(who.limit),
-      peers: byPeer((runs) => runs),
+      peers: Object.fromEntries(peers.map((peer) => [peer, of(peer)])),
       interval: limitName === 'beside' ? medianInterval : quartiles,
     });
-    return { ...paired, peerRatios: byPeer((runs) => pairedRatio(of(who.ours), runs, higherIsBetter)) };
   };
   const rowsOf = (kind: 'put' | 'read', what: string): BenchRow[] =>
     clients.flatMap((count) =>
