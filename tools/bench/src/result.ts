@@ -55,8 +55,10 @@ export interface CaseRuns {
 export function pairedRow({ ours, limit, peers = {}, interval = quartiles, ...names }: CaseRuns): BenchRow {
   const { median, spread } = summarize(ours);
   const ratio = limit.length === 0 ? null : pairedRatio(ours, limit, names.higherIsBetter, interval);
-  // A peer that has left out rounds has no pairs.
-  const paired = Object.entries(peers).filter(([, runs]) => runs.length === ours.length);
+  // A peer that has left out rounds has no pairs, and a round that has measured nothing has no ratio.
+  const paired = Object.entries(peers).filter(
+    ([, runs]) => runs.length === ours.length && Math.min(...ours, ...runs) > 0,
+  );
   return {
     ...names,
     ours: median,
@@ -96,7 +98,7 @@ export function benchTable({ rows, limitName = 'baseline' }: BenchResult): strin
       const value = row.peers[peer];
       if (value === undefined) return '';
       const paired = row.peerRatios?.[peer];
-      if (paired !== undefined && paired.interval.every(Number.isFinite))
+      if (paired !== undefined)
         return `${figure(value)} (ours ${paired.median.toFixed(2)}x, ${range(paired.interval)})`;
       const times = row.higherIsBetter ? row.ours / value : value / row.ours;
       return Number.isFinite(times) ? `${figure(value)} (ours ${times.toFixed(1)}x)` : figure(value);

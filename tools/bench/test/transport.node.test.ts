@@ -50,7 +50,17 @@ it('bench transport measures ours, the limit and the peers in processes of their
   // As `bench transport --json` prints it: nothing is lost on the way, such as a figure that is no number.
   const printed = JSON.parse(JSON.stringify(result)) as typeof result;
   expect(printed).toEqual(result);
-  const keys = ['case', 'unit', 'higherIsBetter', 'ours', 'limit', 'peers', 'ratioToLimit', 'spread'];
+  const keys = [
+    'case',
+    'unit',
+    'higherIsBetter',
+    'ours',
+    'limit',
+    'peers',
+    'peerRatios',
+    'ratioToLimit',
+    'spread',
+  ];
   for (const row of printed.rows)
     expect(
       Object.keys(row)
