@@ -7,8 +7,8 @@
  */
 import { onAbort } from './abort.ts';
 import { CallChecks, rules } from './call-rules.ts';
-import { describeError } from './errors.ts';
 import type { Logger } from './ports.ts';
+import { callUser } from './user-callback.ts';
 
 /** Which waiting event a new one replaces, and which later event may replace it in turn. */
 export interface Coalescing {
@@ -31,7 +31,7 @@ export interface EventHubOptions<T, O = T> {
   readonly capacity?: number;
   /** Makes the event that a slow reader gets in place of those that were dropped. */
   readonly onOverflow: (dropped: number) => O;
-  /** Logs listeners that throw. */
+  /** Receives the errors of listeners that throw or reject. */
   readonly logger?: Logger | undefined;
   /** Which waiting events an event replaces. Default: none. */
   readonly coalesce?: (event: T) => Coalescing;
@@ -60,7 +60,7 @@ export class EventHub<T, O = T> {
   readonly #capacity: number;
   readonly #onOverflow: (dropped: number) => O;
   readonly #logger: Logger | undefined;
-  readonly #listeners = new Set<(event: T) => void>();
+  readonly #listeners = new Set<(event: T) => unknown>();
   readonly #coalesce: (event: T) => Coalescing;
   readonly #subscribers = new Set<Subscriber<T, O>>();
   #published = 0;
@@ -74,13 +74,7 @@ export class EventHub<T, O = T> {
   }
 
   publish(event: T): void {
-    for (const listener of this.#listeners) {
-      try {
-        listener(event);
-      } catch (error) {
-        this.#logger?.log('error', 'a listener of events threw', { error: describeError(error) });
-      }
-    }
+    for (const listener of this.#listeners) callUser(this.#logger, 'event listener', listener, event);
     const { replaces, as = this.#published++ } = this.#coalesce(event);
     for (const subscriber of this.#subscribers) {
       const reader = subscriber.readers.shift();
@@ -163,10 +157,10 @@ export class EventHub<T, O = T> {
    * @returns a function that ends it.
    * @throws ClusterError `CORE_ARGUMENT_INVALID`
    */
-  listen(listener: (event: T) => void): () => void {
+  listen(listener: (event: T) => unknown): () => void {
     calls.check('onEvent', { listener });
     // A function of its own for each call: a listener that is added twice is called twice, and each call removes only its own.
-    const own = (event: T): void => listener(event);
+    const own = (event: T): unknown => listener(event);
     if (!this.#closed) this.#listeners.add(own);
     return () => void this.#listeners.delete(own);
   }

@@ -1,0 +1,59 @@
+import { onAbort } from './abort.ts';
+import { argumentError, isSignal } from './arguments.ts';
+import { ClusterError } from './errors.ts';
+import type { Logger } from './ports.ts';
+import { callUser } from './user-callback.ts';
+
+/** The `signal` option of a `start<Name>()` function, and how to report its effects. */
+export interface StartSignal {
+  readonly signal: AbortSignal | undefined;
+  /** The package's error code for an aborted call, e.g. `SWIM_ABORTED`. */
+  readonly abortedCode: string;
+  /** The package's error code for an invalid argument, e.g. `SWIM_ARGUMENT_INVALID`. */
+  readonly invalidCode: string;
+  /** Receives the error of a `stop()` that the signal triggered. */
+  readonly logger?: Logger | undefined;
+}
+
+/**
+ * Implements `options.signal` for a `start<Name>()` function. An abort before or during `start` rejects the call, and leaves nothing
+ * running. A later abort calls `stop()` on the result. `stop()` removes the abort listener, so a long-lived signal retains nothing.
+ *
+ * @param start is always awaited. It should pass the signal to any step that can block for long.
+ */
+export async function startWithSignal<T extends { stop(...args: never[]): unknown }>(
+  { signal, abortedCode, invalidCode, logger }: StartSignal,
+  start: () => T | Promise<T>,
+): Promise<T> {
+  if (signal === undefined) return start();
+  if (!isSignal(signal)) throw argumentError(invalidCode, 'options.signal must be an AbortSignal', signal);
+  const throwIfAborted = (): void => {
+    if (!signal.aborted) return;
+    throw new ClusterError({
+      code: abortedCode,
+      fault: 'caller',
+      message: 'The start was aborted.',
+      advice: 'Nothing is left running.',
+      cause: signal.reason as unknown,
+    });
+  };
+  throwIfAborted();
+  let started: T;
+  try {
+    started = await start();
+  } catch (error) {
+    throwIfAborted();
+    throw error;
+  }
+  if (signal.aborted) {
+    await started.stop();
+    throwIfAborted();
+  }
+  const stop = started.stop.bind(started);
+  const removeListener = onAbort(signal, () => callUser(logger, 'stop() after abort', () => stop()));
+  const value = (...args: never[]): unknown => {
+    removeListener();
+    return stop(...args);
+  };
+  return Object.defineProperty(started, 'stop', { value, configurable: true, writable: true });
+}

@@ -1,0 +1,31 @@
+import { isPromise } from './complete.ts';
+import { describeError } from './errors.ts';
+import type { Logger } from './ports.ts';
+
+/**
+ * Calls a user's callback whose result is not needed. If it throws, or returns a promise that rejects, the error is logged as
+ * "`name` threw" and never reaches the caller or becomes an unhandled rejection. The callback is not awaited.
+ *
+ * @param name identifies the callback in the log, e.g. `'event listener'` or `'onFailure callback'`.
+ */
+export function callUser<Args extends readonly unknown[]>(
+  logger: Logger | undefined,
+  name: string,
+  callback: ((...args: Args) => unknown) | undefined,
+  ...args: Args
+): void {
+  try {
+    const result = callback?.(...args);
+    if (isPromise(result)) result.then(undefined, (error: unknown) => logFailure(logger, name, error));
+  } catch (error) {
+    logFailure(logger, name, error);
+  }
+}
+
+function logFailure(logger: Logger | undefined, name: string, error: unknown): void {
+  try {
+    logger?.log('error', `${name} threw`, { error: describeError(error) });
+  } catch {
+    // The logger is user code too, and there is nowhere left to report its failure.
+  }
+}
