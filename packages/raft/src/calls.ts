@@ -8,8 +8,7 @@
  * then always need two rounds, where one is enough.
  *
  * For the same reason, several proposals in one turn are taken as the beginning of a larger group, which reaches a busy
- * node in more than one piece. They wait a moment for the rest to arrive (see `ReturningCallers`). A single proposal
- * does not wait.
+ * node in more than one piece. They wait for the next poll of the event loop. A single proposal does not wait.
  */
 import { type Clock, type ClusterError, type Done, NumberedTable, type TimerHandle } from '@cluster/core';
 import type { RaftConfig } from './config.ts';
@@ -27,7 +26,6 @@ import type {
 import { answerError, changeError, transferError } from './call-errors.ts';
 import * as errors from './errors.ts';
 import type { RaftMetrics } from './metrics.ts';
-import { ReturningCallers, returnMs } from './returning-callers.ts';
 
 /** The place of a command in the log, and its result from the state machine. */
 export interface ProposalResult {
@@ -67,7 +65,6 @@ export class Calls {
   // Calls without a result: leadership transfers and membership changes.
   readonly #leaderCalls = new Map<number, Done<void>>();
   readonly #snapshots = new Map<number, Done<number>>();
-  readonly #returning = new ReturningCallers();
   #queue: Proposal[] = [];
   #reads: ReadCall[] = [];
   #pumpTimer: TimerHandle | null = null;
@@ -110,12 +107,11 @@ export class Calls {
   }
 
   #endTurn(): void {
-    const { clock, dispatch, isWriting, afterPoll } = this.#options;
+    const { dispatch, isWriting, afterPoll } = this.#options;
     this.#turnEndIsDue = false;
     if (this.#reads.length > 0) dispatch({ type: 'READ', reads: this.#reads.splice(0) });
     if (this.#pollIsDue) return;
     if (this.#queue.length < 2 || afterPoll === undefined || isWriting()) return this.pump();
-    if (this.#returning.awaits(this.#queue.length, clock.nowMs())) return this.#pumpWithin(returnMs);
     this.#pollIsDue = true;
     afterPoll(() => {
       this.#pollIsDue = false;
@@ -217,12 +213,11 @@ export class Calls {
    * no longer than a heartbeat.
    */
   pump(force = false): void {
-    const { config, clock, dispatch, isWriting } = this.#options;
+    const { config, dispatch, isWriting } = this.#options;
     if (this.#queue.length > 0 && !force && isWriting()) return this.#pumpWithin(config.heartbeatMs);
     this.#pumpTimer?.cancel();
     this.#pumpTimer = null;
     if (this.#queue.length === 0) return;
-    this.#returning.began(this.#queue.length, clock.nowMs());
     let bytes = 0;
     let count = 0;
     for (const { command } of this.#queue) {
@@ -249,7 +244,6 @@ export class Calls {
     if (answer.status === 'applied') {
       const tookMs = clock.nowMs() - waiting.startedMs;
       (isRead ? metrics.readMs : metrics.proposalMs).observe(tookMs);
-      if (!isRead) this.#returning.answered(tookMs);
       const { index, term } = answer;
       // A session keeps the result, for repetitions and snapshots. The caller may change or transfer its own.
       const result = waiting.kind === 'sessionCommand' ? copyOf(answer.result) : answer.result;

@@ -25,7 +25,7 @@ import { cutWal, inspectWal, type WalReport } from './wal/repair.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
 import { WriteAheadLog } from './wal/write-ahead-log.ts';
 
-export type { NewLogOwner } from './node/new-folder.ts';
+export type { NewLogOwner } from './node/new-data-directory.ts';
 export {
   type LogPlace,
   type RecoveredPlace,
@@ -33,6 +33,7 @@ export {
   recoverLogs,
   type SurvivingLog,
 } from './node/recover.ts';
+export type { WalReport, WalSegmentReport } from './wal/repair.ts';
 export { restoreBackup, type RestoredLog } from './node/restore.ts';
 
 /** The settings of a replica, and its folder. */

@@ -183,8 +183,8 @@ export interface RaftPorts {
   readonly afterTurn?: ((run: () => void) => void) | undefined;
   /**
    * Runs a function after everything that has arrived by now has been received; on Node: `setImmediate` within
-   * `setImmediate`. If several proposals are made in one turn, they wait for those that arrive meanwhile, and
-   * up to 1 ms for callers that were just answered. Without it they do not wait.
+   * `setImmediate`. If several proposals are made in one turn, they wait for those that arrive meanwhile.
+   * Without it they do not wait.
    */
   readonly afterPoll?: ((run: () => void) => void) | undefined;
   /** Keeps the state machine from transferring the log's memory to a thread; on Node: `markShared` of `@cluster/core/node`. */

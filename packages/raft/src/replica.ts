@@ -4,6 +4,7 @@
  */
 import {
   CallbackList,
+  ClockWatch,
   type ClusterError,
   describeError,
   type Done,
@@ -17,7 +18,7 @@ import {
   type Task,
   wait,
 } from '@cluster/core';
-import { ApplyPace } from './apply-pace.ts';
+import { ApplyThrottle } from './apply-throttle.ts';
 import { calls } from './arguments.ts';
 import { integerMax } from './bytes.ts';
 import type {
@@ -31,7 +32,6 @@ import type {
 } from './api.ts';
 import { memberInvalid } from './call-errors.ts';
 import { Calls, type ProposalResult, refuse } from './calls.ts';
-import { ClockWatch } from './clock-watch.ts';
 import { defaultSnapshotEntriesMax, nodeIdSchema, type RaftConfig, raftConfigSchema } from './config.ts';
 import type { RaftConfigInput } from './generated/options.ts';
 import type { MemberChange } from './core/configuration-changes.ts';
@@ -45,7 +45,7 @@ import type { Draft, FailureCause, SessionKey, SnapshotId } from './core/types.t
 import * as errors from './errors.ts';
 import { eventBodyOf, logName, sizeOf } from './event-bodies.ts';
 import { Meter, raftMetrics, type RaftMetrics } from './metrics.ts';
-import { openStorage } from './opening.ts';
+import { openStorage } from './storage-validation.ts';
 import { packStep } from './packed-steps.ts';
 import type { ApplyBatch, RaftPorts, RecoveredLog, StoredSnapshot } from './ports.ts';
 import { type AppliedState, SnapshotExecutor } from './snapshots/executor.ts';
@@ -72,7 +72,7 @@ export class RaftReplica {
   readonly #progressListeners = new CallbackList();
   readonly #calls: Calls;
   readonly #stateMachine: StateMachineCaller;
-  readonly #pace: ApplyPace | null;
+  readonly #throttle: ApplyThrottle | null;
   readonly #snapshots: SnapshotExecutor | null;
   readonly #clockWatch: ClockWatch | null;
   #phase: Phase = 'idle';
@@ -104,7 +104,7 @@ export class RaftReplica {
       log: (level, message, more) => this.#log(level, message, more),
     });
     const { applyEveryMs = 0 } = this.config;
-    this.#pace = applyEveryMs === 0 ? null : new ApplyPace(clock, applyEveryMs);
+    this.#throttle = applyEveryMs === 0 ? null : new ApplyThrottle(clock, applyEveryMs);
     this.#snapshots = this.#makeSnapshots();
     const spanMs = this.config.electionTimeoutMinMs;
     this.#clockWatch = wallClock === undefined ? null : new ClockWatch(clock, wallClock, spanMs);
@@ -207,7 +207,7 @@ export class RaftReplica {
 
   /** Says that somebody waits for `appliedIndex`, so that `applyEveryMs` delays nothing for a second. Proposals and reads do that themselves. */
   applyAtOnce(): void {
-    if (this.core.role !== 'leader') this.#pace?.awaited();
+    if (this.core.role !== 'leader') this.#throttle?.awaited();
   }
 
   /** Ends a rest, and keeps the group from resting while this replica runs. For programs that act by who leads. */
@@ -496,7 +496,7 @@ export class RaftReplica {
         return this.#publish(eventBodyOf(effect));
       case 'roleChanged':
       case 'leaderChanged':
-        this.#pace?.release();
+        this.#throttle?.release();
         this.#meter.update(this.core, this.#calls.size);
         return this.#publish(eventBodyOf(effect));
       case 'rejected':
@@ -567,8 +567,8 @@ export class RaftReplica {
       if (this.#phase !== 'running') return;
       if (!outcome.ok) return this.#fail('stateMachine', outcome.error);
       const goOn = (): void => this.#dispatch({ type: 'APPLIED', results: outcome.value });
-      if (this.#pace === null || this.core.role === 'leader') goOn();
-      else this.#pace.applied(goOn);
+      if (this.#throttle === null || this.core.role === 'leader') goOn();
+      else this.#throttle.applied(goOn);
     });
   }
 
@@ -598,7 +598,7 @@ export class RaftReplica {
     this.#phase = 'stopped';
     this.#failure = error;
     this.#driver.stop();
-    this.#pace?.release();
+    this.#throttle?.release();
     this.#stateMachine.stop();
     this.#calls.end(error);
     this.#progressListeners.runAll();

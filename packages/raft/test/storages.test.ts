@@ -13,7 +13,7 @@ import {
   type RaftEvent,
   type RecoveredLog,
 } from '../src/index.ts';
-import { openStorage } from '../src/opening.ts';
+import { openStorage } from '../src/storage-validation.ts';
 import {
   type Call,
   changeAndWait,

@@ -1,6 +1,6 @@
 /** Reads from a lease: one test per claim of thesis section 6.4.1, and per doubt that takes the lease away. */
 import { describe, expect, it } from 'vitest';
-import { ClockWatch } from '../src/clock-watch.ts';
+import { ClockWatch } from '@cluster/core';
 import { votersOnly } from '../src/core/configuration.ts';
 import { encodeConfiguration } from '../src/core/membership.ts';
 import { RaftCore, type RaftMessage } from '../src/index.ts';

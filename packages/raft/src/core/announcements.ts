@@ -21,8 +21,8 @@ export class Announcements {
 
   /** @returns whether a new leader is known. */
   tell(out: RaftOut): boolean {
-    const { role, leaderId, term, recognition, config } = this.#shared;
-    const { hasLostStorage } = recognition;
+    const { role, leaderId, term, identity, config } = this.#shared;
+    const { hasLostStorage } = identity;
     const before = this.#announced;
     if (hasLostStorage !== before.hasLostStorage) {
       this.#announced = { ...before, hasLostStorage };

@@ -19,7 +19,7 @@ import {
 import { configurationMachine } from './configuration.machine.ts';
 import { encodeConfiguration } from './membership.ts';
 import { Promotions, type PromotionsCheckpoint } from './promotions.ts';
-import type { Registration } from './registration.ts';
+import type { StorageRegistration } from './storage-registration.ts';
 import type { Replication } from './replication.ts';
 import type { Shared } from './state.ts';
 import type { RaftEffect, RaftInput } from './inputs-and-effects.ts';
@@ -49,7 +49,7 @@ const stepper = new Stepper(configurationMachine);
 export class Changes {
   readonly #shared: Shared;
   readonly #replication: Replication;
-  readonly #registration: Registration;
+  readonly #registration: StorageRegistration;
   readonly #machine: MachineInstance<typeof configurationMachine, RaftEffect>;
   readonly #promotions: Promotions;
   // Version of the configuration that the machine was last told of.
@@ -58,7 +58,7 @@ export class Changes {
   // The configuration to append if the machine allows it; null between inputs.
   #next: Configuration | null = null;
 
-  constructor(shared: Shared, replication: Replication, registration: Registration) {
+  constructor(shared: Shared, replication: Replication, registration: StorageRegistration) {
     this.#shared = shared;
     this.#replication = replication;
     this.#registration = registration;

@@ -81,11 +81,10 @@ export class Election {
 
   /** @returns whether a vote was granted. The caller then restarts the election timeout. */
   answer(from: string, request: VoteRequest, label: Label | undefined, nowMs: number, out: RaftOut): boolean {
-    const { recognition } = this.#shared;
+    const { identity } = this.#shared;
     // A storage that has lost entries must not vote: it could elect a candidate that lacks entries which this node had
     // acknowledged.
-    const mayVote =
-      recognition.isOfThisLog(label) && recognition.mayBeginWith(label) && recognition.isWholeTo(from);
+    const mayVote = identity.isOfThisLog(label) && identity.mayBeginWith(label) && identity.isWholeTo(from);
     return request.pre
       ? this.#answerPreVote(from, request, mayVote, nowMs, out)
       : this.#answerVote(from, request, mayVote, nowMs, out);

@@ -1,9 +1,9 @@
 /** What a leader does from the first entry of its term until its leadership ends (thesis 3.4, 3.6.2, 6.4). */
 import type { Sink } from '@cluster/core';
 import type { ReadRounds } from './read-rounds.ts';
-import type { Registration } from './registration.ts';
+import type { StorageRegistration } from './storage-registration.ts';
 import type { Replication } from './replication.ts';
-import type { Resting } from './resting.ts';
+import type { Quiescence } from './quiescence.ts';
 import type { Sending } from './sending.ts';
 import type { Shared } from './state.ts';
 import type { Transfers } from './transfer.ts';
@@ -17,11 +17,11 @@ const heartbeatTimer = 'heartbeat';
 export interface LeaderParts {
   readonly shared: Shared;
   readonly replication: Replication;
-  readonly registration: Registration;
+  readonly registration: StorageRegistration;
   readonly sending: Sending;
   readonly readRounds: ReadRounds;
   readonly transfers: Transfers;
-  readonly resting: Resting;
+  readonly quiescence: Quiescence;
 }
 
 export class Leading {
@@ -32,11 +32,11 @@ export class Leading {
   }
 
   begin(nowMs: number, out: Out): void {
-    const { shared, replication, registration, resting } = this.#parts;
+    const { shared, replication, registration, quiescence } = this.#parts;
     shared.role = 'leader';
     shared.leaderId = shared.config.nodeId;
     replication.begin(nowMs, out);
-    resting.begin(nowMs);
+    quiescence.begin(nowMs);
     this.#armHeartbeat(out);
     // A leader appends an entry of its own term first. Entries of earlier leaders are committed only together with such
     // an entry (thesis 3.6.2, 6.4).
@@ -51,9 +51,9 @@ export class Leading {
   }
 
   end(out: Out): void {
-    const { shared, replication, registration, readRounds, resting } = this.#parts;
+    const { shared, replication, registration, readRounds, quiescence } = this.#parts;
     shared.leaderId = null;
-    resting.end();
+    quiescence.end();
     replication.end(out);
     registration.end();
     readRounds.end();
@@ -63,12 +63,12 @@ export class Leading {
   /** @returns whether this timer belongs to the leader. */
   fire(timer: string, nowMs: number, out: Out): boolean {
     if (timer !== heartbeatTimer) return false;
-    const { shared, replication, sending, readRounds, transfers, resting } = this.#parts;
+    const { shared, replication, sending, readRounds, transfers, quiescence } = this.#parts;
     if (!shared.isLeader) return true;
     // After its process stood still, the others may have elected another leader. So their silence is not excused.
-    if (resting.isResting && nowMs >= replication.silentUntilMs + shared.config.electionTimeoutMinMs)
-      resting.end();
-    const restMs = resting.goOn(out);
+    if (quiescence.isResting && nowMs >= replication.silentUntilMs + shared.config.electionTimeoutMinMs)
+      quiescence.end();
+    const restMs = quiescence.goOn(out);
     if (restMs !== null) {
       replication.silentUntilMs = nowMs + restMs;
       this.#armHeartbeat(out, restMs);
@@ -78,24 +78,24 @@ export class Leading {
     sending.repeat();
     readRounds.heartbeat(nowMs, out);
     transfers.repeat(out);
-    resting.askIfQuiet(nowMs, replication.isSettled, out);
+    quiescence.askIfQuiet(nowMs, replication.isSettled, out);
     this.#armHeartbeat(out);
     return true;
   }
 
   /** Called after every input that is more than the answer to a heartbeat. */
   work(nowMs: number, out: Out): void {
-    const { replication, resting } = this.#parts;
-    if (!resting.work(nowMs)) return;
+    const { replication, quiescence } = this.#parts;
+    if (!quiescence.work(nowMs)) return;
     replication.silentUntilMs = Math.min(replication.silentUntilMs, nowMs);
     this.#armHeartbeat(out);
   }
 
   /** Called after any other input. With the last answer the rest goes on, so the leader need not wake up to count them. */
   goOnResting(nowMs: number, out: Out): void {
-    const { replication, resting } = this.#parts;
-    if (!resting.isRenewed || nowMs >= replication.silentUntilMs) return;
-    replication.silentUntilMs += resting.goOn(out) ?? 0;
+    const { replication, quiescence } = this.#parts;
+    if (!quiescence.isRenewed || nowMs >= replication.silentUntilMs) return;
+    replication.silentUntilMs += quiescence.goOn(out) ?? 0;
     this.#armHeartbeat(out, replication.silentUntilMs - nowMs);
   }
 

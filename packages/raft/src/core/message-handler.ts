@@ -7,7 +7,7 @@ import type { Proposals } from './proposals.ts';
 import type { ReadRounds } from './read-rounds.ts';
 import type { Reads } from './reads.ts';
 import type { Replication } from './replication.ts';
-import { type Resting, restMsMax } from './resting.ts';
+import { type Quiescence, restMsMax } from './quiescence.ts';
 import type { Label } from './label.ts';
 import type { RoleEvent } from './role.machine.ts';
 import type { Snapshots } from './snapshots.ts';
@@ -38,7 +38,7 @@ export interface HandlerParts {
   readonly reads: Reads;
   readonly readRounds: ReadRounds;
   readonly snapshots: Snapshots;
-  readonly resting: Resting;
+  readonly quiescence: Quiescence;
 }
 
 export interface MessageHandlerCheckpoint {
@@ -112,17 +112,16 @@ export class MessageHandler {
 
   receive(from: string, message: RaftMessage, label: Label | undefined, nowMs: number, out: Out): void {
     const { shared, following, replication } = this.#parts;
-    const { recognition } = shared;
+    const { identity } = shared;
     const isKnown = shared.peers.includes(from) || (isForAnybody(message) && from !== shared.config.nodeId);
     if (!isKnown) return this.reject(from, 'notAMember', out);
-    const refusal = recognition.checkSender(from, label, out);
+    const refusal = identity.checkSender(from, label, out);
     if (refusal !== null) return this.#refuseForeign(from, message, refusal, out);
     if (this.#isResting && message.type !== 'rest') this.#endRest(nowMs, out);
     if (message.type === 'hello') return this.#handleHello(from, message, out);
     // A correct leader has every committed entry, so it also knows the log's number (leader completeness, thesis
     // 3.6.3).
-    const isImpossible =
-      isOfLeader(message) && message.term >= shared.term && !recognition.isOfThisLog(label);
+    const isImpossible = isOfLeader(message) && message.term >= shared.term && !identity.isOfThisLog(label);
     if (isImpossible) return this.#refuseForeign(from, message, 'otherLog', out);
     if (shared.isLeader) replication.noteStorage(from, label);
     // The candidate is answered all the same, because it may know of members that this node has not heard of.
@@ -153,7 +152,7 @@ export class MessageHandler {
 
   #handleHello(from: string, { asks }: Hello, out: Out): void {
     const { shared, replication } = this.#parts;
-    if (shared.isLeader) replication.noteStorage(from, shared.recognition.labelOf(from) ?? undefined);
+    if (shared.isLeader) replication.noteStorage(from, shared.identity.labelOf(from) ?? undefined);
     if (asks) shared.sendHello(out, from, false);
     shared.persistHardState(out);
   }
@@ -171,7 +170,7 @@ export class MessageHandler {
     nowMs: number,
     out: Out,
   ): string | null {
-    const { shared, election, following, replication, applying, proposals, reads, readRounds, resting } =
+    const { shared, election, following, replication, applying, proposals, reads, readRounds, quiescence } =
       this.#parts;
     const isOld = message.term < shared.term;
     switch (message.type) {
@@ -213,7 +212,7 @@ export class MessageHandler {
       case 'rested':
         if (!isOld && shared.isLeader) {
           replication.heard(from, nowMs);
-          resting.answered(from, message.round);
+          quiescence.answered(from, message.round);
         }
         return null;
       case 'wake':
@@ -237,7 +236,7 @@ export class MessageHandler {
         return null;
       case 'leftOut':
         // A message from another log says nothing about the members of this one.
-        return shared.recognition.knowsThisLog(label) ? this.#handleLeftOut(message, out) : null;
+        return shared.identity.knowsThisLog(label) ? this.#handleLeftOut(message, out) : null;
     }
   }
 

@@ -11,9 +11,9 @@ import { Proposals } from './proposals.ts';
 import { ReadRounds, type ReadRoundsCheckpoint } from './read-rounds.ts';
 import { Reads, type ReadsCheckpoint } from './reads.ts';
 import { MessageHandler, type MessageHandlerCheckpoint } from './message-handler.ts';
-import { Registration, type RegistrationCheckpoint } from './registration.ts';
+import { StorageRegistration, type StorageRegistrationCheckpoint } from './storage-registration.ts';
 import { Replication, type ReplicationCheckpoint } from './replication.ts';
-import { Resting, type RestingCheckpoint } from './resting.ts';
+import { Quiescence, type QuiescenceCheckpoint } from './quiescence.ts';
 import type { RoleEvent } from './role.machine.ts';
 import type { Rules } from './rules.ts';
 import { Sending, type SendingCheckpoint } from './sending.ts';
@@ -33,11 +33,11 @@ export interface PartsCheckpoint {
   readonly transfers: ReturnType<Transfers['checkpoint']>;
   readonly snapshots: SnapshotsCheckpoint;
   readonly sending: SendingCheckpoint;
-  readonly registration: RegistrationCheckpoint;
+  readonly registration: StorageRegistrationCheckpoint;
   readonly changes: ChangesCheckpoint;
   readonly reception: MessageHandlerCheckpoint;
   readonly told: Announced;
-  readonly resting?: RestingCheckpoint;
+  readonly resting?: QuiescenceCheckpoint;
 }
 
 export class Parts {
@@ -52,9 +52,9 @@ export class Parts {
   readonly transfers: Transfers;
   readonly sending: Sending;
   readonly snapshots: Snapshots;
-  readonly registration: Registration;
+  readonly registration: StorageRegistration;
   readonly changes: Changes;
-  readonly resting: Resting;
+  readonly quiescence: Quiescence;
   readonly leading: Leading;
   readonly announcements: Announcements;
   readonly messageHandler: MessageHandler;
@@ -89,8 +89,8 @@ export class Parts {
       (peer) => this.replication.matchOf(peer),
       () => this.readRounds.lease.giveUp(),
     );
-    this.registration = new Registration(this.shared, this.replication);
-    this.resting = new Resting(this.shared);
+    this.registration = new StorageRegistration(this.shared, this.replication);
+    this.quiescence = new Quiescence(this.shared);
     this.leading = new Leading(this);
     this.changes = new Changes(this.shared, this.replication, this.registration);
     this.announcements = new Announcements(this.shared);
@@ -114,7 +114,7 @@ export class Parts {
       changes: this.changes.checkpoint(),
       reception: this.messageHandler.checkpoint(),
       told: this.announcements.checkpoint(),
-      resting: this.resting.checkpoint(),
+      resting: this.quiescence.checkpoint(),
     };
   }
 
@@ -134,6 +134,6 @@ export class Parts {
     this.changes.restore(from.changes);
     this.messageHandler.restore(from.reception);
     this.announcements.restore(from.told);
-    if (from.resting !== undefined) this.resting.restore(from.resting);
+    if (from.resting !== undefined) this.quiescence.restore(from.resting);
   }
 }

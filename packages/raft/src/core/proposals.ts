@@ -297,7 +297,7 @@ export class Proposals {
       return;
     }
     if (leaderId === null) return;
-    const start = this.#shared.recognition.labelOf(leaderId)?.start ?? 0;
+    const start = this.#shared.identity.labelOf(leaderId)?.start ?? 0;
     for (const pending of proposals) {
       const isSentAgain = pending.at === 'forwarded' && pending.term === term;
       if (!isSentAgain) pending.leaderStart = start;

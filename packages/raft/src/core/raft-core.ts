@@ -18,9 +18,9 @@ import type { LogView } from './log.ts';
 import { type RoleEvent, roleMachine } from './role.machine.ts';
 import { Parts, type PartsCheckpoint } from './parts.ts';
 import { type Rules, thesisRules } from './rules.ts';
-import type { ForeignMember } from './recognition.ts';
+import type { ForeignMember } from './storage-identity.ts';
 import type { Contacts } from './replication.ts';
-import { restMsMax } from './resting.ts';
+import { restMsMax } from './quiescence.ts';
 import type { CoreConfig } from './state.ts';
 import type { Storages } from './storages.ts';
 import type { RaftEffect, RaftInput } from './inputs-and-effects.ts';
@@ -104,34 +104,34 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   }
   /** The log's number and its members' storages, as this node's log has them; null while the log has no number. */
   get storages(): Storages | null {
-    return this.#parts.shared.recognition.storages;
+    return this.#parts.shared.identity.storages;
   }
   /**
    * The start by which this node's log identifies a voter's storage; undefined while the log accepts any storage under
    * that name.
    */
   knownStart(id: string): number | undefined {
-    return this.#parts.shared.recognition.knownStart(id);
+    return this.#parts.shared.identity.knownStart(id);
   }
   /** Index of the entry that holds `storages`. */
   get storagesIndex(): number {
-    return this.#parts.shared.recognition.index;
+    return this.#parts.shared.identity.index;
   }
   /** The number of this node's latest start. */
   get ownStart(): number {
-    return this.#parts.shared.recognition.start;
+    return this.#parts.shared.identity.start;
   }
   /** The log's number once it is committed; 0 before. */
   get logNumber(): number {
-    return this.#parts.shared.recognition.log;
+    return this.#parts.shared.identity.log;
   }
   /** Members that have another log, or name none. */
   get strangers(): readonly ForeignMember[] {
-    return this.#parts.shared.recognition.foreignMembers;
+    return this.#parts.shared.identity.foreignMembers;
   }
   /** The other nodes have to add this node, or give it back its vote, because its storage is not the one that they know. */
   get isWaiting(): boolean {
-    return this.#parts.shared.recognition.isWaiting;
+    return this.#parts.shared.identity.isWaiting;
   }
   /** At a leader: members that have lost their storage and are not voters again yet. */
   get returning(): readonly string[] {
@@ -199,8 +199,8 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
 
   handle(input: RaftInput | TimerInput, nowMs: number, out: Out): void {
     this.#parts.readRounds.noteTime(nowMs);
-    this.#parts.shared.recognition.noteTime(nowMs);
-    const wasResting = this.#parts.resting.isResting;
+    this.#parts.shared.identity.noteTime(nowMs);
+    const wasResting = this.#parts.quiescence.isResting;
     if (input.type === 'START') this.#start(input, nowMs, out);
     else if (this.#started && !this.hasFailed) this.#dispatch(input, nowMs, out);
     if (!this.#started || this.hasFailed) return;
@@ -210,10 +210,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       this.#parts.registration.advance(nowMs, out);
       if (isWork(input, this.#parts.shared.peers)) this.#parts.leading.work(nowMs, out);
       else if (input.type === 'MESSAGE') this.#parts.leading.goOnResting(nowMs, out);
-      if (this.#parts.resting.isResting !== wasResting)
+      if (this.#parts.quiescence.isResting !== wasResting)
         this.#raise({ type: wasResting ? 'REST_ENDED' : 'REST_BEGAN' }, nowMs, out);
     }
-    this.#parts.shared.recognition.committed(this.commitIndex);
+    this.#parts.shared.identity.committed(this.commitIndex);
     this.#adjustRole(nowMs, out);
     this.#applyMore(nowMs, out);
     this.#announceChanges(nowMs, out);
@@ -297,7 +297,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     out: Out,
   ): void {
     const shared = this.#parts.shared;
-    const { config, log, durability, recognition } = shared;
+    const { config, log, durability, identity } = shared;
     this.#started = true;
     if (own !== null) shared.membership.begin(own.voters);
     shared.term = hardState.term;
@@ -311,7 +311,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     this.#parts.snapshots.start(snapshot, nowMs, out);
     if (snapshot !== null && configuration !== null) {
       shared.membership.rebase(snapshot.index, configuration, false);
-      recognition.rebase(snapshot.index, storages, false);
+      identity.rebase(snapshot.index, storages, false);
     }
     // The snapshot itself says what it covers. Entries that do not follow from it are no longer in the log.
     const covered = snapshot?.index ?? 0;
@@ -320,10 +320,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       .filter(({ kind }) => kind === 'configuration' || kind === 'noop')
       .filter(isInLog);
     shared.membership.appended(informative);
-    recognition.appended(informative);
+    identity.appended(informative);
     // Two starts may be given the same seed, so the time is added to make them differ.
     const incarnation = this.#seed + Math.floor(nowMs);
-    recognition.begin(own, incarnation, nowMs);
+    identity.begin(own, incarnation, nowMs);
     this.#parts.registration.start(incarnation);
     this.#parts.proposals.start(incarnation, hardState.term, log.termAt(appliedIndex) ?? 0);
     this.#parts.reads.start(incarnation);
@@ -410,7 +410,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
 
   #measureSilence(nowMs: number, out: Out): void {
     const { shared, messageHandler } = this.#parts;
-    const silentMs = shared.recognition.mustWait ? this.#waitForOthers(out) : messageHandler.silenceMs(nowMs);
+    const silentMs = shared.identity.mustWait ? this.#waitForOthers(out) : messageHandler.silenceMs(nowMs);
     this.#raise({ type: 'ELECTION_DUE', silentMs, rank: shared.rank }, nowMs, out);
   }
 
@@ -426,20 +426,19 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
 
   /** The members may have changed: only a node with a vote may stand for election. */
   #adjustRole(nowMs: number, out: Out): void {
-    const { role, membership, recognition } = this.#parts.shared;
+    const { role, membership, identity } = this.#parts.shared;
     const { isVoter, isCommitted } = membership;
-    const mayStand = membership.mayStand && recognition.mayStand;
+    const mayStand = membership.mayStand && identity.mayStand;
     const isWaitingOrStanding = role !== 'leader' && role !== 'learner';
     if (isWaitingOrStanding && !mayStand) this.#raise({ type: 'BECAME_LEARNER' }, nowMs, out);
     else if (role === 'learner' && mayStand) this.#raise({ type: 'BECAME_VOTER' }, nowMs, out);
     // The node has just learned that there is a log which it should have and lacks.
-    else if (role === 'preCandidate' && recognition.mustWait)
-      this.#raise({ type: 'PRE_VOTE_LOST' }, nowMs, out);
-    else if (role === 'candidate' && recognition.mustWait) this.#raise({ type: 'VOTE_LOST' }, nowMs, out);
+    else if (role === 'preCandidate' && identity.mustWait) this.#raise({ type: 'PRE_VOTE_LOST' }, nowMs, out);
+    else if (role === 'candidate' && identity.mustWait) this.#raise({ type: 'VOTE_LOST' }, nowMs, out);
     else if (role === 'leader' && !isVoter && isCommitted) {
       this.#parts.replication.inviteSuccessor(out);
       this.#raise({ type: 'BECAME_LEARNER' }, nowMs, out);
-    } else if (role === 'leader' && !recognition.mayStand) {
+    } else if (role === 'leader' && !identity.mayStand) {
       this.#raise({ type: 'BECAME_LEARNER' }, nowMs, out);
     }
   }

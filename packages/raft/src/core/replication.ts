@@ -198,11 +198,11 @@ export class Replication {
 
   /** A follower has reported its storage. If it is another one than before, nothing is known of its log. */
   noteStorage(from: string, label: Label | undefined): void {
-    const { recognition } = this.#shared;
-    if (label !== undefined && recognition.isElsewhere(label)) return;
+    const { identity } = this.#shared;
+    if (label !== undefined && identity.isElsewhere(label)) return;
     const peer = this.#peers.get(from);
     const start = label?.start ?? 0;
-    const isWhole = label === undefined || recognition.isStorageWhole(from, label);
+    const isWhole = label === undefined || identity.isStorageWhole(from, label);
     if (peer === undefined || (peer.start === start && peer.isWhole === isWhole)) return;
     if (peer.start !== start) peer.match = 0;
     peer.start = start;
@@ -351,8 +351,8 @@ export class Replication {
    * leader knows.
    */
   canDecide(configuration: Configuration, nowMs: number): boolean {
-    const { membership, recognition } = this.#shared;
-    const { storages } = recognition;
+    const { membership, identity } = this.#shared;
+    const { storages } = identity;
     // A member that would get its vote by this change may have lost the storage that the log holds, and not have
     // reported it yet.
     const isKnown = ({ id, start }: Peer): boolean =>
@@ -360,7 +360,7 @@ export class Replication {
     const mayAgree = (voter: string): boolean => {
       const peer = this.#peers.get(voter);
       // A node that is not a member yet does not answer the leader, so its last report counts.
-      if (peer === undefined) return !recognition.reportsLoss(voter);
+      if (peer === undefined) return !identity.reportsLoss(voter);
       return peer.isWhole !== false && isKnown(peer) && this.#isHeard(peer, nowMs);
     };
     return jointVoteResult(jointVotersOf(configuration), mayAgree) === 'won';

@@ -284,9 +284,9 @@ export class Snapshots implements SnapshotSource {
   }
 
   #meta(): SnapshotMeta {
-    const { log, membership, recognition } = this.#shared;
+    const { log, membership, identity } = this.#shared;
     const index = this.#applying.appliedIndex;
-    const storages = recognition.at(index);
+    const storages = identity.at(index);
     return {
       index,
       term: log.termAt(index) ?? 0,

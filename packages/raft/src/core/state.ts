@@ -8,7 +8,7 @@ import { Membership, type MembershipCheckpoint } from './membership.ts';
 import type { Rules } from './rules.ts';
 import type { RaftMessage } from './messages.ts';
 import type { PersistEffect, RaftOut } from './inputs-and-effects.ts';
-import { Recognition, type RecognitionCheckpoint } from './recognition.ts';
+import { StorageIdentity, type StorageIdentityCheckpoint } from './storage-identity.ts';
 import { CandidateOrder } from './candidate-order.ts';
 import type { Entry, LogBase, Role, SnapshotMeta } from './types.ts';
 
@@ -72,7 +72,8 @@ export interface SharedCheckpoint {
   readonly log: LogCheckpoint;
   readonly durability: DurabilityCheckpoint;
   readonly membership: MembershipCheckpoint;
-  readonly recognition: RecognitionCheckpoint;
+  /** The storage identity, under the key that stored traces use. */
+  readonly recognition: StorageIdentityCheckpoint;
 }
 
 export class Shared {
@@ -81,7 +82,7 @@ export class Shared {
   readonly log = new RaftLog();
   readonly durability = new Durability();
   readonly membership: Membership;
-  readonly recognition: Recognition;
+  readonly identity: StorageIdentity;
   readonly candidateOrder: CandidateOrder;
   term = 0;
   vote: string | null = null;
@@ -104,7 +105,7 @@ export class Shared {
     this.config = config;
     this.rules = rules;
     this.membership = new Membership(config.nodeId, config.voters, rules);
-    this.recognition = new Recognition(config, this.membership, this.log);
+    this.identity = new StorageIdentity(config, this.membership, this.log);
     this.candidateOrder = new CandidateOrder(config.priorities);
   }
 
@@ -125,13 +126,13 @@ export class Shared {
   append(entries: readonly Entry[]): void {
     this.log.append(entries);
     this.membership.appended(entries);
-    this.recognition.appended(entries);
+    this.identity.appended(entries);
   }
 
   truncateAfter(index: number): void {
     this.log.truncateAfter(index);
     this.membership.truncatedAfter(index);
-    this.recognition.truncatedAfter(index);
+    this.identity.truncatedAfter(index);
   }
 
   /** Whether a leader is at work, as far as this node can tell. Votes are refused then (thesis 4.2.3). */
@@ -181,7 +182,7 @@ export class Shared {
     truncateAfter: number | null,
     entries: readonly Entry[],
   ): void {
-    const storage = this.recognition.takeStorageUpdate();
+    const storage = this.identity.takeStorageUpdate();
     const hardState = this.#hardStateIsNew || storage !== null ? { term: this.term, vote: this.vote } : null;
     this.#hardStateIsNew = false;
     const sequence = this.durability.begin(vouchedUpTo, this.log.lastIndex, this.term);
@@ -199,7 +200,7 @@ export class Shared {
     this.log.rebase(base);
     if (covered !== null) {
       this.membership.rebase(base.index, covered.configuration, keepsLater);
-      this.recognition.rebase(base.index, covered.storages ?? null, keepsLater);
+      this.identity.rebase(base.index, covered.storages ?? null, keepsLater);
     }
     // If the log has no matching entry at `base`, all its entries are dropped, and earlier writes prove nothing about
     // the new log.
@@ -207,24 +208,23 @@ export class Shared {
   }
 
   persistHardState(out: RaftOut): void {
-    if (this.#hardStateIsNew || this.recognition.isUrgent) this.persist(out);
+    if (this.#hardStateIsNew || this.identity.isUrgent) this.persist(out);
   }
 
   send(out: RaftOut, to: string, message: RaftMessage): void {
-    const label = this.recognition.labelFor(to);
+    const label = this.identity.labelFor(to);
     out.emit(label === undefined ? { type: 'send', to, message } : { type: 'send', to, message, label });
   }
 
   /** While the log has no number, tells a peer that this node understands labels. A peer that understands them too answers. */
   offerLabels(to: string, out: RaftOut): void {
-    const { recognition } = this;
-    if (recognition.isOn && recognition.log === 0 && recognition.labelOf(to) === null)
-      this.sendHello(out, to, true);
+    const { identity } = this;
+    if (identity.isOn && identity.log === 0 && identity.labelOf(to) === null) this.sendHello(out, to, true);
   }
 
   /** Sends this node's log and storage to a peer that may not understand labels. */
   sendHello(out: RaftOut, to: string, asks: boolean): void {
-    const label = this.recognition.labelFor(to, true);
+    const label = this.identity.labelFor(to, true);
     if (label !== undefined) out.emit({ type: 'send', to, message: { type: 'hello', term: 0, asks }, label });
   }
 
@@ -257,7 +257,7 @@ export class Shared {
       log: this.log.checkpoint(hasCommands),
       durability: this.durability.checkpoint(),
       membership: this.membership.checkpoint(),
-      recognition: this.recognition.checkpoint(),
+      recognition: this.identity.checkpoint(),
     };
   }
 
@@ -274,6 +274,6 @@ export class Shared {
     this.log.restore(from.log);
     this.durability.restore(from.durability);
     this.membership.restore(from.membership);
-    this.recognition.restore(from.recognition);
+    this.identity.restore(from.recognition);
   }
 }

@@ -10,7 +10,7 @@ import { entriesBehind } from '../memory-storage.ts';
 import type { ByteSource, RecoveredLog, StoredSnapshot } from '../ports.ts';
 import { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 import { WriteAheadLog } from '../wal/write-ahead-log.ts';
-import { NewLog, type NewLogOwner, writeNewFolder } from './new-folder.ts';
+import { NewLog, type NewLogOwner, writeNewFolder } from './new-data-directory.ts';
 
 /** What one of the folders holds. */
 export interface SurvivingLog {

@@ -15,7 +15,7 @@ import {
 import { ByteReader } from '../bytes.ts';
 import { crc32c } from '../crc32c.ts';
 import type { ByteSource, StoredSnapshot } from '../ports.ts';
-import { NewLog, type NewLogOwner, writeNewFolder } from './new-folder.ts';
+import { NewLog, type NewLogOwner, writeNewFolder } from './new-data-directory.ts';
 
 /** A log that was restored from a backup. */
 export interface RestoredLog {

@@ -1,4 +1,4 @@
-import type { WalReport } from '@cluster/raft/internal';
+import type { WalReport } from '@cluster/raft/node';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 

@@ -1,7 +1,4 @@
-/**
- * Writes a data folder for a new log. The folder gets its name only when it is complete, so that no node starts on an
- * incomplete one.
- */
+/** Writes the data directory of a new Raft group. It is renamed into place atomically, so no node starts on a partial one. */
 import { readdir, rm, rmdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';

@@ -1,18 +1,18 @@
 /**
- * A group without work rests. Its leader sends about one heartbeat a second, and no node wakes up for others.
+ * Quiescence: the leader of an idle group sends about one heartbeat a second, so that idle nodes rarely wake up.
  *
- * When nothing has happened for a while, the leader asks all members to `rest` until its next request. Only when all of
- * them have answered does it stop its usual heartbeats. A release that does not know the request never answers, and so
- * gets heartbeats as before. So does a node that has to stay awake. Whatever happens next ends the rest.
+ * After an idle period the leader sends `rest` to all members. It suspends its heartbeats only when all have
+ * acknowledged. An older release never acknowledges, nor does a node that must stay active, so both get heartbeats as
+ * before. Any activity ends quiescence.
  *
- * Silence says less about a leader that rests. So a group rests only where a broken connection tells that a process has
- * died, and a follower that needs the leader wakes the other voters. From then on they all expect heartbeats. Without a
- * need, the loss of a leader that just falls silent is noticed after the rest and an election timeout.
+ * A quiescent leader is silent, so its failure is harder to detect. A group therefore quiesces only if its channel
+ * reports broken connections, and a follower that needs the leader wakes all members. Otherwise a silent leader failure
+ * is detected after the quiescent period plus an election timeout.
  */
 import type { RaftOut } from './inputs-and-effects.ts';
 import type { Shared } from './state.ts';
 
-export interface RestingCheckpoint {
+export interface QuiescenceCheckpoint {
   readonly round: number;
   readonly workMs: number;
   readonly askedMs: number;
@@ -30,7 +30,7 @@ const pausesMax = 64;
 export const restMsMax = (heartbeatMs: number): number => heartbeatMs * (quietHeartbeats + 1);
 
 /** The leader's side. */
-export class Resting {
+export class Quiescence {
   readonly #shared: Shared;
   #workMs = 0;
   #askedMs = 0;
@@ -103,8 +103,8 @@ export class Resting {
 
   /** Called after a heartbeat. @param isSettled whether all followers have everything. */
   askIfQuiet(nowMs: number, isSettled: boolean, out: RaftOut): void {
-    const { mayRest, holdsProposals, recognition } = this.#shared;
-    const isQuiet = isSettled && !holdsProposals && (recognition.log !== 0 || !recognition.isOn);
+    const { mayRest, holdsProposals, identity } = this.#shared;
+    const isQuiet = isSettled && !holdsProposals && (identity.log !== 0 || !identity.isOn);
     const dueMs = Math.max(this.#workMs + this.#restMs, this.#askedMs + this.#pauseMs);
     if (!mayRest || !isQuiet || nowMs < dueMs) return;
     this.#askedMs = nowMs;
@@ -119,7 +119,7 @@ export class Resting {
     for (const peer of peers) this.#shared.send(out, peer, { type: 'rest', term, round, commit, forMs });
   }
 
-  checkpoint(): RestingCheckpoint {
+  checkpoint(): QuiescenceCheckpoint {
     return {
       round: this.#round,
       workMs: this.#workMs,
@@ -130,7 +130,7 @@ export class Resting {
     };
   }
 
-  restore({ round, workMs, askedMs, pauseMs, answered, isResting }: RestingCheckpoint): void {
+  restore({ round, workMs, askedMs, pauseMs, answered, isResting }: QuiescenceCheckpoint): void {
     this.#round = round;
     this.#workMs = workMs;
     this.#askedMs = askedMs;

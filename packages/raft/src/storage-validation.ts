@@ -1,9 +1,9 @@
 /**
- * Checks whether a storage fits the configuration when a replica starts on it.
+ * Validates the stored data against the settings when a replica starts.
  *
- * What is stored takes precedence: the configured voters only matter for a log that has not begun. Two cases are
- * refused, because the node would accept writes that no other node has, or vote twice: a storage that belongs to
- * another node, and a log that does not know a majority of the configured voters.
+ * Stored data takes precedence: the configured voters only matter until the group is bootstrapped. Two cases are
+ * refused, because they risk a split brain or a double vote: storage that belongs to another node, and a Raft log that
+ * does not know a majority of the configured voters.
  */
 import type { Prng } from '@cluster/core';
 import type { RaftConfig } from './config.ts';

@@ -1,15 +1,14 @@
 /**
- * Identifies logs and storages: which log this node has, which messages belong to it, and whether this node's storage
- * is the one that the others rely on.
+ * Storage identity: which Raft log this node has, which messages belong to it, and whether this node's storage is the
+ * one that its peers rely on.
  *
- * The log holds its own number and the latest start of each member's storage. They take effect as soon as they are in
- * the log, as configurations do (thesis 4.1). Once the number is committed, a message that names another log, or none,
- * is refused. Not even its term counts.
+ * The Raft log stores its own log ID and the latest start ID of each member's storage. Like configurations, they take
+ * effect as soon as they are appended (thesis 4.1). Once the log ID is committed, a message with another log ID, or
+ * with none, is rejected, and its term is ignored.
  *
- * Before that the log has no number. Either an older release began it, and then messages without a number are accepted;
- * or it is only being begun. A voter without a log cannot know whether there is a log whose voters rely on data that
- * this voter has lost. So it neither votes nor stands for election until it has heard from every other voter, or has
- * waited for them long enough.
+ * A log without a log ID was either bootstrapped by a release that had none, or is being bootstrapped. Messages without
+ * a log ID are accepted then. A voter with an empty log cannot tell a new cluster from a wiped data directory. So it
+ * neither votes nor campaigns until it has heard from every other voter, or a grace period has passed.
  */
 import { Prng } from '@cluster/core';
 import { decodeStorages } from '../storages-codec.ts';
@@ -70,7 +69,7 @@ interface CachedLabel {
   readonly peers: readonly string[];
 }
 
-export interface RecognitionConfig {
+export interface StorageIdentityConfig {
   readonly nodeId: string;
   readonly electionTimeoutMaxMs: number;
 }
@@ -84,7 +83,7 @@ export interface ForeignMember {
 /** Whether the record of this node's storage has to be written. `later`: with the next write. */
 type StorageUpdate = 'none' | 'later' | 'urgent';
 
-export interface RecognitionCheckpoint {
+export interface StorageIdentityCheckpoint {
   readonly own: StorageRecord | null;
   readonly seed: number;
   readonly placed: readonly Placed[];
@@ -106,8 +105,8 @@ const namelessMax = 2;
 // The limit leaves room for members and for nodes that are not members in this node's log yet.
 const heardMax = 256;
 
-export class Recognition {
-  readonly #config: RecognitionConfig;
+export class StorageIdentity {
+  readonly #config: StorageIdentityConfig;
   readonly #membership: Membership;
   readonly #log: RaftLog;
   #own: StorageRecord | null = null;
@@ -133,7 +132,7 @@ export class Recognition {
   readonly #labels = new Map<string, CachedLabel>();
   readonly #foreignMembers = new Map<string, number>();
 
-  constructor(config: RecognitionConfig, membership: Membership, log: RaftLog) {
+  constructor(config: StorageIdentityConfig, membership: Membership, log: RaftLog) {
     this.#config = config;
     this.#membership = membership;
     this.#log = log;
@@ -635,7 +634,7 @@ export class Recognition {
     return drawStart(before, Prng.fromSeed(this.#seed + Math.floor(this.#nowMs), this.#config.nodeId));
   }
 
-  checkpoint(): RecognitionCheckpoint {
+  checkpoint(): StorageIdentityCheckpoint {
     return {
       own: this.#own,
       seed: this.#seed,
@@ -651,7 +650,7 @@ export class Recognition {
     };
   }
 
-  restore(from: RecognitionCheckpoint): void {
+  restore(from: StorageIdentityCheckpoint): void {
     this.#own = from.own;
     this.#seed = from.seed;
     this.#founders = foundersNumber(from.own?.voters ?? []);

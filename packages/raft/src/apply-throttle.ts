@@ -1,16 +1,16 @@
 /**
- * Lets a follower apply fewer and larger batches. A database commits each batch, which costs it far more than one
- * write, and at a follower mostly nobody waits for the result.
+ * Throttles the apply loop of a follower, so that it applies fewer and larger batches. A database commits once per
+ * batch, which costs far more than one write, and usually no caller waits for the result at a follower.
  *
- * The core begins a batch when it hears that the last one is applied. So that news is held back until `everyMs` after
- * the last one. The first write after a pause is never delayed, and nothing is while callers use this replica.
+ * The core starts a batch when the previous one is reported as applied, so that report is delayed until `everyMs` after
+ * the previous report. The first write after an idle period is never delayed, nor is any while this replica has callers.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 
 /** A caller that has waited for this replica will probably do so again within this time. */
 const awaitedMs = 1000;
 
-export class ApplyPace {
+export class ApplyThrottle {
   readonly #clock: Clock;
   readonly #everyMs: number;
   #dueMs = -Infinity;

@@ -1,11 +1,9 @@
 /**
- * What a leader writes into the log about storages: the number of the log, and the latest start of each member's
- * storage.
+ * The leader's side of storage identity: it records the log ID and each member's latest start ID in the Raft log.
  *
- * A voter's storage is never replaced by another while the voter has its vote. A voter that has lost its storage first
- * loses its vote, which the other voters commit without it. Then the new storage is recorded in the log, and the node
- * becomes a voter again like any other learner (thesis 4.2.1). So two storages of the same node never both count, even
- * if the old one returns.
+ * The storage of a voter is never replaced while it is a voter. A voter that has lost data is first demoted, which the
+ * other voters commit without it. Then its new storage is recorded, and it is promoted like any other learner (thesis
+ * 4.2.1). So two storages of the same node never both count towards a quorum, even if the old one returns.
  */
 import { Prng, type Sink } from '@cluster/core';
 import { encodeStorages } from '../storages-codec.ts';
@@ -18,7 +16,7 @@ import { drawLog } from './storages.ts';
 
 type Out = Sink<RaftEffect>;
 
-export interface RegistrationCheckpoint {
+export interface StorageRegistrationCheckpoint {
   readonly seed: number;
   readonly isOpen: boolean;
   readonly version: number;
@@ -26,7 +24,7 @@ export interface RegistrationCheckpoint {
   readonly returning: readonly string[];
 }
 
-export class Registration {
+export class StorageRegistration {
   readonly #shared: Shared;
   readonly #replication: Replication;
   #seed = 0;
@@ -54,14 +52,14 @@ export class Registration {
 
   /** The contents of a leader's first entry; empty if there is nothing new to record. */
   firstEntry(nowMs: number): Uint8Array {
-    const { recognition, log } = this.#shared;
-    this.#mayHaveNews = recognition.isOn;
+    const { identity, log } = this.#shared;
+    this.#mayHaveNews = identity.isOn;
     this.#returning = [];
-    if (!recognition.isOn) return nothing;
+    if (!identity.isOn) return nothing;
     // If this entry begins the log, the log gets its number at once, unless a node that was heard from does not
     // understand labels.
-    const begins = log.lastIndex === 0 && recognition.allNameLogs(this.#shared.peers);
-    return recognition.storages !== null || begins ? this.#storagesEntry(nowMs, false) : nothing;
+    const begins = log.lastIndex === 0 && identity.allNameLogs(this.#shared.peers);
+    return identity.storages !== null || begins ? this.#storagesEntry(nowMs, false) : nothing;
   }
 
   end(): void {
@@ -71,7 +69,7 @@ export class Registration {
 
   /** Called after every input while this node leads. */
   advance(nowMs: number, out: Out): void {
-    const { membership, holdsProposals, log, term, recognition } = this.#shared;
+    const { membership, holdsProposals, log, term, identity } = this.#shared;
     const { version, isCommitted } = membership;
     if (
       this.#replication.storagesChanged ||
@@ -81,12 +79,12 @@ export class Registration {
       this.#replication.storagesChanged = false;
       this.#version = version;
       this.#wasCommitted = isCommitted;
-      this.#mayHaveNews = recognition.isOn;
+      this.#mayHaveNews = identity.isOn;
       this.#noteReturning(out);
     }
     if (!this.#mayHaveNews || holdsProposals) return;
     this.#mayHaveNews = false;
-    if (recognition.storages === null && !this.#isUnderstood()) return;
+    if (identity.storages === null && !this.#isUnderstood()) return;
     const command = this.#storagesEntry(nowMs, true);
     if (command.length === 0) return;
     const entry = { index: log.lastIndex + 1, term, kind: 'noop', session: null, command } as const;
@@ -101,9 +99,9 @@ export class Registration {
 
   /** Whether the log holds a learner's present storage, so that the learner counts as soon as it gets its vote. */
   isKnown(id: string): boolean {
-    const { recognition } = this.#shared;
-    if (recognition.storages === null) return true;
-    return recognition.storages.starts.get(id) === this.#replication.startOf(id);
+    const { identity } = this.#shared;
+    if (identity.storages === null) return true;
+    return identity.storages.starts.get(id) === this.#replication.startOf(id);
   }
 
   /** Whether every member has shown in this leadership that it understands labels. The log can then be given its number. */
@@ -119,15 +117,15 @@ export class Registration {
    * @returns the contents of the entry; empty if nothing is new.
    */
   #storagesEntry(nowMs: number, isHeard: boolean): Uint8Array {
-    const { recognition, membership, config } = this.#shared;
-    const known = recognition.storages;
+    const { identity, membership, config } = this.#shared;
+    const known = identity.storages;
     const { configuration } = membership;
     const starts = new Map<string, number>();
     let isNews = known === null;
     for (const id of membersOf(configuration)) {
-      const before = hasVote(configuration, id) ? recognition.knownStart(id) : known?.starts.get(id);
+      const before = hasVote(configuration, id) ? identity.knownStart(id) : known?.starts.get(id);
       let start = before;
-      if (id === config.nodeId) start = recognition.start;
+      if (id === config.nodeId) start = identity.start;
       else if (isHeard) start = this.#heardStart(id, before);
       else if (known === null) start = this.#firstStart(id);
       if (start !== undefined) starts.set(id, start);
@@ -140,9 +138,9 @@ export class Registration {
 
   /** The start to record for a voter in the first entry of a log. */
   #firstStart(id: string): number | undefined {
-    const { recognition } = this.#shared;
-    const label = recognition.labelOf(id);
-    return label === null || recognition.isElsewhere(label) ? undefined : label.start;
+    const { identity } = this.#shared;
+    const label = identity.labelOf(id);
+    return label === null || identity.isElsewhere(label) ? undefined : label.start;
   }
 
   /** The start to record for a member's storage, when the log holds `before`. */
@@ -157,12 +155,12 @@ export class Registration {
   }
 
   #noteReturning(out: Out): void {
-    const { recognition, membership } = this.#shared;
-    if (!recognition.isOn) return;
+    const { identity, membership } = this.#shared;
+    if (!identity.isOn) return;
     const { configuration } = membership;
     const returning = membersOf(configuration).filter((id) => {
       if (!hasVote(configuration, id)) return this.#returning.includes(id);
-      const known = recognition.knownStart(id);
+      const known = identity.knownStart(id);
       const start = this.#replication.startOf(id);
       return known !== undefined && start > 0 && start !== known && this.#replication.hasLost(id);
     });
@@ -176,7 +174,7 @@ export class Registration {
     this.#returning = returning;
   }
 
-  checkpoint(): RegistrationCheckpoint {
+  checkpoint(): StorageRegistrationCheckpoint {
     return {
       seed: this.#seed,
       isOpen: this.#mayHaveNews,
@@ -186,7 +184,7 @@ export class Registration {
     };
   }
 
-  restore({ seed, isOpen, version, wasCommitted, returning }: RegistrationCheckpoint): void {
+  restore({ seed, isOpen, version, wasCommitted, returning }: StorageRegistrationCheckpoint): void {
     this.#seed = seed;
     this.#mayHaveNews = isOpen;
     this.#version = version;

@@ -1,1 +1,0 @@
-export { ClockWatch } from '@cluster/core';
