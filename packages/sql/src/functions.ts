@@ -18,7 +18,7 @@ const deterministic =
     /\s+/,
   );
 
-/** Functions of time and chance. Each write carries a time and a seed, so that every replica gets the same results: see node/moment.ts. */
+/** Functions of time and chance. Each write carries a time and a seed, so that every replica gets the same results: see node/deterministic-functions.ts. */
 export const momentary = [
   'current_date',
   'current_time',

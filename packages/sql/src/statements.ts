@@ -1,6 +1,6 @@
 /**
  * Splits a text of SQL into statements, and classifies them by their words alone. What a statement may do is decided when it is compiled:
- * see node/permissions.ts.
+ * see node/authorizer.ts.
  */
 import { ClusterError } from '@cluster/core/thread';
 import { sqlTokens } from '@cluster/transactions/thread';

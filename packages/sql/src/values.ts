@@ -4,7 +4,7 @@
  */
 import { argumentError } from '@cluster/core';
 import type { Statement } from '@cluster/transactions';
-import { checkedValue, givenName, pathOf } from '@cluster/transactions/internal';
+import { checkedValue, givenName, pathOf } from '@cluster/transactions/database';
 import { sqlTokens } from '@cluster/transactions/thread';
 import { checkCount, parseStatements } from './statements.ts';
 

@@ -1,4 +1,4 @@
-/** @packageDocumentation What this package is made of, for the packages that stand on it. It may change with every release. */
+/** @packageDocumentation Deprecated: import these names from `@cluster/transactions/database`. */
 export { mainParticipant } from './ports/participant.ts';
 export { partName } from './participant/participation-core.ts';
 export { givenName, withNumbers } from './sql/sql-text.ts';

@@ -21,7 +21,7 @@ import { settleOnce } from './outcome/settle.ts';
 import { parseTransactionId } from './outcome/transaction-id.ts';
 import { transactionRecord } from './outcome/transaction-record.ts';
 import { mainParticipant, type TransactionOutcome } from './ports/participant.ts';
-import { RepeatLines } from './repeat-line.ts';
+import { RetryQueues } from './retry-queues.ts';
 import { hashOf } from './sql/digest.ts';
 import { hasParameter, withNumbers } from './sql/sql-text.ts';
 import { isSqlValue } from './sql/sql-values.ts';
@@ -124,7 +124,7 @@ export class Transactions implements TransactionManager {
 
   readonly #onCommit: () => void;
   readonly #around: Around;
-  readonly #lines = new RepeatLines();
+  readonly #retryQueues = new RetryQueues();
 
   /**
    * @param parts throws while the manager does not run, or has no records. @internal
@@ -157,7 +157,7 @@ export class Transactions implements TransactionManager {
     check(callSchema, options, 'transactions.run(options)');
     const parts = this.#parts('transactions.run');
     const deadline = deadlineOf(parts, options);
-    let place: ReturnType<RepeatLines['enter']> | null = null;
+    let place: ReturnType<RetryQueues['enter']> | null = null;
     let takesTurn = false;
     try {
       for (let limitMs = pauseMs.first; ; limitMs = Math.min(limitMs * 2, pauseMs.longest)) {
@@ -175,7 +175,7 @@ export class Transactions implements TransactionManager {
           if (error !== transaction.refusal || isOver()) throw error;
           // With turns in several databases, two transactions could wait for each other.
           takesTurn = [...transaction.databases].join() === mainParticipant;
-          place ??= this.#lines.enter([...transaction.databases], parts.clock);
+          place ??= this.#retryQueues.enter([...transaction.databases], parts.clock);
           await endsWithin(place.turn, deadline);
           if (isOver()) throw error;
           // Two transactions of different nodes should not meet again. Their ids differ, and therefore their pauses.

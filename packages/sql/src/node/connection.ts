@@ -1,4 +1,4 @@
-/** A connection to the database file. On it, `permissions.ts` restricts the statements of users, but not ours. */
+/** A connection to the database file. On it, `authorizer.ts` restricts the statements of users, but not ours. */
 import { describeError } from '@cluster/core/thread';
 import type { SqlValue } from '@cluster/transactions';
 import { newestRules } from '../commands.ts';
@@ -7,7 +7,7 @@ import type { Settings } from '../settings.ts';
 import type { Statement } from '../statements.ts';
 import { codes, DatabaseFile, type PreparedStatement } from './driver.ts';
 import { isFull, isNodeFailure } from './node-failures.ts';
-import { changesPlans, type Purpose, refusalOf } from './permissions.ts';
+import { changesPlans, type Purpose, refusalOf } from './authorizer.ts';
 import {
   endsAtOnce,
   insertsAtOnce,

@@ -15,7 +15,7 @@ import type {
   StatementResult,
   WriteSharing,
 } from '@cluster/transactions';
-import { withNumbers } from '@cluster/transactions/internal';
+import { withNumbers } from '@cluster/transactions/database';
 import { calls } from '../arguments.ts';
 import { type CopyMark, encodeCommand, newestRules, type Write } from '../commands.ts';
 import { accepted, diskFull, waiting } from '../errors.ts';
@@ -28,14 +28,14 @@ import { withExactValues } from '../values.ts';
 import type { Batch } from './batch-parts.ts';
 import { DiskSpace } from './disk-space.ts';
 import type { Applied, ApplyOptions, Rehearsed } from './engine.ts';
-import { Images, removeImages } from './images.ts';
+import { Snapshots, removeSnapshotFiles } from './snapshots.ts';
 import type { WriterCalls } from './messages.ts';
-import { withPatience } from './patience.ts';
-import type { ReaderThread } from './readers.ts';
-import { Reading } from './reading.ts';
+import { withApplyRetry } from './apply-retry.ts';
+import type { ReaderThread } from './read-pool.ts';
+import { ReadDispatch } from './read-dispatch.ts';
 import { settle } from './settle.ts';
 import { failed, startThread, Thread } from './thread.ts';
-import { Trials } from './trials.ts';
+import { DryRuns } from './dry-runs.ts';
 
 /** Where the database is, and how large its results may be. */
 export interface SqliteOptions {
@@ -69,7 +69,7 @@ export interface SqliteOptions {
 interface Open {
   readonly lock: FolderLock;
   readonly writer: Thread<WriterCalls>;
-  readonly reading: Reading;
+  readonly reading: ReadDispatch;
 }
 
 const fileName = 'data.db';
@@ -124,9 +124,9 @@ export class SqliteDatabase implements Database {
   readonly #lightFirst: boolean;
   readonly #program: URL | null;
   readonly #applying: ApplyOptions;
-  readonly #images: Images;
+  readonly #snapshots: Snapshots;
   /** Null without a program for processes: then no write is tried. */
-  readonly #trials: Trials | null;
+  readonly #dryRuns: DryRuns | null;
   #opening: Promise<Open> | null = null;
   #open: Open | null = null;
   /** The checksum for the next write; see {@link CopyMark}. */
@@ -168,8 +168,9 @@ export class SqliteDatabase implements Database {
     this.#lightFirst = lightFirst;
     this.#program = worker;
     const path = join(dir, fileName);
-    this.#trials = worker && new Trials({ program: worker, path, timeMaxMs, read: (ask) => this.#read(ask) });
-    this.#images = new Images({
+    this.#dryRuns =
+      worker && new DryRuns({ program: worker, path, timeMaxMs, read: (ask) => this.#read(ask) });
+    this.#snapshots = new Snapshots({
       path,
       install: (path, index, done) =>
         this.#write('install', [path, index], (outcome) => {
@@ -191,7 +192,7 @@ export class SqliteDatabase implements Database {
    * @throws ClusterError `SQL_WRITE_TOO_LONG`
    */
   admitWrite(sql: string, params: readonly SqlValue[] = [], caller?: string): Promise<void> | undefined {
-    return this.#trials?.admit(withExactValues({ sql: takeSettings(sql).sql, params }), caller);
+    return this.#dryRuns?.admit(withExactValues({ sql: takeSettings(sql).sql, params }), caller);
   }
 
   /** @throws ClusterError `SQL_NODES_OUTDATED`, and those of {@link withExactValues} */
@@ -289,7 +290,7 @@ export class SqliteDatabase implements Database {
         done(outcome);
       }),
     apply: (batch, done) =>
-      withPatience<Applied>(
+      withApplyRetry<Applied>(
         {
           work: (tried) => this.#apply(batch, tried),
           mayPass: () => this.#open?.writer.hasFailed === false,
@@ -303,8 +304,8 @@ export class SqliteDatabase implements Database {
         },
       ),
     images: {
-      take: (done) => this.#images.take(done),
-      install: (meta, image, done) => this.#images.install(meta, image, done),
+      take: (done) => this.#snapshots.take(done),
+      install: (meta, image, done) => this.#snapshots.install(meta, image, done),
     },
   };
 
@@ -345,7 +346,7 @@ export class SqliteDatabase implements Database {
     const open = await opening?.catch(() => null);
     if (open === undefined || open === null) return;
     this.#open = null;
-    await Promise.all([this.#trials?.close(), open.writer.close(), open.reading.close()]);
+    await Promise.all([this.#dryRuns?.close(), open.writer.close(), open.reading.close()]);
     await open.lock.release();
   }
 
@@ -423,14 +424,14 @@ export class SqliteDatabase implements Database {
     let writer: Thread<WriterCalls> | undefined;
     try {
       makePrivateFile(path);
-      removeImages(path);
+      removeSnapshotFiles(path);
       const writing = new Thread<WriterCalls>(
         startThread(this.#program, { purpose: 'write', path, applying: this.#applying }),
       );
       writer = writing;
       // Two threads that make a new file together get in each other's way.
       await toPromise<void>((done) => writing.call('start', [], done));
-      return { lock, writer, reading: new Reading(this.#program, path, this.#lightFirst) };
+      return { lock, writer, reading: new ReadDispatch(this.#program, path, this.#lightFirst) };
     } catch (error) {
       await writer?.close();
       await lock.release();

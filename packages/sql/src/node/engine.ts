@@ -19,14 +19,14 @@ import { savepointCommand } from '../savepoints.ts';
 import { isPacked, packResult, packResults } from '../packed.ts';
 import { checkCount, parseStatements, type Statement } from '../statements.ts';
 import { type Batch, type Part, partsOf } from './batch-parts.ts';
-import { brokenKeys, newlyBroken } from './broken-keys.ts';
+import { foreignKeyViolations, newViolation } from './foreign-key-check.ts';
 import { Connection } from './connection.ts';
-import { CopyCheck, copyCheckSchema } from './copy-check.ts';
+import { DivergenceCheck, divergenceCheckSchema } from './divergence-check.ts';
 import { DiskSpace } from './disk-space.ts';
-import { Moment } from './moment.ts';
+import { DeterministicFunctions } from './deterministic-functions.ts';
 import { full, isNodeFailure } from './node-failures.ts';
-import { withoutOwnTables } from './own-tables.ts';
-import { WriteAheadFile } from './write-ahead-file.ts';
+import { withoutInternalTables } from './internal-tables.ts';
+import { WalFile } from './wal-file.ts';
 
 type Entry = Batch['entries'][number];
 type SessionChange = Batch['sessions'][number];
@@ -82,7 +82,7 @@ const schema = `
     client_id INTEGER NOT NULL, sequence INTEGER NOT NULL, result BLOB NOT NULL, PRIMARY KEY (client_id, sequence)
   ) WITHOUT ROWID;
   CREATE TABLE IF NOT EXISTS _cluster_none (id INTEGER PRIMARY KEY);
-  ${copyCheckSchema}`;
+  ${divergenceCheckSchema}`;
 
 /** The transaction that holds the data, and the rules by which its statements are applied. */
 type RuledHolder = Holder & Pick<TransactionCommand, 'rules'>;
@@ -110,9 +110,9 @@ class TransactionEnded extends Error {
 /** One copy of the database, which executes the writes of the log. */
 export class SqlEngine {
   readonly #connection: Connection;
-  readonly #moment: Moment;
-  readonly #copy: CopyCheck;
-  readonly #writeAheadFile: WriteAheadFile;
+  readonly #functions: DeterministicFunctions;
+  readonly #divergence: DivergenceCheck;
+  readonly #wal: WalFile;
   readonly #disk: DiskSpace;
   readonly #parsed = new Map<string, readonly Statement[]>();
   /** The prepared transaction that holds all data. */
@@ -136,13 +136,13 @@ export class SqlEngine {
     this.#currentEntry = new Float64Array(currentEntry);
     mkdirSync(dirname(path), { recursive: true });
     this.#connection = new Connection(path, 'write');
-    this.#writeAheadFile = new WriteAheadFile(this.#connection.database, path);
+    this.#wal = new WalFile(this.#connection.database, path);
     this.#disk = new DiskSpace(dirname(path));
     this.#connection.database.exec(schema);
     this.#rules = this.#storedRules;
     checkRules(this.#rules);
-    this.#moment = new Moment(this.#connection.database);
-    this.#copy = new CopyCheck(this.#connection, this.#appliedIndex);
+    this.#functions = new DeterministicFunctions(this.#connection.database);
+    this.#divergence = new DivergenceCheck(this.#connection, this.#appliedIndex);
     this.#holder = this.#storedHolder();
   }
 
@@ -152,7 +152,7 @@ export class SqlEngine {
 
   /** The latest checksum of this copy; see {@link CopyMark}. */
   get mark(): CopyMark | null {
-    return this.#copy.newest;
+    return this.#divergence.newest;
   }
 
   restore(): {
@@ -200,7 +200,7 @@ export class SqlEngine {
       };
     }
     this.#appliedParts.clear();
-    this.#writeAheadFile.shorten();
+    this.#wal.shorten();
     return applied as Applied;
   }
 
@@ -226,7 +226,7 @@ export class SqlEngine {
   /** Gives back what the undone work has taken, if it has failed because the disk was full. */
   #hasFilledDisk(error: unknown): boolean {
     const isFull = this.#disk.isCauseOf(error);
-    if (isFull) this.#writeAheadFile.cutOffUndone();
+    if (isFull) this.#wal.cutOffUndone();
     return isFull;
   }
 
@@ -289,8 +289,8 @@ export class SqlEngine {
         this.#connection.database.exec(sql);
         return { ok: true, columns: [], rows: [], rowsAffected: 0, lastInsertRowid: null };
       });
-    if (atMs === undefined) this.#moment.clear();
-    else this.#moment.set(atMs, seed);
+    if (atMs === undefined) this.#functions.clear();
+    else this.#functions.set(atMs, seed);
     this.#connection.run('SAVEPOINT _cluster_statement');
     const result = this.#executeText({ sql, params }, 'query');
     if (!this.#connection.database.isTransaction) return result;
@@ -309,7 +309,7 @@ export class SqlEngine {
   close(): void {
     this.#endRehearsal();
     this.#connection.close();
-    this.#moment.close();
+    this.#functions.close();
   }
 
   #tryApply(
@@ -326,7 +326,7 @@ export class SqlEngine {
           command !== null &&
           'copy' in command &&
           command.copy !== undefined &&
-          !this.#copy.agrees(command.copy)
+          !this.#divergence.agrees(command.copy)
         )
           differsIn = command.copy.block;
         this.#raiseRules(command?.rules ?? 0);
@@ -336,24 +336,24 @@ export class SqlEngine {
       const results = part.entries.map(({ entry, command }) => {
         const { index } = entry;
         this.#currentEntry[0] = index;
-        this.#copy.reach(index);
+        this.#divergence.reach(index);
         const bytes =
           command !== null && 'writes' in command
             ? packResults(command.writes.map((write) => perform(index, write)))
             : (isPacked(entry.command) ? packResult : packPlain)(perform(index, command));
-        this.#copy.count(bytes);
+        this.#divergence.count(bytes);
         this.#keepResult(entry, bytes);
         return bytes;
       });
-      this.#copy.store();
+      this.#divergence.store();
       this.#setAppliedIndex(part.lastIndex);
       this.#connection.run('COMMIT');
-      return { results, differsIn, mark: this.#copy.newest, rules: this.#rules };
+      return { results, differsIn, mark: this.#divergence.newest, rules: this.#rules };
     } catch (error) {
       this.#connection.rollback();
       this.#holder = this.#storedHolder();
       this.#rules = this.#storedRules;
-      this.#copy.restore();
+      this.#divergence.restore();
       if (error instanceof TransactionEnded) return { at, result: error.result };
       throw error;
     }
@@ -427,8 +427,8 @@ export class SqlEngine {
     const { database } = this.#connection;
     this.#connection.rules = write.rules ?? 0;
     const setMoment = (): void => {
-      if (write.atMs === undefined) this.#moment.clear();
-      else this.#moment.set(write.atMs, write.seed ?? 0);
+      if (write.atMs === undefined) this.#functions.clear();
+      else this.#functions.set(write.atMs, write.seed ?? 0);
     };
     setMoment();
     const inserted = this.#insertOne(write);
@@ -463,9 +463,9 @@ export class SqlEngine {
 
   /** Foreign keys are off, and are checked at the end. */
   #executeWithoutKeys(write: Write): SqlResult {
-    const before = brokenKeys(this.#connection);
+    const before = foreignKeyViolations(this.#connection);
     const result = this.#executeText(write);
-    const error = result.ok ? newlyBroken(before, brokenKeys(this.#connection)) : null;
+    const error = result.ok ? newViolation(before, foreignKeyViolations(this.#connection)) : null;
     return error === null ? result : { ok: false, error };
   }
 
@@ -494,7 +494,7 @@ export class SqlEngine {
   }
 
   #query(statement: Statement, values: StatementWithValues['params']): SqlResult {
-    const query = { ...statement, sql: withoutOwnTables(statement.sql) };
+    const query = { ...statement, sql: withoutInternalTables(statement.sql) };
     return this.#connection.execute(query, values, resultBytesMax, 'query');
   }
 

@@ -1,7 +1,7 @@
 /** @packageDocumentation For this repository's own tools. */
 export type { Batch } from './batch-parts.ts';
 export { type Applied, SqlEngine } from './engine.ts';
-export { Reader } from './reader.ts';
+export { Reader } from './read-worker.ts';
 export { type Command, encodeCommand, newestRules, readCommand, type Write } from '../commands.ts';
 export { isPacked, packWrite } from '../packed.ts';
 export type { Querying } from './migrate.ts';

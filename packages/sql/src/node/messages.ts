@@ -43,13 +43,13 @@ export interface ReaderCalls {
 }
 
 /** Calls to a process that tries writes. */
-export interface TrialCalls extends Starting {
+export interface DryRunCalls extends Starting {
   /** Returns when the write has come to its end, without any change. */
   run(write: StatementWithValues): void;
 }
 
-export type Calls = WriterCalls | ReaderCalls | TrialCalls;
-export type CallName = keyof WriterCalls | keyof ReaderCalls | keyof TrialCalls;
+export type Calls = WriterCalls | ReaderCalls | DryRunCalls;
+export type CallName = keyof WriterCalls | keyof ReaderCalls | keyof DryRunCalls;
 
 export interface Request {
   readonly id: number;

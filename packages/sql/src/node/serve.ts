@@ -1,13 +1,13 @@
 /** Runs in a thread of a database: answers one call after another. */
 import { describeError } from '@cluster/core/thread';
 import type { Reply, Request, ThreadData } from './messages.ts';
-import { Reader } from './reader.ts';
-import { Trial } from './trial.ts';
+import { Reader } from './read-worker.ts';
+import { DryRunWorker } from './dry-run-worker.ts';
 import { Writer } from './writer.ts';
 
-const open = ({ purpose, path, applying, isOnlyForShort }: ThreadData): Writer | Reader | Trial => {
+const open = ({ purpose, path, applying, isOnlyForShort }: ThreadData): Writer | Reader | DryRunWorker => {
   if (purpose === 'write') return new Writer(path, applying);
-  return purpose === 'query' ? new Reader(path, isOnlyForShort) : new Trial(path);
+  return purpose === 'query' ? new Reader(path, isOnlyForShort) : new DryRunWorker(path);
 };
 
 /** @returns a function that takes requests. */

@@ -12,7 +12,7 @@ import type { SqlColumn } from '../results.ts';
 import { parseStatements } from '../statements.ts';
 import { bound, Connection } from './connection.ts';
 import type { PreparedStatement } from './driver.ts';
-import { withoutOwnTables } from './own-tables.ts';
+import { withoutInternalTables } from './internal-tables.ts';
 import { RowCollector } from './rows.ts';
 
 /** Answers that always come at once would keep timers and sockets waiting. */
@@ -129,7 +129,7 @@ export class ShortReads {
   #judge(text: string): ShortQuery | null {
     const [query, ...others] = parseStatements(text);
     if (query === undefined || others.length > 0 || !query.readOnly || query.verb === 'explain') return null;
-    const sql = withoutOwnTables(query.sql);
+    const sql = withoutInternalTables(query.sql);
     const statement = this.#connection.prepareQuery(sql);
     const reach = this.#connection.comesAtOnceTo(sql);
     return reach && { statement, columns: statement.typedColumns, isWhole: reach === 'end' };

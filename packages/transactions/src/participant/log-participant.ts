@@ -79,7 +79,7 @@ export class LogParticipant implements Participant {
   readonly #options: LogParticipantOptions;
   readonly #work = new Map<string, OpenWork>();
   /** Transactions of this node hold the data one after the other: for their turns, and for their votes. The first one does. */
-  readonly #line: (() => void)[] = [];
+  readonly #queue: (() => void)[] = [];
   /** Writers of the log whose last entry was refused, because a transaction held the data. */
   readonly #refused = new Set<number>();
 
@@ -263,8 +263,8 @@ export class LogParticipant implements Participant {
   *#enter(work: OpenWork): Task<void> {
     if (work.isFirst) return;
     yield* wait<void>((done) => {
-      this.#line.push(() => done({ ok: true, value: undefined }));
-      if (this.#line.length === 1) this.#line[0]?.();
+      this.#queue.push(() => done({ ok: true, value: undefined }));
+      if (this.#queue.length === 1) this.#queue[0]?.();
     });
     work.isFirst = true;
   }
@@ -274,8 +274,8 @@ export class LogParticipant implements Participant {
     this.#endTurn(work);
     if (!work.isFirst) return;
     work.isFirst = false;
-    this.#line.shift();
-    this.#line[0]?.();
+    this.#queue.shift();
+    this.#queue[0]?.();
   }
 
   /** If its entry is lost, the leader of the log ends the turn. */

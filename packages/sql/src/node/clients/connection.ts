@@ -13,7 +13,7 @@ import type {
   Transaction,
   TransactionManager,
 } from '@cluster/transactions';
-import { mainParticipant } from '@cluster/transactions/internal';
+import { mainParticipant } from '@cluster/transactions/database';
 import { sqlTokens } from '@cluster/transactions/thread';
 import type { SqlColumn } from '../../results.ts';
 import { savepointCommand } from '../../savepoints.ts';
@@ -22,7 +22,7 @@ import { parseStatements } from '../../statements.ts';
 import { joined } from './bind.ts';
 import { answerPragma } from './pragmas.ts';
 import { SqliteError } from './sqlite-error.ts';
-import { TransactionLine } from './transaction-line.ts';
+import { TransactionQueue } from './transaction-queue.ts';
 
 /** What the clients need of a `ClusterNetworkManager`. */
 export interface SqlCluster {
@@ -66,11 +66,11 @@ const transactionDefaultMs = 10_000;
 const nothing: StatementResult = { columns: [], rows: [], rowsAffected: 0, lastInsertRowid: null };
 
 /** Programs at one node stand in one line, through whichever client. */
-const lines = new WeakMap<SqlCluster, TransactionLine>();
+const lines = new WeakMap<SqlCluster, TransactionQueue>();
 
 export class Connection {
   readonly #cluster: SqlCluster;
-  readonly #line: TransactionLine;
+  readonly #line: TransactionQueue;
   readonly #transactionMaxMs: number;
   /** Whose connection it is; null: that of a program that may do everything. */
   readonly client: string | null;
@@ -90,7 +90,7 @@ export class Connection {
     this.client = client;
     this.#transactionMaxMs = transactionMaxMs;
     let line = lines.get(cluster);
-    if (line === undefined) lines.set(cluster, (line = new TransactionLine()));
+    if (line === undefined) lines.set(cluster, (line = new TransactionQueue()));
     this.#line = line;
   }
 

@@ -1,7 +1,7 @@
 /** Answers the `PRAGMA` statements that programs for SQLite send: questions about the schema, and settings of a connection or a file. */
 import type { StatementResult } from '@cluster/transactions';
 import { sqlTokens } from '@cluster/transactions/thread';
-import { descriptions } from '../permissions.ts';
+import { descriptions } from '../authorizer.ts';
 import { SqliteError } from './sqlite-error.ts';
 
 type Answer =

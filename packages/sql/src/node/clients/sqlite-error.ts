@@ -1,5 +1,6 @@
 /** Errors as clients of SQLite know them: with a code such as `SQLITE_CONSTRAINT`, and what SQLite itself says. */
 import { type BrokenConstraint, brokenConstraint, ClusterError, describeError } from '@cluster/core';
+import { sqlErrors } from '../../error-codes.ts';
 import { statementFailure } from '../../errors.ts';
 
 /** Beginnings of messages, each with its extended code and number. */
@@ -56,8 +57,8 @@ export class SqliteError extends Error {
     if (!ClusterError.is(error))
       return new SqliteError('SQLITE_ERROR', describeError(error), { cause: error });
     const { code, message, advice, retry } = error;
-    // The cluster has done nothing, and the program may repeat its transaction.
-    if (retry === 'safe' && code.startsWith('MANAGER_'))
+    // Nothing was applied, so the client may retry. Errors of the database itself, such as a full disk, keep their codes.
+    if (retry === 'safe' && !Object.hasOwn(sqlErrors, code))
       return new SqliteError('SQLITE_BUSY', `${message} ${advice}`, { cause: error });
     const failure = statementFailure(error);
     if (failure === null) return new SqliteError(code, `${message} ${advice}`, { cause: error });

@@ -3,7 +3,7 @@
  * not know.
  */
 import { sqlTokens } from '@cluster/transactions/thread';
-import { reserved } from './permissions.ts';
+import { reserved } from './authorizer.ts';
 
 /** The lists of tables that a query can read, and their column with the name of the table. */
 const lists = new Map([
@@ -13,7 +13,7 @@ const lists = new Map([
 ]);
 
 /** The query, with lists of tables that lack our own. They shadow those of SQLite, whatever the query does with them. */
-export function withoutOwnTables(sql: string): string {
+export function withoutInternalTables(sql: string): string {
   if (!/sqlite_master|sqlite_schema|pragma_table_list/i.test(sql)) return sql;
   const tokens = Array.from(sqlTokens(sql), ({ start, end }) => {
     const word = sql.slice(start, end).toLowerCase();

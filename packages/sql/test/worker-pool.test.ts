@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ReaderCalls } from '../src/node/messages.ts';
-import { type Place, Places } from '../src/node/places.ts';
+import { type PooledWorker, WorkerPool } from '../src/node/worker-pool.ts';
 
 const port = {
   postMessage: () => undefined,
@@ -10,9 +10,9 @@ const port = {
 };
 
 it('heavy work leaves a place to the light work of the same caller, and gets its turn', async () => {
-  const places = new Places<ReaderCalls>(() => port, 8, 6);
+  const places = new WorkerPool<ReaderCalls>(() => port, 8, 6);
   const taken: string[] = [];
-  const take = async (name: string): Promise<Place<ReaderCalls>> => {
+  const take = async (name: string): Promise<PooledWorker<ReaderCalls>> => {
     const place = await places.take('caller', undefined, name.startsWith('heavy'));
     taken.push(name);
     return place;

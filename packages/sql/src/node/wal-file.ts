@@ -19,7 +19,7 @@ const patienceMs = 100;
 const fileHeaderBytes = 32;
 const frameHeaderBytes = 24;
 
-export class WriteAheadFile {
+export class WalFile {
   readonly #database: DatabaseFile;
   readonly #path: string;
   #nextBytes = bytesMax;

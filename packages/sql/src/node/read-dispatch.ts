@@ -9,8 +9,8 @@ import type { SqlValue, Statement } from '@cluster/transactions';
 import { accepted } from '../errors.ts';
 import type { SqlColumn, SqlResult } from '../results.ts';
 import type { ReaderCalls } from './messages.ts';
-import { type Place, Places } from './places.ts';
-import { Readers, type ReaderThread } from './readers.ts';
+import { type PooledWorker, WorkerPool } from './worker-pool.ts';
+import { ReadPool, type ReaderThread } from './read-pool.ts';
 import { ShortReads, type ShortResult } from './short-reads.ts';
 import { startProcess, startThread, type ThreadPort } from './thread.ts';
 
@@ -24,12 +24,12 @@ const mayBeLong = (result: SqlResult): boolean => !result.ok && result.mayBeLong
 
 type Ask<T> = (thread: ReaderThread, done: Done<T>) => void;
 
-export class Reading {
+export class ReadDispatch {
   readonly #short: ShortReads;
-  readonly #readers: Readers;
-  readonly #downloads: Places<ReaderCalls>;
+  readonly #readers: ReadPool;
+  readonly #downloads: WorkerPool<ReaderCalls>;
   /** Null without a program for processes: then all queries run in this thread. */
-  readonly #processes: Places<ReaderCalls> | null;
+  readonly #processes: WorkerPool<ReaderCalls> | null;
   /** Of the queries in processes. */
   readonly #times = new StatementTimes();
 
@@ -38,12 +38,12 @@ export class Reading {
     this.#short = new ShortReads(path);
     const isOnlyForShort = program !== null;
     const start = (): ThreadPort => startThread(program, { ...data, isOnlyForShort });
-    this.#readers = new Readers(start);
+    this.#readers = new ReadPool(start);
     this.#readers.prepare();
-    this.#downloads = new Places(start, downloadsMax);
+    this.#downloads = new WorkerPool(start, downloadsMax);
     this.#processes =
       program &&
-      new Places(() => startProcess(program, data), processesMax, lightFirst ? heavyMax : processesMax);
+      new WorkerPool(() => startProcess(program, data), processesMax, lightFirst ? heavyMax : processesMax);
   }
 
   /** Queries that wait for a thread. */
@@ -111,7 +111,7 @@ export class Reading {
     query: Statement,
     caller: string | undefined,
     places = this.#downloads,
-  ): Promise<Place<ReaderCalls>> {
+  ): Promise<PooledWorker<ReaderCalls>> {
     const place = await places.take(caller);
     try {
       const result = await toPromise<SqlResult>((done) => place.thread.call('open', [query], done));

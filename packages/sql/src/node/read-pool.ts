@@ -18,7 +18,7 @@ interface Waiting {
   readonly done: Done<ReaderThread>;
 }
 
-export class Readers {
+export class ReadPool {
   readonly #start: () => ThreadPort;
   readonly #idle: ReaderThread[] = [];
   readonly #all = new Set<ReaderThread>();

@@ -7,7 +7,7 @@ import { checkCount, parseStatements, type Statement } from '../statements.ts';
 import { Connection } from './connection.ts';
 import { DatabaseFile } from './driver.ts';
 import type { ReaderCalls } from './messages.ts';
-import { withoutOwnTables } from './own-tables.ts';
+import { withoutInternalTables } from './internal-tables.ts';
 import { bytesOf, plainValue } from './rows.ts';
 
 const pageBytes = 256 * 1024;
@@ -79,7 +79,7 @@ export class Reader implements ReaderCalls {
       const last = parseStatements(sql).at(-1);
       return last === undefined
         ? []
-        : this.#connection.database.prepare(withoutOwnTables(last.sql)).typedColumns;
+        : this.#connection.database.prepare(withoutInternalTables(last.sql)).typedColumns;
     } catch {
       // It needs a table that does not exist here.
       return [];
@@ -148,7 +148,7 @@ function queriesOf(
     const statements = parseStatements(sql);
     checkCount(statements, params);
     if (statements.every(({ readOnly }) => readOnly))
-      return statements.map((one) => ({ ...one, sql: withoutOwnTables(one.sql) }));
+      return statements.map((one) => ({ ...one, sql: withoutInternalTables(one.sql) }));
     return { ok: false, error: 'it changes data, and is no query' };
   } catch (error) {
     if (!ClusterError.is(error)) throw error;

@@ -7,7 +7,7 @@ import { DatabaseFile, type PreparedStatement } from './driver.ts';
 
 type Value = null | number | bigint | string | Uint8Array;
 
-export class Moment {
+export class DeterministicFunctions {
   /** Null: there is none. */
   #atMs: number | null = null;
   #seed = 0;

@@ -10,7 +10,7 @@ import { packPlain, unpackPlain } from '@cluster/core/thread';
 import type { SqlValue } from '@cluster/transactions';
 import type { CopyMark } from '../commands.ts';
 import type { Connection } from './connection.ts';
-import { reserved } from './permissions.ts';
+import { reserved } from './authorizer.ts';
 import { quotedName, rowIdOf } from './row-ids.ts';
 
 const method = 1;
@@ -23,7 +23,7 @@ const sumsKept = 64;
 /** The position before the first row of the first table. */
 const firstTable = { at_table: '', after_row: 0 } as const;
 
-export const copyCheckSchema = `
+export const divergenceCheckSchema = `
   CREATE TABLE IF NOT EXISTS _cluster_copy (
     one INTEGER PRIMARY KEY CHECK (one = 1), block INTEGER NOT NULL, sum INTEGER NOT NULL,
     whole INTEGER NOT NULL, walking INTEGER NOT NULL, at_table TEXT NOT NULL, after_row INTEGER NOT NULL
@@ -43,7 +43,7 @@ interface Progress {
   after_row: Uint8Array | 0;
 }
 
-export class CopyCheck {
+export class DivergenceCheck {
   readonly #connection: Connection;
   #progress: Progress;
   /** Checksums of complete blocks since the start of this process. */

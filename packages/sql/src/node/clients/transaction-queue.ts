@@ -8,7 +8,7 @@
 import { FairQueue } from '@cluster/core';
 import { SqliteError } from './sqlite-error.ts';
 
-export class TransactionLine {
+export class TransactionQueue {
   readonly #firstMs: number;
   readonly #patienceMs: number;
   readonly #waiting = new FairQueue<() => void>();

@@ -2,12 +2,12 @@
 import { describeError } from '@cluster/core/thread';
 import type { Connection } from './connection.ts';
 import { isNodeFailure } from './node-failures.ts';
-import { reserved } from './permissions.ts';
+import { reserved } from './authorizer.ts';
 
 /** What is broken, in the same words on every copy, and in how many rows. */
-export type BrokenKeys = ReadonlyMap<string, number>;
+export type ForeignKeyViolations = ReadonlyMap<string, number>;
 
-export function brokenKeys(connection: Connection): BrokenKeys {
+export function foreignKeyViolations(connection: Connection): ForeignKeyViolations {
   const broken = new Map<string, number>();
   // In the order of names: SQLite's own order is another one after a restart.
   const tables = connection.all<{ name: string }>(
@@ -30,7 +30,7 @@ export function brokenKeys(connection: Connection): BrokenKeys {
 }
 
 /** @returns what is broken now and was not before; null: nothing is. */
-export function newlyBroken(before: BrokenKeys, now: BrokenKeys): string | null {
+export function newViolation(before: ForeignKeyViolations, now: ForeignKeyViolations): string | null {
   for (const [what, rows] of now) if (rows > (before.get(what) ?? 0)) return what;
   return null;
 }

@@ -11,7 +11,7 @@ import { sqlTokens } from '@cluster/transactions/thread';
 import { parseStatements, type Statement } from '../statements.ts';
 import { valueBytesMax } from './connection.ts';
 import { codes, DatabaseFile } from './driver.ts';
-import type { TrialCalls } from './messages.ts';
+import type { DryRunCalls } from './messages.ts';
 import { quotedName } from './row-ids.ts';
 
 const changes = new Map([
@@ -24,7 +24,7 @@ const onConflict = /\bON\s+CONFLICT\b[^]*$/i;
 /** `CREATE TABLE … AS`, whose rows would be stored. */
 const tableOfQuery = /^(CREATE\s+TABLE\s[^(]+?\sAS\s)([^]+)$/i;
 
-export class Trial implements TrialCalls {
+export class DryRunWorker implements DryRunCalls {
   readonly #source: string;
 
   constructor(path: string) {

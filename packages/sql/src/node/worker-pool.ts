@@ -9,7 +9,7 @@ import { failed, Thread, type ThreadPort } from './thread.ts';
 /** A process costs some 60 MB, and 0.3 s to start. */
 const idleMs = 30_000;
 
-export interface Place<C extends Calls> {
+export interface PooledWorker<C extends Calls> {
   readonly thread: Thread<C>;
   /** Gives the place back. */
   readonly leave: () => void;
@@ -19,7 +19,7 @@ interface Waiting {
   go(): void;
 }
 
-export class Places<C extends Calls> {
+export class WorkerPool<C extends Calls> {
   readonly #start: () => ThreadPort;
   readonly #shares: Shares;
   /** Heavy work has to fit in here, too. */
@@ -41,7 +41,7 @@ export class Places<C extends Calls> {
   }
 
   /** @throws ClusterError `MANAGER_ABORTED` when the signal aborts before there is a place. */
-  async take(caller = '', signal?: AbortSignal, isHeavy = false): Promise<Place<C>> {
+  async take(caller = '', signal?: AbortSignal, isHeavy = false): Promise<PooledWorker<C>> {
     if (this.#fits(caller, isHeavy)) this.#add(caller, isHeavy);
     else if (!this.#isClosed) await this.#turn(caller, signal, isHeavy);
     if (this.#isClosed) throw failed('it is closed');

@@ -9,7 +9,7 @@ import type { ClusterError, Done, Outcome } from '@cluster/core';
 const pauseMs = 1000;
 const attemptsMax = 3;
 
-export interface PatienceOptions<T> {
+export interface ApplyRetryOptions<T> {
   readonly work: (done: Done<T>) => void;
   /** Whether the work can succeed later. */
   readonly mayPass: () => boolean;
@@ -18,8 +18,8 @@ export interface PatienceOptions<T> {
   readonly onObstacle: (error: ClusterError | null) => void;
 }
 
-export function withPatience<T>(
-  { work, mayPass, hasSucceededElsewhere, onObstacle }: PatienceOptions<T>,
+export function withApplyRetry<T>(
+  { work, mayPass, hasSucceededElsewhere, onObstacle }: ApplyRetryOptions<T>,
   done: Done<T>,
 ): void {
   let attemptsLeft = attemptsMax;

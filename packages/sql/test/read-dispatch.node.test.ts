@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Reader } from '../src/node/reader.ts';
-import { Reading } from '../src/node/reading.ts';
+import { Reader } from '../src/node/read-worker.ts';
+import { ReadDispatch } from '../src/node/read-dispatch.ts';
 import { Replica } from './support/replica.ts';
 
 let folder = '';
@@ -57,8 +57,8 @@ it.each([
 });
 
 it('queries that never end hold nobody up, and end with their callers', async () => {
-  const reading = new Reading(programOfSources(), replica.path);
-  const query = (sql: string, caller: string, signal?: AbortSignal): ReturnType<Reading['query']> =>
+  const reading = new ReadDispatch(programOfSources(), replica.path);
+  const query = (sql: string, caller: string, signal?: AbortSignal): ReturnType<ReadDispatch['query']> =>
     reading.query({ sql, params: [] }, 1000, caller, signal);
   try {
     const gone = new AbortController();

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { Reply, Request } from '../src/node/messages.ts';
-import { Readers } from '../src/node/readers.ts';
+import { ReadPool } from '../src/node/read-pool.ts';
 import type { ThreadPort } from '../src/node/thread.ts';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -26,7 +26,7 @@ function threadOf(tookMs: number): ThreadPort {
 /** Runs ten queries that begin together. @returns how many threads this has started, and how long it took. */
 async function run(tookMs: number): Promise<{ threads: number; totalMs: number }> {
   let threads = 0;
-  const readers = new Readers(() => {
+  const readers = new ReadPool(() => {
     threads++;
     return threadOf(tookMs);
   });
@@ -61,7 +61,7 @@ test('queries do not wait for a long one while there may be more threads', async
 
 test('a query gets the error of a thread that cannot start, and the next query another thread', async () => {
   let threads = 0;
-  const readers = new Readers(() => {
+  const readers = new ReadPool(() => {
     const port = threadOf(2);
     if (++threads > 1) return port;
     const on = (event: string, listener: (given: never) => void): void => {

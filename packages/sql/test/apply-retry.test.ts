@@ -1,6 +1,6 @@
 import { ClusterError, type Outcome } from '@cluster/core';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { withPatience } from '../src/node/patience.ts';
+import { withApplyRetry } from '../src/node/apply-retry.ts';
 
 const warned = vi.fn();
 beforeEach(() => {
@@ -28,7 +28,7 @@ function copy(attemptsThatFail: number, { isAlone = true, mayPass = true } = {})
     mayPass,
     obstacle: null as ClusterError | null,
   };
-  withPatience<string>(
+  withApplyRetry<string>(
     {
       work: (done) =>
         done(

@@ -6,9 +6,9 @@
  */
 import { ClusterError, type Done, toPromise } from '@cluster/core';
 import type { Statement } from '@cluster/transactions';
-import type { TrialCalls } from './messages.ts';
-import type { ReaderThread } from './readers.ts';
-import { Places } from './places.ts';
+import type { DryRunCalls } from './messages.ts';
+import type { ReaderThread } from './read-pool.ts';
+import { WorkerPool } from './worker-pool.ts';
 import { startProcess } from './thread.ts';
 
 /** An index that was removed changes the plan. */
@@ -23,24 +23,24 @@ const furtherRows = /(\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*\))(?:\s*,\s*\1)+/g;
 /** Whatever comes in such numbers has texts of its own. */
 const keptLength = 16 * 1024;
 
-export interface TrialsOptions {
+export interface DryRunsOptions {
   readonly program: URL;
   readonly path: string;
   readonly timeMaxMs: number;
   readonly read: <T>(ask: (thread: ReaderThread, done: Done<T>) => void) => Promise<T>;
 }
 
-export class Trials {
-  readonly #options: TrialsOptions;
+export class DryRuns {
+  readonly #options: DryRunsOptions;
   /** Texts whose work is in proportion to the data, with the time until that holds. */
   readonly #proportional = new Map<string, number>();
-  readonly #processes: Places<TrialCalls>;
+  readonly #processes: WorkerPool<DryRunCalls>;
   #judging: Promise<unknown> = Promise.resolve();
 
-  constructor(options: TrialsOptions) {
+  constructor(options: DryRunsOptions) {
     this.#options = options;
     const { program, path } = options;
-    this.#processes = new Places(() => startProcess(program, { purpose: 'try', path }), processesMax);
+    this.#processes = new WorkerPool(() => startProcess(program, { purpose: 'try', path }), processesMax);
   }
 
   /**

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { Reader } from '../src/node/reader.ts';
-import { Trial } from '../src/node/trial.ts';
-import { Trials } from '../src/node/trials.ts';
+import { Reader } from '../src/node/read-worker.ts';
+import { DryRunWorker } from '../src/node/dry-run-worker.ts';
+import { DryRuns } from '../src/node/dry-runs.ts';
 import { Replica } from './support/replica.ts';
 
 let folder = '';
@@ -67,7 +67,7 @@ it.each([
 ])('a trial comes before %s', (sql) => expect(reader.isProportional(sql)).toBe(false));
 
 it('a trial changes nothing, and holds nobody up', () => {
-  const trial = new Trial(replica.path);
+  const trial = new DryRunWorker(replica.path);
   for (const sql of [
     'DELETE FROM t',
     'UPDATE t SET a = 9 WHERE rowid = 1 RETURNING a',
@@ -81,8 +81,8 @@ it('a trial changes nothing, and holds nobody up', () => {
 
 describe('a write', () => {
   /** @param answers of the reading thread, whether the work of a text is in proportion to the data. */
-  const trials = (answers: boolean[]): Trials =>
-    new Trials({
+  const trials = (answers: boolean[]): DryRuns =>
+    new DryRuns({
       program: new URL('../src/node/worker.ts', import.meta.url),
       path: replica.path,
       timeMaxMs: 1000,

@@ -9,7 +9,7 @@ import type { Clock } from '@cluster/core';
 
 const turnMs = 2000;
 
-export class RepeatLines {
+export class RetryQueues {
   /** By database: when the last one in the line is over. */
   readonly #last = new Map<string, Promise<void>>();
 

@@ -14,18 +14,18 @@ type ByteSource = Parameters<StateImages['install']>[1];
 const pollMs = 2;
 const pieceBytes = 256 * 1024;
 
-export interface ImagesOptions {
+export interface SnapshotsOptions {
   /** The database file. */
   readonly path: string;
   readonly install: (path: string, index: number, done: Done<ReturnType<WriterCalls['install']>>) => void;
   readonly copy: (path: string) => Promise<ReturnType<ReaderCalls['copy']>>;
 }
 
-export class Images implements StateImages {
-  readonly #options: ImagesOptions;
+export class Snapshots implements StateImages {
+  readonly #options: SnapshotsOptions;
   #taken = 0;
 
-  constructor(options: ImagesOptions) {
+  constructor(options: SnapshotsOptions) {
     this.#options = options;
   }
 
@@ -57,7 +57,7 @@ export class Images implements StateImages {
 }
 
 /** Images that a process left behind when it was killed. */
-export function removeImages(path: string): void {
+export function removeSnapshotFiles(path: string): void {
   const folder = dirname(path);
   for (const name of readdirSync(folder))
     if (name.startsWith(`${basename(path)}.image-`)) rmSync(join(folder, name), { force: true });

@@ -1,0 +1,12 @@
+/**
+ * @packageDocumentation The `Database` port, and the SQL helpers for code that implements or calls it: parameter validation, named parameters and a
+ * tokenizer.
+ */
+export { partName } from './participant/participation-core.ts';
+export type { Database, DatabaseRules, StateMachine, WriteSharing } from './ports/database.ts';
+export type { DatabaseTransactions } from './ports/held-data.ts';
+export { mainParticipant } from './ports/participant.ts';
+export { givenName, withNumbers } from './sql/sql-text.ts';
+export { type SqlToken, sqlTokens } from './sql/sql-tokens.ts';
+export { checkedValue, isSqlValue, pathOf, sqlValueTypes } from './sql/sql-values.ts';
+export { withRowsAs } from './sql/sql.ts';
