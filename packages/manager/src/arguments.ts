@@ -1,7 +1,7 @@
 /** The arguments of the manager's calls, and of a client's, checked before anything happens. */
 import { CallChecks, rules, type ValueRule, waitRules } from '@cluster/core';
 import { splitAddress } from './config.ts';
-import { messageKinds } from './messages/messages.ts';
+import { messageKinds } from './messaging/messages.ts';
 
 const fingerprint = /^([0-9a-f]{2}:?){31}[0-9a-f]{2}$/i;
 const identity = /^(client|node)\/[A-Za-z0-9._-]{1,128}$/;

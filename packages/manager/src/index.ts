@@ -48,23 +48,24 @@ export {
 export type { ChangeOptions } from './changes/change-feed.ts';
 export type { ClientQueryOptions } from './client/client.ts';
 export { ClusterError, type ClusterErrorCode } from './cluster-error.ts';
-export type { QuorumView, Route } from './components.ts';
-export type { ShardInput } from './compose/databases.ts';
+export type { QuorumView } from './quorum/ports.ts';
+export type { Route } from './queries/ports.ts';
+export type { ShardInput } from './replication/databases.ts';
 export { type ManagerConfig, managerConfigSchema, parseManagerConfig } from './config.ts';
 export { managerError, type ManagerErrorCode, type ManagerErrorDetails, managerErrors } from './errors.ts';
 export type { ManagerConfigInput } from './generated/options.ts';
 export type { ClusterStatus, NodeHealth, NodeStatus } from './health/cluster-status.ts';
-export type { DatacenterSurvival, Survival } from './members/survival.ts';
+export type { DatacenterSurvival, Survival } from './health/survival.ts';
 export type { HealthCheck, HealthCheckName, HealthReport } from './health/health-check.ts';
 export type { AllMetrics, MetricValues } from './health/metrics.ts';
-export { ClusterMetadata } from './members/cluster-metadata.ts';
-export type { Leadership, LeadershipStatus } from './members/leadership.ts';
+export { ClusterMetadata } from './membership/cluster-metadata.ts';
+export type { Leadership, LeadershipStatus } from './replication/leadership.ts';
 export type {
   BroadcastOutcome,
   BroadcastResult,
   MessageHandler,
   SendMessageOptions,
-} from './messages/dispatcher.ts';
+} from './messaging/dispatcher.ts';
 export {
   clientKinds,
   type ClusterMessage,
@@ -74,7 +75,7 @@ export {
   messageKinds,
   type MessageOf,
   messageSchemas,
-} from './messages/messages.ts';
+} from './messaging/messages.ts';
 export type { ProposeOptions, ProposeResult, ReadOptions, RouteOptions } from './queries/options.ts';
 export type { Consistency, QueryOptions } from './queries/query-service.ts';
 export type { RowsOptions } from './queries/row-streams.ts';

@@ -2,38 +2,29 @@
 export { type ClusterClientParts, PortableClient } from './client/client.ts';
 export { eventText } from './health/event-text.ts';
 export { PortableManager } from './manager.ts';
-export { MessageCodec, messageCodecHash, type MessageCodecOptions } from './messages/codec.ts';
+export { MessageCodec, messageCodecHash, type MessageCodecOptions } from './messaging/codec.ts';
+export type { BalancerComponent, Endpoint, PickRequest } from './queries/ports.ts';
+export type { ByteHandler, MessengerComponent, PeerContext, SendOptions } from './messaging/ports.ts';
 export type {
-  BalancerComponent,
-  ByteHandler,
   Committed,
-  Components,
-  Endpoint,
   LogChange,
   LogComponent,
   LogStatus,
   MemberChange,
-  MembershipChange,
-  MembershipComponent,
-  MemberView,
-  MessengerComponent,
-  OnComponentFailed,
-  PathsComponent,
-  PathView,
-  PeerContext,
-  PickRequest,
-  QuorumComponent,
   RosterCall,
   RosterChange,
   RosterComponent,
-  SendOptions,
-} from './components.ts';
-export type { Environment } from './compose/environment.ts';
-export { shownState } from './compose/shown-state.ts';
+} from './replication/ports.ts';
+export type { Components, OnComponentFailed } from './components.ts';
+export type { MembershipChange, MembershipComponent, MemberView } from './membership/ports.ts';
+export type { PathsComponent, PathView } from './health/ports.ts';
+export type { QuorumComponent } from './quorum/ports.ts';
+export type { Environment } from './environment.ts';
+export { shownState } from './debug/shown-state.ts';
 export { notAvailable, type UnavailableMethod } from './errors.ts';
-export { messageTypeIds } from './messages/messages.ts';
+export { messageTypeIds } from './messaging/messages.ts';
 export { givenName, withNumbers, checkedValue, pathOf } from '@cluster/transactions/internal';
 export { type SqlToken, sqlTokens } from '@cluster/transactions/thread';
-export { decodeClaim, encodeClaim, type LogClaim } from './beginning/log-claim.ts';
-export { type KnownPeer, LogChoice, type LogChoicePorts } from './beginning/log-choice.ts';
-export { judge, type Verdict } from './beginning/log-rule.ts';
+export { decodeClaim, encodeClaim, type LogClaim } from './bootstrap/log-claim.ts';
+export { type KnownPeer, LogChoice, type LogChoicePorts } from './bootstrap/log-choice.ts';
+export { judge, type Verdict } from './bootstrap/log-rule.ts';

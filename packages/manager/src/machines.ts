@@ -6,7 +6,7 @@ export {
   electionMachine as officeMachine,
   suspicionMachine,
 } from '@cluster/leases/machines';
-export { lifecycleMachine } from './core/lifecycle.machine.ts';
+export { lifecycleMachine } from './lifecycle/lifecycle.machine.ts';
 export { rollingRestartMachine } from './restart/rolling-restart.machine.ts';
 export { slotMachine } from '@cluster/sessions/machines';
 export { participationMachine, transactionMachine } from '@cluster/transactions/machines';

@@ -2,23 +2,23 @@
 import type { ClusterError } from '@cluster/core';
 import { decode, encode, failure } from '@cluster/sim/testing';
 import type { Database, SessionMark, SqlValue, StateMachine } from '@cluster/transactions';
+import type { BalancerComponent, PickRequest } from '../src/queries/ports.ts';
+import type { ByteHandler, MessengerComponent } from '../src/messaging/ports.ts';
 import type {
-  BalancerComponent,
-  ByteHandler,
   Committed,
   LogChange,
   LogComponent,
   LogStatus,
   MemberChange,
+} from '../src/replication/ports.ts';
+import type {
   MembershipChange,
   MembershipComponent,
   MemberView,
-  MessengerComponent,
   MetadataComponent,
   MetadataView,
-  PathsComponent,
-  PickRequest,
-} from '../src/components.ts';
+} from '../src/membership/ports.ts';
+import type { PathsComponent } from '../src/health/ports.ts';
 
 type Plan = (
   command: Uint8Array,

@@ -2,14 +2,14 @@
 import type { Clock } from '@cluster/core';
 import { failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
-import type { MessengerComponent } from '../src/components.ts';
-import { AwakeClock } from '../src/core/awake-clock.ts';
-import { BurstLimiter } from '../src/core/burst-limiter.ts';
-import { Growth } from '../src/core/growth.ts';
+import type { MessengerComponent } from '../src/messaging/ports.ts';
+import { AwakeClock } from '../src/base/awake-clock.ts';
+import { BurstLimiter } from '../src/base/burst-limiter.ts';
+import { Growth } from '../src/health/growth.ts';
 import { connectDelayMs, nodesToMeasure } from '../src/health/measured-peers.ts';
-import { join } from '../src/members/join.ts';
-import { MessageCodec } from '../src/messages/codec.ts';
-import { Dispatcher } from '../src/messages/dispatcher.ts';
+import { join } from '../src/membership/join.ts';
+import { MessageCodec } from '../src/messaging/codec.ts';
+import { Dispatcher } from '../src/messaging/dispatcher.ts';
 import { FakeMembership, FakeMessenger, member } from './fakes.ts';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${100 + i}`);

@@ -2,15 +2,18 @@ import { type ClusterError, describeConfig, MetricsRegistry, silentLogger } from
 import { decode, encode, failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import { afterEach, describe, expect, it } from 'vitest';
 import { PortableClient } from '../src/client/client.ts';
-import type { ByteHandler, Components, Demand, MemberView, PickRequest } from '../src/components.ts';
+import type { ByteHandler } from '../src/messaging/ports.ts';
+import type { Components } from '../src/components.ts';
+import type { Demand, PickRequest } from '../src/queries/ports.ts';
+import type { MemberView } from '../src/membership/ports.ts';
 import { managerConfigSchema, parseManagerConfig } from '../src/config.ts';
 import type { ManagerConfigInput } from '../src/generated/options.ts';
 import { encodeHeartbeat } from '../src/health/heartbeat-wire.ts';
 import type { NodeInfo, RoutingChange } from '../src/index.ts';
 import { PortableManager } from '../src/manager.ts';
-import { MessageCodec } from '../src/messages/codec.ts';
-import { Dispatcher } from '../src/messages/dispatcher.ts';
-import { type ClusterMessageInput, controlTypeIds, messageTypeIds } from '../src/messages/messages.ts';
+import { MessageCodec } from '../src/messaging/codec.ts';
+import { Dispatcher } from '../src/messaging/dispatcher.ts';
+import { type ClusterMessageInput, controlTypeIds, messageTypeIds } from '../src/messaging/messages.ts';
 import {
   FakeBalancer,
   FakeDatabase,

@@ -61,9 +61,28 @@ const known: Readonly<Record<string, readonly string[]>> = {
 
 const isSource = (place: Place): boolean => place.path.startsWith('src/');
 const inNodeBinding = (place: Place): boolean => /^src\/node(\.ts$|\/)/.test(place.path);
-/** Where the manager puts its siblings together. */
-const joinsSiblings = (place: Place): boolean =>
-  /^src\/(?:(?:adapters|node)\/|(?:simulated|messages\/record-codec)\.ts$)/.test(place.path);
+/** Files of the manager that bind a protocol package, besides `*-adapter.ts`, `open-*.ts` and `node/`. */
+const managerAdapters = new Set([
+  'config-sections.ts',
+  'coordination/control-store-group.ts',
+  'health/paths.ts',
+  'health/relays.ts',
+  'membership/announce-addresses.ts',
+  'membership/directory.ts',
+  'messaging/loopback.ts',
+  'messaging/record-codec.ts',
+  'messaging/simulated-streams.ts',
+  'node-ports.ts',
+  'quorum/agreed-roster.ts',
+  'quorum/lease-state-machine.ts',
+  'replication/raft-channel.ts',
+  'replication/raft-groups.ts',
+  'simulated.ts',
+]);
+/** Whether a file of the manager may import the five protocol packages. The others use ports. */
+const joinsSiblings = ({ path }: Place): boolean =>
+  /^src\/node\/|-adapter\.ts$|\/open-[\w-]+\.ts$/.test(path) ||
+  managerAdapters.has(path.slice('src/'.length));
 
 /** The rule that `specifier`, imported at `place`, breaks. */
 export function judgeImport(place: Place, specifier: string | undefined): ImportRule | undefined {

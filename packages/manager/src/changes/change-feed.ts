@@ -5,10 +5,10 @@
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import type { AppliedEntry } from '@cluster/transactions';
-import { remoteMissingRight } from '../client/client-guard.ts';
+import { remoteMissingRight } from '../queries/client-permissions.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
-import type { ClusterMessage } from '../messages/messages.ts';
+import type { ClusterMessage } from '../messaging/messages.ts';
 import { decodeChange } from './wire.ts';
 
 /** Options of `changes()`. */

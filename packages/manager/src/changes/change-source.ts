@@ -1,10 +1,10 @@
 /** Answers `ReplicationLog`: the commands that were applied here from an index on, as soon as there are any. */
 import type { Clock } from '@cluster/core';
-import type { LogComponent } from '../components.ts';
+import type { LogComponent } from '../replication/ports.ts';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
-import type { ClusterMessageInput, MessageOf } from '../messages/messages.ts';
-import { AppliedWatch } from '../queries/applied-watch.ts';
+import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
+import { AppliedWatch } from '../replication/applied-watch.ts';
 import { encodeChange } from './wire.ts';
 
 type LogMessage = Extract<ClusterMessageInput, { kind: 'ReplicationLog' }>;

@@ -12,11 +12,11 @@ import {
   slotOf,
 } from '@cluster/sessions';
 import { decodeSessionAnswer, noBytes, type SendSessionRequest } from '@cluster/sessions/internal';
-import type { SendOptions } from '../components.ts';
+import type { SendOptions } from '../messaging/ports.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, stoppedMeanwhile } from '../errors.ts';
-import { typeOf } from '../messages/message-type.ts';
-import { RequestPlaces } from '../queries/waiting-line.ts';
+import { typeOf } from '../messaging/message-type.ts';
+import { RequestPlaces } from '../base/semaphore.ts';
 
 export interface ClientSenderOptions {
   readonly clock: Clock;

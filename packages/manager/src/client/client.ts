@@ -10,20 +10,20 @@ import { withNumbers, withRowsAs } from '@cluster/transactions/internal';
 import { calls } from '../arguments.ts';
 import { type ChangeOptions, followChanges } from '../changes/change-feed.ts';
 import { patienceMs } from '../changes/change-source.ts';
-import type { MessengerComponent } from '../components.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import { decodeMatrix } from '../health/path-wire.ts';
-import { MessageCodec } from '../messages/codec.ts';
-import { controlTypeIds, messageTypeIds } from '../messages/messages.ts';
-import { decodeWriterAnswer } from '../messages/writer-wire.ts';
+import { MessageCodec } from '../messaging/codec.ts';
+import { controlTypeIds, messageTypeIds } from '../messaging/messages.ts';
+import { decodeWriterAnswer } from '../messaging/writer-wire.ts';
 import { askLeader } from '../queries/known-leader.ts';
 import { OwnWrites } from '../queries/own-writes.ts';
 import type { QueryOptions } from '../queries/query-service.ts';
 import { type RemotePort, RemoteQueries } from '../queries/remote.ts';
 import { type RowsOptions, rowsOfNodes } from '../queries/row-streams.ts';
 import type { PathMatrix } from '../types.ts';
-import { remoteMissingRight } from './client-guard.ts';
+import { remoteMissingRight } from '../queries/client-permissions.ts';
 import { ClientSender } from './client-sender.ts';
 
 /** Options of a client's query. */

@@ -1,10 +1,10 @@
 /** What each node of the cluster says about itself, gathered by the one that is asked. */
 import { type CallOptions, decodeJson, encodeJson } from '@cluster/core';
 import * as z from 'zod';
-import type { MessengerComponent } from '../components.ts';
-import type { LeadershipStatus } from '../members/leadership.ts';
-import type { Survival } from '../members/survival.ts';
-import { controlTypeIds } from '../messages/messages.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import type { LeadershipStatus } from '../replication/leadership.ts';
+import type { Survival } from './survival.ts';
+import { controlTypeIds } from '../messaging/messages.ts';
 import type { NodeInfo, NodeState } from '../types.ts';
 import type { HealthReport } from './health-check.ts';
 

@@ -1,6 +1,8 @@
 /** The answer to "can this node do its work?", from what its components say. */
 import type { ClusterError } from '@cluster/core';
-import type { LogStatus, PathView, QuorumView } from '../components.ts';
+import type { LogStatus } from '../replication/ports.ts';
+import type { PathView } from './ports.ts';
+import type { QuorumView } from '../quorum/ports.ts';
 import type { LifecycleState, NodeInfo } from '../types.ts';
 
 export const healthCheckNames = [

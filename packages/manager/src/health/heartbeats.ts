@@ -4,9 +4,9 @@
  * of an idle cluster stay idle.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
-import type { MessengerComponent } from '../components.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
 import { asClusterError } from '../errors.ts';
-import { controlTypeIds } from '../messages/messages.ts';
+import { controlTypeIds } from '../messaging/messages.ts';
 import { decodeHeartbeat, encodeHeartbeat, type Heartbeat } from './heartbeat-wire.ts';
 
 const intervalMs = 1000;

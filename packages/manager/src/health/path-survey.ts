@@ -1,6 +1,6 @@
 /** Asks every node for the quality of its paths. */
 import type { CallOptions } from '@cluster/core';
-import type { PathsComponent } from '../components.ts';
+import type { PathsComponent } from './ports.ts';
 import type { MeasuredPath, PathMatrix } from '../types.ts';
 import { pathMatrix } from './path-matrix.ts';
 

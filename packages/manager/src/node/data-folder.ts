@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { ClusterError } from '@cluster/core';
 import { fileDisk, type FolderLock, lockFolder, makeFolder, renameDurably } from '@cluster/core/node';
 import * as z from 'zod';
-import { holdsLog as holdsLogOn } from '../adapters/own-log-files.ts';
+import { holdsLog as holdsLogOn } from '../bootstrap/own-log-files.ts';
 import { managerError } from '../errors.ts';
 
 /** The owner of a data folder. The first start in the folder writes it down. */

@@ -7,7 +7,7 @@ import { MemoryLogStorage, SnapshotFiles } from '@cluster/raft';
 import { openLogFolder } from '@cluster/raft/node';
 import { startSwim } from '@cluster/swim/node';
 import { startTransport } from '@cluster/transport/node';
-import type { NodeFolder, NodePorts } from '../adapters/node-ports.ts';
+import type { NodeFolder, NodePorts } from '../node-ports.ts';
 import type { ManagerConfig } from '../config.ts';
 import { serveBackups } from './backup-file.ts';
 import { takeDataFolder } from './data-folder.ts';

@@ -20,7 +20,7 @@ import {
   type Tracer,
   traceVersion,
 } from '@cluster/core';
-import { shownState } from '../compose/shown-state.ts';
+import { shownState } from '../debug/shown-state.ts';
 import { StepReader } from './step-reader.ts';
 
 export interface StepServerOptions {

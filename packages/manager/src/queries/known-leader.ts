@@ -3,8 +3,8 @@
  * outdated: then the node that is asked passes the write on.
  */
 import type { Clock } from '@cluster/core';
-import type { MessengerComponent } from '../components.ts';
-import { controlTypeIds } from '../messages/messages.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { controlTypeIds } from '../messaging/messages.ts';
 
 /** How long an answer counts, while there are writes. */
 const freshMs = 1000;

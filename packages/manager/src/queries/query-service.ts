@@ -8,23 +8,25 @@
 import { type CallOptions, type Clock, ClusterError, failureOf, notBegun, Shares } from '@cluster/core';
 import type { Database, QueryResult, SessionMark, SqlParams, SqlValue } from '@cluster/transactions';
 import { withNumbers } from '@cluster/transactions/internal';
-import type { BalancerComponent, Committed, LogComponent, PeerContext, Route } from '../components.ts';
-import type { RetryBudget } from '../core/retry-budget.ts';
+import type { BalancerComponent, Route } from './ports.ts';
+import type { Committed, LogComponent } from '../replication/ports.ts';
+import type { PeerContext } from '../messaging/ports.ts';
+import type { RetryBudget } from './retry-budget.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, askAnother, managerError } from '../errors.ts';
 import type { ReplicaReport } from '../health/heartbeat-wire.ts';
 import type { LoadMeter } from '../health/load.ts';
 import type { ManagerMetrics } from '../health/metrics.ts';
-import type { ClusterMessageInput, MessageOf } from '../messages/messages.ts';
-import { identityOf } from '../messages/writer-wire.ts';
+import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
+import { identityOf } from '../messaging/writer-wire.ts';
 import type { LoadReport, Priority } from '../types.ts';
-import { AppliedWatch } from './applied-watch.ts';
+import { AppliedWatch } from '../replication/applied-watch.ts';
 import type { OwnWrites, ReadNeeds } from './own-writes.ts';
-import type { Proposer } from './proposer.ts';
+import type { Proposer } from '../replication/proposer.ts';
 import { RecentMaximum } from './recent-maximum.ts';
 import { queryMessage, type RemotePort, type RemoteQueries } from './remote.ts';
 import { ReplicaChoice, type RouteRequest } from './replica-choice.ts';
-import { WriteLine } from './write-line.ts';
+import { WriteLine } from './write-queue.ts';
 
 /** How fresh a read is; see {@link QueryOptions.consistency}. */
 export type Consistency = 'read-your-writes' | 'linearizable' | 'stale';

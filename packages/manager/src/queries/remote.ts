@@ -6,13 +6,13 @@
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
-import { RequestPlaces } from './waiting-line.ts';
+import { RequestPlaces } from '../base/semaphore.ts';
 import type { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, stoppedMeanwhile } from '../errors.ts';
-import type { MessageOf } from '../messages/messages.ts';
+import type { MessageOf } from '../messaging/messages.ts';
 import type { Priority } from '../types.ts';
 import { KnownLeader } from './known-leader.ts';
-import { Writer } from './writer.ts';
+import { Writer } from '../replication/writer.ts';
 
 const pauseMs = 25;
 /** The share of one client in the default `maxPendingQueries`. */

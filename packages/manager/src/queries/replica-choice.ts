@@ -10,7 +10,8 @@
  *   do than others.
  */
 import type { Clock } from '@cluster/core';
-import type { BalancerComponent, LogComponent, LogStatus, PickRequest, Route } from '../components.ts';
+import type { BalancerComponent, PickRequest, Route } from './ports.ts';
+import type { LogComponent, LogStatus } from '../replication/ports.ts';
 import type { ReplicaReport } from '../health/heartbeat-wire.ts';
 import { ReplicaPositions } from './replica-positions.ts';
 

@@ -14,10 +14,10 @@ import {
   type TimerHandle,
 } from '@cluster/core';
 import type { SqlParams, SqlValue } from '@cluster/transactions';
-import type { MessengerComponent } from '../components.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
 import { asClusterError, managerError } from '../errors.ts';
-import { MessageCodec } from '../messages/codec.ts';
-import { controlTypeIds } from '../messages/messages.ts';
+import { MessageCodec } from '../messaging/codec.ts';
+import { controlTypeIds } from '../messaging/messages.ts';
 
 /** Options of `rows()`. */
 export interface RowsOptions extends Pick<CallOptions, 'signal'> {

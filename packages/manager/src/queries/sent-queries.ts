@@ -5,8 +5,8 @@
 import { ClusterError } from '@cluster/core';
 import type { Database, SessionMark } from '@cluster/transactions';
 import type { Deadline } from '../deadline.ts';
-import type { SendMessageOptions } from '../messages/dispatcher.ts';
-import type { ClusterMessage, ClusterMessageInput } from '../messages/messages.ts';
+import type { SendMessageOptions } from '../messaging/dispatcher.ts';
+import type { ClusterMessage, ClusterMessageInput } from '../messaging/messages.ts';
 import type { OwnWrites } from './own-writes.ts';
 
 type QueryMessage = Extract<ClusterMessageInput, { kind: 'Query' }>;

@@ -1,6 +1,6 @@
 /** Spans for what callers do, passed on to the nodes that do it. The transport carries the name of the trace beside each message. */
-import type { MessengerComponent } from '../components.ts';
-import { controlTypeIds, messageTypeIds } from '../messages/messages.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { controlTypeIds, messageTypeIds } from '../messaging/messages.ts';
 
 /** What a span says besides its name. */
 export type SpanAttributes = Readonly<Record<string, string | number | boolean>>;

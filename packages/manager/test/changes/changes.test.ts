@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { type ChangeOptions, followChanges } from '../../src/changes/change-feed.ts';
 import { ChangeSource, patienceMs } from '../../src/changes/change-source.ts';
 import { decodeChange, encodeChange } from '../../src/changes/wire.ts';
-import type { LogComponent } from '../../src/components.ts';
-import { type ClusterMessage, replicationLogSchema } from '../../src/messages/messages.ts';
+import type { LogComponent } from '../../src/replication/ports.ts';
+import { type ClusterMessage, replicationLogSchema } from '../../src/messaging/messages.ts';
 import { FakeLog } from '../fakes.ts';
 
 const change = (index: number): AppliedEntry => ({

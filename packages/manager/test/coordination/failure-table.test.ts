@@ -9,7 +9,7 @@ import { decode, encode, rejection } from '@cluster/sim/testing';
 import { Bank } from '@cluster/transactions/testing';
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { PortableManager } from '../../src/manager.ts';
-import { messageTypeIds } from '../../src/messages/messages.ts';
+import { messageTypeIds } from '../../src/messaging/messages.ts';
 import { inMemory, ManagerCluster } from '../manager-cluster.ts';
 
 let cluster: ManagerCluster;

@@ -1,6 +1,6 @@
 import { silentLogger } from '@cluster/core';
 import { expect, test } from 'vitest';
-import { RecordsGroup } from '../../src/adapters/records-group.ts';
+import { RecordsGroup } from '../../src/coordination/control-store-group.ts';
 import { FakeLog } from '../fakes.ts';
 import { ManagerCluster } from '../manager-cluster.ts';
 

@@ -7,7 +7,7 @@ import { RaftReplica } from '@cluster/raft/internal';
 import { type NodePorts, World } from '@cluster/sim';
 import { failure } from '@cluster/sim/testing';
 import { describe } from 'vitest';
-import { recordsMachine } from '../../src/adapters/records-machine.ts';
+import { recordsMachine } from '../../src/coordination/control-store-state-machine.ts';
 
 const members = ['n1', 'n2', 'n3'];
 const timings = leaseTimings();

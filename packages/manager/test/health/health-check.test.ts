@@ -1,7 +1,7 @@
 import { failure } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { assessHealth, type HealthInput, type HealthReport } from '../../src/health/health-check.ts';
-import { toNodeInfo } from '../../src/members/node-info.ts';
+import { toNodeInfo } from '../../src/membership/node-info.ts';
 import { FakeLog, member } from '../fakes.ts';
 
 const status = new FakeLog().state;

@@ -5,7 +5,7 @@ import { VirtualClock } from '@cluster/sim';
 import { failure, settle } from '@cluster/sim/testing';
 import { RemoteHandlerError } from '@cluster/transport';
 import { describe, expect, it } from 'vitest';
-import { MeasuredPaths } from '../../src/adapters/paths.ts';
+import { MeasuredPaths } from '../../src/health/paths.ts';
 import { FakeMessenger } from '../fakes.ts';
 
 interface Node {

@@ -3,8 +3,8 @@ import type { Outcome } from '@cluster/core';
 import type { ProbeAnswer } from '@cluster/health';
 import { failure, ManualClock, settle } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
-import { pathProber } from '../../src/adapters/paths.ts';
-import { Relays } from '../../src/adapters/relays.ts';
+import { pathProber } from '../../src/health/paths.ts';
+import { Relays } from '../../src/health/relays.ts';
 import { pathMatrix } from '../../src/health/path-matrix.ts';
 import {
   decodeMatrix,

@@ -1,10 +1,10 @@
 import type { Done } from '@cluster/core';
 import { encode, ManualClock } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
-import type { Committed } from '../../src/components.ts';
-import { LogWrites } from '../../src/compose/log-writes.ts';
-import type { RunningNode } from '../../src/compose/running-node.ts';
-import { CallsUnderWay } from '../../src/messages/calls-under-way.ts';
+import type { Committed } from '../../src/replication/ports.ts';
+import { LogWrites } from '../../src/queries/log-writes.ts';
+import type { RunningNode } from '../../src/running-node.ts';
+import { CallsUnderWay } from '../../src/messaging/in-flight-calls.ts';
 import { OwnWrites } from '../../src/queries/own-writes.ts';
 import { FakeLog } from '../fakes.ts';
 

@@ -2,21 +2,21 @@ import { ClusterError, failureOf, MetricsRegistry } from '@cluster/core';
 import { failure, ManualClock, rejection } from '@cluster/sim/testing';
 import type { SqlValue } from '@cluster/transactions';
 import { describe, expect, it } from 'vitest';
-import type { PeerContext } from '../../src/components.ts';
-import { RetryBudget } from '../../src/core/retry-budget.ts';
+import type { PeerContext } from '../../src/messaging/ports.ts';
+import { RetryBudget } from '../../src/queries/retry-budget.ts';
 import { Deadline } from '../../src/deadline.ts';
 import { askAnother } from '../../src/errors.ts';
 import { LoadMeter } from '../../src/health/load.ts';
 import { ManagerMetrics } from '../../src/health/metrics.ts';
-import { MessageCodec } from '../../src/messages/codec.ts';
+import { MessageCodec } from '../../src/messaging/codec.ts';
 import {
   type ClusterMessageInput,
   type MessageOf,
   queryResultSchema,
   querySchema,
-} from '../../src/messages/messages.ts';
+} from '../../src/messaging/messages.ts';
 import { OwnWrites } from '../../src/queries/own-writes.ts';
-import { Proposer } from '../../src/queries/proposer.ts';
+import { Proposer } from '../../src/replication/proposer.ts';
 import { QueryService } from '../../src/queries/query-service.ts';
 import { RemoteQueries } from '../../src/queries/remote.ts';
 import { FakeBalancer, FakeDatabase, FakeLog } from '../fakes.ts';

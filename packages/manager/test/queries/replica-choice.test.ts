@@ -1,6 +1,6 @@
 import { ManualClock } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
-import type { PickRequest } from '../../src/components.ts';
+import type { PickRequest } from '../../src/queries/ports.ts';
 import { ReplicaChoice, type ReplicaChoiceOptions } from '../../src/queries/replica-choice.ts';
 import { FakeBalancer, FakeLog } from '../fakes.ts';
 

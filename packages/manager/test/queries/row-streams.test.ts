@@ -3,7 +3,7 @@ import { ManualClock, settle } from '@cluster/sim/testing';
 import type { SqlValue } from '@cluster/transactions';
 import { beforeEach, expect, it } from 'vitest';
 import { managerError } from '../../src/errors.ts';
-import { MessageCodec } from '../../src/messages/codec.ts';
+import { MessageCodec } from '../../src/messaging/codec.ts';
 import { rowsOfNodes, RowStreams } from '../../src/queries/row-streams.ts';
 
 const clock = new ManualClock();

@@ -1,10 +1,10 @@
 import { failure, ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { Deadline } from '../../src/deadline.ts';
-import { type ClusterMessageInput, queryResultSchema } from '../../src/messages/messages.ts';
+import { type ClusterMessageInput, queryResultSchema } from '../../src/messaging/messages.ts';
 import { OwnWrites } from '../../src/queries/own-writes.ts';
 import { SentQueries } from '../../src/queries/sent-queries.ts';
-import { Writer } from '../../src/queries/writer.ts';
+import { Writer } from '../../src/replication/writer.ts';
 import { FakeDatabase } from '../fakes.ts';
 
 function setUp(answer: () => Partial<ClusterMessageInput> = () => ({})) {

@@ -3,9 +3,9 @@ import { encode, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import type { SessionMark } from '@cluster/transactions';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { Shard } from '../../src/compose/shard.ts';
+import { Shard } from '../../src/replication/shard.ts';
 import { Deadline } from '../../src/deadline.ts';
-import { Proposer } from '../../src/queries/proposer.ts';
+import { Proposer } from '../../src/replication/proposer.ts';
 import { FakeLog } from '../fakes.ts';
 
 /** A database whose log is applied at once, and remembers the result of every mark as the real one does. */

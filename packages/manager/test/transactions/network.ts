@@ -4,11 +4,11 @@ import { FakeLease } from '@cluster/leases/testing';
 import { ManualClock, settle } from '@cluster/sim/testing';
 import { type Participant, Transactions } from '@cluster/transactions';
 import { era } from '@cluster/transactions/testing';
-import type { ByteHandler } from '../../src/components.ts';
-import { NodeTransactions } from '../../src/compose/node-transactions.ts';
+import type { ByteHandler } from '../../src/messaging/ports.ts';
+import { NodeTransactions } from '../../src/transactions/node-transactions.ts';
 import { managerError } from '../../src/errors.ts';
-import { MessageCodec } from '../../src/messages/codec.ts';
-import { Dispatcher } from '../../src/messages/dispatcher.ts';
+import { MessageCodec } from '../../src/messaging/codec.ts';
+import { Dispatcher } from '../../src/messaging/dispatcher.ts';
 import { FakeMessenger } from '../fakes.ts';
 
 export interface NetworkNode {

@@ -1,0 +1,113 @@
+/** The sections of the configuration that belong to the underlying packages. These check them before anything is opened. */
+import { parseBalancerConfig } from '@cluster/balancer';
+import { ClusterError, type Logger, parseConfig } from '@cluster/core';
+import { parseHealthConfig } from '@cluster/health';
+import { raftConfigSchema, walConfigSchema } from '@cluster/raft';
+import { parseSwimConfig } from '@cluster/swim';
+import { transportConfigSchema } from '@cluster/transport';
+import type { ManagerConfig } from './config.ts';
+import { quorumSettings } from './quorum/open-quorum.ts';
+
+type Section = 'raft' | 'swim' | 'messaging' | 'balancer' | 'health' | 'quorum';
+type Settings = Readonly<Record<string, unknown>>;
+
+/** Settings that the manager sets itself, and the option that determines them; null: there is none. */
+const ownedByManager: Readonly<Record<Section, Readonly<Record<string, string | null>>>> = {
+  raft: { nodeId: 'nodeId', groupId: null, voters: 'voters', dataDir: 'dataDir' },
+  swim: { name: 'nodeId', bind: 'bind', tags: 'metadata', gossipKeys: 'gossipKeys' },
+  messaging: {
+    nodeId: 'nodeId',
+    clusterName: 'clusterName',
+    bind: 'transport.bind',
+    tls: 'tls',
+    codecHashes: null,
+    relay: 'relay',
+  },
+  balancer: {},
+  health: {},
+  quorum: { name: 'nodeId', strategy: null },
+};
+
+/**
+ * Refuses settings that a package does not know or accept. Settings that the manager sets itself never had an effect there: they are
+ * removed, and the log says which option to use.
+ * @throws ClusterError of the section's package: `RAFT_CONFIG_INVALID`, `SWIM_CONFIG_INVALID`, `SWIM_QUORUM_CONFIG_INVALID`,
+ * `TRANSPORT_CONFIG_INVALID`, `BALANCER_CONFIG_INVALID`, `HEALTH_CONFIG_INVALID`.
+ */
+export function checkSections(config: ManagerConfig, logger: Logger): ManagerConfig {
+  const own = (section: Section): Settings => withoutOwned(section, config[section] ?? {}, logger);
+  const sections = {
+    raft: own('raft'),
+    swim: own('swim'),
+    messaging: own('messaging'),
+    balancer: own('balancer'),
+    health: own('health'),
+  };
+  const { clusterName, nodeId = 'node', bind, advertise } = config;
+  const { wal, ...raft } = sections.raft;
+  checkGiven(sections, 'raft', () => {
+    parseConfig(raftConfigSchema, { ...raft, nodeId, voters: [nodeId] }, 'RAFT_CONFIG_INVALID');
+    if (wal !== undefined) parseConfig(walConfigSchema, wal, 'RAFT_CONFIG_INVALID');
+  });
+  const host = bind.host === 'localhost' ? '127.0.0.1' : bind.host;
+  // The membership also judges the addresses. It takes any address of a machine, but no other name than `localhost`.
+  const isUsual = isEmpty(sections.swim) && advertise === undefined && /^[\d.]+$|:/.test(host);
+  const checkSwim = (): unknown =>
+    parseSwimConfig({
+      ...sections.swim,
+      name: nodeId,
+      bind: { ...bind, host },
+      ...(advertise === undefined ? {} : { advertise }),
+    });
+  if (!isUsual) check('swim', checkSwim);
+  checkGiven(sections, 'messaging', () =>
+    parseConfig(
+      transportConfigSchema,
+      { ...sections.messaging, nodeId, clusterName, bind: null },
+      'TRANSPORT_CONFIG_INVALID',
+    ),
+  );
+  checkGiven(sections, 'balancer', () => parseBalancerConfig(sections.balancer));
+  checkGiven(sections, 'health', () => parseHealthConfig(sections.health));
+  if (config.quorum === undefined)
+    return { ...config, ...sections, raft: logSettings(config, sections.raft) };
+  const quorum = own('quorum');
+  check('quorum', () => quorumSettings(nodeId, quorum));
+  return { ...config, ...sections, raft: logSettings(config, sections.raft), quorum };
+}
+
+/** Removes the settings of the write-ahead log where there is no data folder, and so no such log. */
+function logSettings({ dataDir }: ManagerConfig, { wal, ...raft }: Settings): Settings {
+  return dataDir === undefined || wal === undefined ? raft : { ...raft, wal };
+}
+
+function withoutOwned(section: Section, settings: Settings, logger: Logger): Settings {
+  const owned = ownedByManager[section];
+  for (const name of Object.keys(settings).filter((one) => Object.hasOwn(owned, one))) {
+    const option = owned[name];
+    const instead = option ? `use \`${option}\`` : 'the manager makes it itself';
+    logger.log('warn', `the setting ${section}.${name} has no effect: ${instead}`);
+  }
+  return Object.fromEntries(Object.entries(settings).filter(([name]) => !Object.hasOwn(owned, name)));
+}
+
+const isEmpty = (settings: Settings): boolean => Object.keys(settings).length === 0;
+
+/** Checks a section that has settings. Its package takes its own defaults, and parsing them takes a thirtieth of the start of a node. */
+function checkGiven<S extends Section>(
+  sections: Readonly<Record<S, Settings>>,
+  section: S,
+  parse: () => unknown,
+): void {
+  if (!isEmpty(sections[section])) check(section, parse);
+}
+
+function check(section: Section, parse: () => unknown): void {
+  try {
+    parse();
+  } catch (error) {
+    if (!ClusterError.is(error)) throw error;
+    const { code, fault, advice, message } = error;
+    throw new ClusterError({ code, fault, advice, message: `In \`${section}\`: ${message}`, cause: error });
+  }
+}

@@ -1,0 +1,149 @@
+/**
+ * The Raft group of the records, at this node. It opens when it is first needed, here or at another member, so a cluster without
+ * coordination has no second log. It begins with the configured voters. From then on its members follow those of the data log.
+ */
+import { type Clock, type ClusterError, describeError, type Logger } from '@cluster/core';
+import { type LeaseTimings, LogStore, RecordsReplica } from '@cluster/leases';
+import type { Raft, RaftChannel } from '@cluster/raft';
+import type { StateMachine } from '@cluster/transactions';
+import type { LogComponent, LogStatus } from '../replication/ports.ts';
+import { followMembers } from '../replication/follow-members.ts';
+import { logComponent } from '../replication/raft-adapter.ts';
+import { recordsMachine } from './control-store-state-machine.ts';
+
+export interface RecordsGroupOptions {
+  readonly clock: Clock;
+  readonly data: LogComponent;
+  readonly channel: RaftChannel;
+  readonly timings: LeaseTimings;
+  readonly open: (ports: {
+    readonly channel: RaftChannel;
+    readonly stateMachine: StateMachine;
+  }) => Promise<Raft>;
+  readonly logger: Logger;
+  /** Called when the group has another leader, or none. */
+  readonly onLeaderChanged: () => void;
+}
+
+const groupId = 2;
+
+/** Settings of the log. A command may be eight times as large as a commit, because some characters take six in JSON. */
+export const recordsSettings = {
+  groupId,
+  snapshotEntries: 5000,
+  logTailEntries: 1000,
+  commandBytesMax: 4 * 1024 * 1024,
+  // Nobody asks who leads it to do something else by that.
+  rests: true,
+};
+
+/** Pause before the group is opened again after a failure. */
+const pauseMs = 5000;
+
+interface Opened {
+  readonly store: LogStore;
+  readonly log: LogComponent;
+  readonly following: { cancel(): void };
+}
+
+export class RecordsGroup {
+  readonly #options: RecordsGroupOptions;
+  #opening: Promise<Opened | null> | null = null;
+  #opened: Opened | null = null;
+  #closed = false;
+  #isBroken = false;
+
+  constructor(options: RecordsGroupOptions) {
+    this.#options = options;
+    const { channel, data } = options;
+    // Another member needs the group. Its message is lost, and it will send it again.
+    channel.onMessage(() => this.#open());
+    // The group must be open before the members with which it begins are gone.
+    data.onEvent((change) => {
+      if (change.type === 'MembersChanged' && change.index > 0) this.#open();
+    });
+    if (data.status().membersIndex > 0) this.#open();
+  }
+
+  /** This node's replica; null while it is being opened, and where this node is no member. */
+  store(): LogStore | null {
+    if (this.#opened === null) this.#open();
+    return this.current();
+  }
+
+  /** As {@link RecordsGroup.store}, but opens nothing. */
+  current(): LogStore | null {
+    const opened = this.#opened;
+    return opened === null || opened.log.status().standing === 'none' ? null : opened.store;
+  }
+
+  /** Null while it is being opened, and where this node is no member. */
+  get log(): LogComponent | null {
+    const log = this.#opened?.log;
+    return log === undefined || log.status().standing === 'none' ? null : log;
+  }
+
+  /** The members of the group, as far as this node knows. */
+  get members(): readonly string[] {
+    const { voters, learners } = (this.#opened?.log ?? this.#options.data).status();
+    return [...voters, ...learners];
+  }
+
+  /** The state of the log, which opens for it, also where this node is no member: null while it opens, undefined where it cannot. */
+  get status(): LogStatus | null | undefined {
+    if (this.#opened === null) this.#open();
+    return this.#opened?.log.status() ?? (this.#isBroken ? undefined : null);
+  }
+
+  async stop(): Promise<void> {
+    if (this.#closed) return;
+    this.#closed = true;
+    const opened = await this.#opening;
+    opened?.following.cancel();
+    await opened?.log.stop();
+  }
+
+  #open(): void {
+    if (this.#opening !== null || this.#closed) return;
+    this.#opening = this.#start().catch((error: unknown) => {
+      this.#isBroken = true;
+      this.#options.logger.log('error', `the log of the records did not open: ${describeError(error)}`);
+      this.#options.clock.setTimer(pauseMs, () => (this.#opening = null));
+      return null;
+    });
+  }
+
+  /** The log of the data may still work, so this node goes on, and asks the other members for the records. */
+  #failed(error: ClusterError): void {
+    this.#options.logger.log('error', error.line);
+    this.#opened?.following.cancel();
+    this.#opened = null;
+    this.#isBroken = true;
+  }
+
+  async #start(): Promise<Opened> {
+    const { channel, clock, data, open, logger, timings } = this.#options;
+    const replica = new RecordsReplica();
+    const raft = await open({ channel, stateMachine: recordsMachine(replica) });
+    const log = logComponent(raft, (error) => logger.log('error', describeError(error)));
+    log.onEvent((change) => {
+      if (change.type === 'Failed') this.#failed(change.error);
+      if (change.type === 'LeaderChanged') this.#options.onLeaderChanged();
+    });
+    const store = new LogStore(
+      {
+        propose: (command, timeoutMs, done) =>
+          void raft.replica.propose(command, { timeoutMs }, (outcome) =>
+            done(outcome.ok ? { ok: true, value: outcome.value.result } : outcome),
+          ),
+        barrier: (timeoutMs, done) => void raft.replica.read(done, { timeoutMs }),
+        leader: () => raft.replica.status().leaderId,
+      },
+      replica,
+      timings,
+    );
+    this.#isBroken = false;
+    this.#opened = { store, log, following: followMembers(data, log, clock) };
+    return this.#opened;
+  }
+}

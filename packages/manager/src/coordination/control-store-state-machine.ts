@@ -1,0 +1,31 @@
+/** The records as the state machine of a log. Volatile: each start reads them from the latest snapshot and the log behind it. */
+import { runTask, type Task } from '@cluster/core';
+import type { RecordsReplica } from '@cluster/leases';
+import type { ByteSource, StateMachine } from '@cluster/transactions';
+import { managerError } from '../errors.ts';
+import { piecesOf, readImage } from '../replication/snapshot-chunks.ts';
+
+export function recordsMachine(replica: RecordsReplica): StateMachine {
+  return {
+    restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
+    apply: ({ entries }, done) => {
+      const answers = entries.map(({ index, command }) => replica.apply(index, command));
+      done({ ok: true, value: answers });
+      replica.applied();
+    },
+    images: {
+      take: (done) => done({ ok: true, value: piecesOf(replica.image()) }),
+      install: (_meta, image, done) =>
+        runTask(install(replica, image), (outcome) => {
+          image.close();
+          done(outcome);
+        }),
+    },
+  };
+}
+
+function* install(replica: RecordsReplica, image: ByteSource): Task<void> {
+  // The checksum of the image was right, so another version wrote it, or this version has a bug.
+  if (!replica.install(yield* readImage(image)))
+    throw managerError('MANAGER_INTERNAL', 'The image of the records cannot be read.');
+}

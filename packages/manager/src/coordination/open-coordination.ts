@@ -1,0 +1,128 @@
+/** Composes the coordination of a node: its records, in a log of the cluster or in etcd, and the messages between nodes about them. */
+import { type Clock, complete, type Logger, type Tracer, type WallClock } from '@cluster/core';
+import {
+  type Ask,
+  Candidacy,
+  Coordination,
+  coordinationSettings,
+  type EtcdConfig,
+  type EtcdStore,
+  type LeaseTimings,
+  leaseTimings,
+  type LogStore,
+  MemberStore,
+} from '@cluster/leases';
+import type { CoordinationComponent } from './ports.ts';
+import type { LogComponent } from '../replication/ports.ts';
+import type { MembershipComponent } from '../membership/ports.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import type { ManagerConfig } from '../config.ts';
+import { agreedMembers } from '../replication/committed-members.ts';
+import { controlTypeIds } from '../messaging/messages.ts';
+import type { RecordsGroup } from './control-store-group.ts';
+
+export interface OpenCoordinationInput {
+  readonly nodeId: string;
+  readonly config: ManagerConfig;
+  readonly logger: Logger;
+  readonly tracer: Tracer | undefined;
+  readonly clock: Clock;
+  readonly wallClock: WallClock;
+  /** Letters and digits, a new one at each call. */
+  readonly randomId: () => string;
+  /** The log of the records, which opens when it is needed; null where this node has no log. */
+  readonly recordsGroup: (timings: LeaseTimings, onLeaderChanged: () => void) => RecordsGroup | null;
+  /** Opens the records where they are in etcd instead. */
+  readonly openEtcd: (etcd: EtcdConfig, timings: LeaseTimings) => Promise<EtcdStore>;
+  readonly data: LogComponent | null;
+  readonly messenger: MessengerComponent;
+  readonly membership: MembershipComponent;
+  readonly onError: (error: unknown) => void;
+}
+
+export async function openCoordination(input: OpenCoordinationInput): Promise<CoordinationComponent | null> {
+  const { config, nodeId, clock, wallClock, logger, tracer, data, messenger, membership, onError } = input;
+  const settings = coordinationSettings(config.coordination);
+  if (settings === null) return null;
+  const { etcd, lifeTtlMs } = settings;
+  const timings = leaseTimings(lifeTtlMs);
+  const stateOf = (node: string): string | undefined =>
+    membership.members().find(({ id }) => id === node)?.state;
+  const alive = (): string[] =>
+    membership
+      .members()
+      .filter(({ id, state }) => id !== nodeId && state === 'Alive')
+      .map(({ id }) => id);
+  const ask: Ask = (to, question, timeoutMs, done) => {
+    const options = { timeoutMs, priority: 'High', failFast: true } as const;
+    void complete(() => messenger.request(to, controlTypeIds.coordination, question, options), done);
+  };
+  const newGroup = (): RecordsGroup | null =>
+    etcd === undefined ? input.recordsGroup(timings, () => coordination.leaderChanged()) : null;
+  let group = newGroup();
+  const members = (): string[] => {
+    const known = [...(group?.members ?? []), ...(config.voters ?? []), ...alive()];
+    return [...new Set(known)].filter((id) => id !== nodeId);
+  };
+  const replica = (): LogStore | null => group?.store() ?? null;
+  const etcdStore = etcd === undefined ? null : await input.openEtcd(etcd, timings);
+  const coordination: Coordination = new Coordination({
+    nodeId,
+    clock,
+    wallClock,
+    tracer,
+    logger,
+    timings,
+    randomId: input.randomId,
+    ask,
+    members,
+    replica,
+    others: alive,
+    dataMembers: () => data && agreedMembers(data),
+    mayServe: () => (etcd === undefined ? group?.current()?.leader() === nodeId : candidacy.mayServe()),
+    onControllerUnable: () => candidacy.controllerIsUnable(),
+    controlStore: etcdStore ?? new MemberStore({ nodeId, clock, timings, ask, members, local: replica }),
+    onBug: onError,
+  });
+  const candidacy = new Candidacy({
+    nodeId,
+    clock,
+    timings,
+    records: coordination.records,
+    isAlive: (node) => ['Alive', 'Suspect'].includes(stateOf(node) ?? ''),
+  });
+  messenger.handle(
+    controlTypeIds.coordination,
+    ['node'],
+    (bytes) =>
+      new Promise((resolve, reject) => {
+        coordination.answer(bytes, (outcome) =>
+          outcome.ok ? resolve(outcome.value) : reject(outcome.error),
+        );
+      }),
+  );
+  messenger.onPeer(({ up, peer }) => {
+    if (up) coordination.met(peer);
+  });
+  const closeGroup = async (): Promise<void> => {
+    const left = group;
+    group = null;
+    await left?.stop();
+  };
+  return {
+    coordination,
+    problem: () => etcdStore?.problem ?? null,
+    log: () => group?.log ?? null,
+    logStatus: () => group?.status,
+    leaveGroup: async () => {
+      if (group === null) return;
+      await closeGroup();
+      coordination.controlStore.forget();
+    },
+    enterGroup: () => void (group ??= newGroup()),
+    stop: async () => {
+      coordination.stop();
+      await closeGroup();
+    },
+  };
+}

@@ -1,0 +1,52 @@
+/** The metrics of a node, from all its parts. */
+import type { Components } from '../components.ts';
+import type { AllMetrics, ManagerMetrics, MetricValues } from './metrics.ts';
+
+/** @param components undefined while nothing is open. */
+export function allMetrics(
+  metrics: ManagerMetrics,
+  components: Components | undefined,
+  isLeader: boolean,
+  transactions: MetricValues | undefined,
+): AllMetrics {
+  const coordination = components?.coordination?.coordination;
+  const log = components?.log?.status();
+  return {
+    topology: components?.membership.metrics() ?? {},
+    communication: {
+      ...components?.messenger.metrics(),
+      ...metrics.values(['messages_refused', 'session_opens_refused']),
+    },
+    loadBalancer: {
+      ...components?.balancer.metrics(),
+      ...metrics.values([
+        'queries_served',
+        'queries_failed',
+        'queries_retried',
+        'reads_behind',
+        'reads_waited',
+        'retries_refused',
+        'writes_proposed',
+      ]),
+      queries_routed: metrics.value('routes_given'),
+      average_latency_ms: metrics.averageLatencyMs,
+    },
+    failover: {
+      ...metrics.values([
+        'failover_events',
+        'leader_elections',
+        'role_changes',
+        'log_failures',
+        'transaction_recoveries',
+      ]),
+      ...transactions,
+      term: log?.term ?? 0,
+      is_leader: Number(isLeader),
+      life_held: Number(coordination?.lease.isHeld() === true),
+      is_steward: Number(coordination?.controller.isServing === true),
+      commit_index: log?.commitIndex ?? 0,
+      applied_index: log?.appliedIndex ?? 0,
+    },
+    health: components?.paths.metrics() ?? {},
+  };
+}

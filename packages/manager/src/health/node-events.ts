@@ -1,0 +1,156 @@
+/** Tells what happens at a node: to programs as events, to operators as metrics and lines of the log. */
+import { type ClusterError, EventHub } from '@cluster/core';
+import { type FailoverNews, watchFailovers } from '@cluster/leases';
+import type { Components } from '../components.ts';
+import type { LogChange, LogComponent } from '../replication/ports.ts';
+import type { MembershipChange } from '../membership/ports.ts';
+import { managerError } from '../errors.ts';
+import type { ManagerMetrics } from './metrics.ts';
+import type { Leadership } from '../replication/leadership.ts';
+import { toNodeInfo } from '../membership/node-info.ts';
+import type { ClusterEvent } from '../types.ts';
+import type { Environment } from '../environment.ts';
+
+/** An event without its time. */
+type News = ClusterEvent extends infer Event
+  ? Event extends ClusterEvent
+    ? Omit<Event, 'at'>
+    : never
+  : never;
+
+export class NodeEvents {
+  readonly hub: EventHub<ClusterEvent>;
+  readonly #environment: Environment;
+  readonly #metrics: ManagerMetrics;
+  readonly #leadership: Leadership;
+  #hasResigned = false;
+
+  constructor(environment: Environment, metrics: ManagerMetrics, leadership: Leadership) {
+    this.#environment = environment;
+    this.#metrics = metrics;
+    this.#leadership = leadership;
+    this.hub = new EventHub({
+      capacity: environment.config.eventQueue,
+      logger: environment.logger,
+      onOverflow: (dropped) => this.#now({ type: 'Overflow', dropped }),
+    });
+  }
+
+  publish(news: News): void {
+    this.hub.publish(this.#now(news));
+  }
+
+  /** Publishes what these parts tell. @returns a function that removes the listeners from the databases, which may outlast the node. */
+  watch({ balancer, coordination, membership, quorum }: Components): () => void {
+    membership.metadata.onChange((change) => this.publish({ type: 'MetadataChanged', ...change }));
+    balancer.onEvent?.((change) => this.publish(change));
+    quorum?.onEvent((change) => this.publish(change));
+    if (coordination) watchFailovers(coordination.coordination.records, (news) => this.#failover(news));
+    const { shards = [] } = this.#environment;
+    const watches = shards.map(({ database }) =>
+      database.onProblem?.((problem) => this.#copyDiffers(problem)),
+    );
+    return () => {
+      for (const stop of watches.splice(0)) stop?.();
+    };
+  }
+
+  memberChanged({ type, member }: MembershipChange): void {
+    if (type === 'Overflow') this.publish({ type, dropped: 1 });
+    else if (member !== null)
+      this.publish({ type, node: toNodeInfo(member, member.state, this.#environment.wallClock.nowMs()) });
+  }
+
+  /** @param isFailover whether a change of the leader counts as a failover. */
+  logChanged(change: LogChange, isFailover: boolean): void {
+    const { logger } = this.#environment;
+    switch (change.type) {
+      case 'LeaderChanged':
+      case 'RoleChanged':
+        if (this.#hasResigned) return;
+        if (change.type === 'RoleChanged') this.#metrics.add('role_changes');
+        else {
+          if (isFailover) this.#metrics.add('failover_events');
+          if (change.leaderId !== null) this.#metrics.add('leader_elections');
+        }
+        return this.#leadershipChanged(change);
+      case 'Failed':
+        this.#metrics.add('log_failures');
+        logger.log('error', change.error.line);
+        return this.#leadershipChanged({ type: 'LogFailed', error: change.error });
+      case 'MembersChanged': {
+        const { voters, learners, index: epoch } = change;
+        return this.publish({ type: 'RosterChanged', voters, learners, epoch });
+      }
+      case 'StorageReplaced':
+      case 'StorageTakenIn':
+      case 'StrangerHeard':
+        return this.publish(change);
+      case 'LeftOut':
+        return logger.log('warn', 'this node is no member of the replicated log any more');
+      case 'SnapshotTaken':
+      case 'SnapshotInstalled':
+      case 'SnapshotFailed':
+        // Internal work of the replica, which appears in its log messages and metrics.
+        return;
+      case 'Overflow':
+        this.publish({ type: 'Overflow', dropped: 1 });
+    }
+  }
+
+  /** Publishes that this node neither leads nor knows a leader, because it is about to have no log. */
+  noLeader(log: LogComponent | null): void {
+    if (log === null) return;
+    const { role, leaderId, term } = log.status();
+    if (role !== 'follower') this.#leadershipChanged({ type: 'RoleChanged', role: 'follower', term });
+    if (leaderId !== null) this.#leadershipChanged({ type: 'LeaderChanged', leaderId: null, term });
+  }
+
+  /**
+   * Programs that act by the leadership learn at once that this node has none, although its log may lead until it is closed. After that, no
+   * change of leader or role is published.
+   */
+  resign(log: LogComponent | null): void {
+    if (this.#hasResigned) return;
+    this.#hasResigned = true;
+    this.noLeader(log);
+    this.#leadership.close();
+  }
+
+  /** @returns the error with which the node fails. */
+  nameLost(cause: ClusterError): ClusterError {
+    const { logger, nodeId } = this.#environment;
+    const message = `Another process with the name and the certificate of ${nodeId} has started since.`;
+    const error = managerError('MANAGER_NAME_LOST', message, { cause });
+    logger.log('error', error.line);
+    this.publish({ type: 'NameLost', error });
+    return error;
+  }
+
+  transactionSettled(transactionId: string, participant: string, outcome: 'committed' | 'aborted'): void {
+    this.#metrics.add('transaction_recoveries');
+    this.publish({ type: 'TransactionSettled', transactionId, participant, outcome });
+  }
+
+  #failover(news: FailoverNews): void {
+    if (news.type === 'FailoverCompleted' && !news.planned) this.#metrics.add('failover_events');
+    this.publish(news);
+  }
+
+  #copyDiffers(problem: string): void {
+    const error = managerError('MANAGER_COPY_DIFFERS', `${problem}.`);
+    this.#environment.logger.log('error', error.line);
+    this.#metrics.add('copies_differ');
+    this.publish({ type: 'CopyDiffers', error });
+  }
+
+  #leadershipChanged(news: Extract<News, { type: 'LeaderChanged' | 'RoleChanged' | 'LogFailed' }>): void {
+    const event = this.#now(news);
+    this.#leadership.publish(event);
+    this.hub.publish(event);
+  }
+
+  #now<N extends News>(news: N): Extract<ClusterEvent, { readonly type: N['type'] }> {
+    return { ...news, at: this.#environment.wallClock.nowMs() } as never;
+  }
+}

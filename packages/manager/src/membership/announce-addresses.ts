@@ -1,0 +1,52 @@
+/** Connects both ends of the address announcements to the transport. */
+import type { Clock } from '@cluster/core';
+import type { Transport } from '@cluster/transport';
+import type { MembershipComponent } from './ports.ts';
+import { AddressAnnouncer, AddressFollower } from './node-addresses.ts';
+import { tagNames } from './node-info.ts';
+import { controlTypeIds } from '../messaging/messages.ts';
+import type { MemberDirectory } from './directory.ts';
+
+/** At a node. */
+export function announceAddresses(
+  transport: Pick<Transport, 'handle' | 'onEvent' | 'post'>,
+  membership: Pick<MembershipComponent, 'members' | 'onEvent'>,
+  clock: Clock,
+): void {
+  const addresses = (): ReadonlyMap<string, string> =>
+    new Map(
+      membership
+        .members()
+        .filter(({ state, tags }) => state === 'Alive' && tags[tagNames.transport] !== undefined)
+        .map(({ id, tags }) => [id, tags[tagNames.transport] ?? '']),
+    );
+  const announcer = new AddressAnnouncer({
+    clock,
+    addresses,
+    post: (client, typeId, bytes) => void transport.post(client, typeId, bytes),
+  });
+  transport.handle(controlTypeIds.nodeAddresses, (_bytes, { from }) => announcer.answer(from), {
+    roles: ['client'],
+  });
+  transport.onEvent(({ type, peer }) => {
+    if (type === 'down') announcer.disconnected(peer);
+  });
+  membership.onEvent(() => announcer.membersChanged());
+}
+
+/** At a client. @returns a function that ends it. */
+export function followAddresses(transport: Transport, directory: MemberDirectory, clock: Clock): () => void {
+  const follower = new AddressFollower({
+    clock,
+    ask: (nodeId) => transport.request(nodeId, controlTypeIds.nodeAddresses, new Uint8Array(0)),
+    connect: (nodeId) => transport.ping(nodeId),
+    nodes: () => directory.nodes,
+    learn: (addresses) => directory.learnAddresses(addresses),
+  });
+  transport.handle(controlTypeIds.nodeAddresses, (bytes) => follower.received(bytes), { roles: ['node'] });
+  transport.onEvent(({ type, peer }) => {
+    if (type === 'up') follower.connected(peer);
+    else follower.disconnected(peer);
+  });
+  return () => follower.stop();
+}

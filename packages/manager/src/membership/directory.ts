@@ -1,0 +1,109 @@
+/**
+ * Finds the addresses of nodes: those from gossip, else those of the configuration.
+ *
+ * An address from gossip may be wrong or forged. That only costs a failed dial, because the transport accepts a peer only by its
+ * certificate.
+ */
+import type { Address } from '@cluster/core';
+import type { Place, Relay } from '@cluster/transport';
+import type { MembershipChange, MemberView } from './ports.ts';
+import { splitAddress } from '../config.ts';
+import { tagNames } from './node-info.ts';
+
+export class MemberDirectory {
+  readonly #configured: Readonly<Record<string, Address>>;
+  readonly #prefersConfigured: boolean;
+  readonly #learned = new Map<string, Address>();
+  readonly #datacenters = new Map<string, string>();
+  /** Nodes that were unreachable at their preferred address, and are dialled at the other one. */
+  readonly #atOther = new Set<string>();
+  /** Provides relays to nodes; null: relays are off. */
+  relays: {
+    to(nodeId: string): Relay | undefined;
+    missed(nodeId: string, place: Place): void;
+  } | null = null;
+
+  /** @param prefersConfigured true for a client, from which the nodes may have other addresses than among themselves. */
+  constructor(configured: Readonly<Record<string, Address>>, prefersConfigured = false) {
+    this.#configured = configured;
+    this.#prefersConfigured = prefersConfigured;
+  }
+
+  /** All nodes with an address, those of the configuration first. */
+  get nodes(): readonly string[] {
+    return [...new Set([...Object.keys(this.#configured), ...this.#learned.keys()])];
+  }
+
+  /** `''`: not known. */
+  readonly datacenterOf = (nodeId: string): string => this.#datacenters.get(nodeId) ?? '';
+
+  lookup(nodeId: string): Place | undefined {
+    const address = this.#addressOf(nodeId);
+    const relay = address === undefined ? undefined : this.relays?.to(nodeId);
+    return address === undefined || relay === undefined ? address : { ...address, relay };
+  }
+
+  #addressOf(nodeId: string): Address | undefined {
+    const learned = this.#learned.get(nodeId);
+    const configured = Object.hasOwn(this.#configured, nodeId) ? this.#configured[nodeId] : undefined;
+    const takesConfigured = this.#prefersConfigured !== this.#atOther.has(nodeId);
+    return takesConfigured ? (configured ?? learned) : (learned ?? configured);
+  }
+
+  /** To be called when a node was not found at this place. The next dial goes to its other address, if it has one. */
+  missed(nodeId: string, place: Place): void {
+    this.relays?.missed(nodeId, place);
+    const { host, port } = place;
+    const tried = this.#addressOf(nodeId);
+    if (tried?.host !== host || tried.port !== port) return;
+    if (!Object.hasOwn(this.#configured, nodeId) || !this.#learned.has(nodeId)) return;
+    if (!this.#atOther.delete(nodeId)) this.#atOther.add(nodeId);
+  }
+
+  /** A dead member keeps its address: gossip may be wrong, and a voter must stay reachable. */
+  learn({ type, member }: MembershipChange): void {
+    if (member === null) return;
+    if (type === 'Reaped') this.#datacenters.delete(member.id);
+    if (type === 'Left' || type === 'Reaped') this.#learned.delete(member.id);
+    else this.#learnMember(member);
+  }
+
+  /** Takes the addresses of all members, after events were missed. */
+  learnAll(members: readonly MemberView[]): void {
+    for (const member of members) if (member.state !== 'Left') this.#learnMember(member);
+  }
+
+  /**
+   * Takes the list of all nodes from one of them. A node that is not in the list is forgotten, unless it is configured: then it may only be
+   * down.
+   */
+  learnAddresses(addresses: ReadonlyMap<string, Address>): void {
+    for (const nodeId of this.#learned.keys()) {
+      const isConfigured = Object.hasOwn(this.#configured, nodeId);
+      if (!isConfigured && !addresses.has(nodeId)) this.#learned.delete(nodeId);
+    }
+    for (const [nodeId, address] of addresses) this.#learned.set(nodeId, address);
+  }
+
+  #learnMember({ id, tags }: MemberView): void {
+    this.#datacenters.set(id, tags[tagNames.datacenter] ?? '');
+    const address = splitAddress(tags[tagNames.transport] ?? '');
+    if (address === null || address.port === 0) return;
+    const known = this.#learned.get(id);
+    // The node has moved, so the failure of its old address says nothing about the new one.
+    if (known?.host !== address.host || known.port !== address.port) this.#atOther.delete(id);
+    this.#learned.set(id, address);
+  }
+}
+
+/** Whether a node is in another datacenter than this one. */
+export type IsFar = (nodeId: string) => boolean;
+
+/** Undefined where this node names no datacenter: then none is far. */
+export const farFrom = (own: string, datacenterOf: (nodeId: string) => string): IsFar | undefined =>
+  own === ''
+    ? undefined
+    : (nodeId) => {
+        const other = datacenterOf(nodeId);
+        return other !== own && other !== '';
+      };

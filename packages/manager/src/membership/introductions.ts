@@ -1,0 +1,108 @@
+/**
+ * Tells the other nodes, over the transport, where this node gossips, when they know it at another address.
+ *
+ * Gossip alone does not prove who a member is: a member that appears at a new address has to wait until the one at the old address is known
+ * to be dead. The transport knows it by the certificate, and of two processes with the same name it admits the one that started last. So a
+ * node that is known elsewhere introduces itself to every other node, whose membership then takes the new address at once. A process that
+ * has lost its name to another one learns that in the same way: its introductions are refused.
+ */
+import { type ClusterError, decodeJson, encodeJson } from '@cluster/core';
+import * as z from 'zod';
+import type { MembershipComponent } from './ports.ts';
+import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
+import { asClusterError } from '../errors.ts';
+import { controlTypeIds } from '../messaging/messages.ts';
+
+const addressSchema = z.strictObject({
+  host: z.string().min(1).max(255),
+  port: z.number().int().min(1).max(65_535),
+});
+const accepted = { expected: 'address of a node', bytesMax: 1024 };
+/** After a failure, the next change of the members tries again. */
+const introductionTimeoutMs = 5000;
+const noBytes = new Uint8Array(0);
+/** Connections that end for these reasons do not mean that the peer is down, or that another process has taken the name of this node. */
+export const orderlyEnds: ReadonlySet<string> = new Set([
+  'TRANSPORT_CONNECTION_IDLE',
+  'TRANSPORT_CONNECTION_REPLACED',
+  'TRANSPORT_PEER_LEFT',
+  'TRANSPORT_CLOSED',
+]);
+
+export interface IntroductionsOptions {
+  readonly messenger: MessengerComponent;
+  readonly membership: Pick<MembershipComponent, 'address' | 'vouch' | 'onKnownElsewhere'>;
+  /** The other nodes that are alive. */
+  readonly others: () => readonly string[];
+  /** A peer has said that another process with this node's certificate has started since. */
+  readonly onNameLost: (refusal: ClusterError) => void;
+}
+
+export class Introductions {
+  readonly #options: IntroductionsOptions;
+  /** Introductions that are done or under way, by peer. */
+  readonly #introductions = new Map<string, Promise<void>>();
+  #isKnownElsewhere = false;
+
+  constructor(options: IntroductionsOptions) {
+    this.#options = options;
+    options.messenger.handle(controlTypeIds.introduction, ['node'], (bytes, context) =>
+      this.#receive(bytes, context),
+    );
+    options.membership.onKnownElsewhere?.(() => {
+      this.#isKnownElsewhere = true;
+      this.membersChanged();
+    });
+  }
+
+  /** New members may know the old address, too. */
+  membersChanged(): void {
+    if (!this.#isKnownElsewhere) return;
+    const others = new Set(this.#options.others());
+    for (const peer of this.#introductions.keys()) if (!others.has(peer)) this.#introductions.delete(peer);
+    for (const peer of others) this.#introduceTo(peer).catch(() => undefined);
+  }
+
+  /** Resolves when a node that knew the old address knows the new one, or when none could be reached; at once where no node knew an old one. */
+  async settled(): Promise<void> {
+    if (!this.#isKnownElsewhere) return;
+    await Promise.any(this.#options.others().map((peer) => this.#introduceTo(peer))).catch(() => undefined);
+  }
+
+  /** The peer may have accepted another process under the name of this node. The answer to an introduction says so. */
+  connectionLost(peer: string, reason: string): void {
+    if (!orderlyEnds.has(reason) && this.#options.others().includes(peer))
+      this.#introduce(peer).catch(() => undefined);
+  }
+
+  /** Resolves when the peer knows where this node is. */
+  #introduceTo(peer: string): Promise<void> {
+    let introduction = this.#introductions.get(peer);
+    if (introduction === undefined) {
+      introduction = this.#introduce(peer);
+      this.#introductions.set(peer, introduction);
+      introduction.catch(() => this.#introductions.delete(peer));
+    }
+    return introduction;
+  }
+
+  async #introduce(peer: string): Promise<void> {
+    const { messenger, membership, onNameLost } = this.#options;
+    const bytes = encodeJson(membership.address);
+    const call = { timeoutMs: introductionTimeoutMs };
+    try {
+      await messenger.request(peer, controlTypeIds.introduction, bytes, call);
+    } catch (error) {
+      const failure = asClusterError(error);
+      // A release without introductions. The peer has seen the certificate of this node all the same.
+      if (failure.code === 'TRANSPORT_REMOTE_ERROR') return;
+      if (failure.code === 'TRANSPORT_BOOT_ENDED') onNameLost(failure);
+      throw failure;
+    }
+  }
+
+  async #receive(bytes: Uint8Array, { from }: PeerContext): Promise<Uint8Array> {
+    this.#options.membership.vouch?.(from, decodeJson(addressSchema, bytes, accepted));
+    return noBytes;
+  }
+}

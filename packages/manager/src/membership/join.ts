@@ -1,0 +1,182 @@
+/**
+ * Joins a cluster: asks the seeds for the members until one answers, then makes sure that this node and at least one member accept each
+ * other's certificates. Gossip only needs a shared key. So without the second step, a node of another authority would seem to have joined,
+ * and could talk to no node.
+ */
+import type { Clock, ClusterError } from '@cluster/core';
+import type { MembershipComponent } from './ports.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { AwakeClock } from '../base/awake-clock.ts';
+import { Deadline } from '../deadline.ts';
+import { asClusterError, managerError } from '../errors.ts';
+import { tagNames } from './node-info.ts';
+
+export interface JoinOptions {
+  readonly clock: Clock;
+  readonly membership: MembershipComponent;
+  readonly messenger: MessengerComponent;
+  readonly seeds: readonly string[];
+  /** Nodes that hold the data, to which this node connects in any case. */
+  readonly replicas: readonly string[];
+  readonly timeoutMs: number;
+  readonly retryMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Resolves to the number of seeds that answered. */
+export async function join(options: JoinOptions): Promise<number> {
+  const { timeoutMs, signal } = options;
+  const clock = new AwakeClock(options.clock, lostShareMax * timeoutMs);
+  const deadline = new Deadline(clock, timeoutMs, signal);
+  try {
+    const { answered, tookMs } = await contactSeeds(options, deadline);
+    // When many nodes start together, all answers are slow. Asking more members early would make them slower.
+    await connectToOne(options, deadline, Math.max(patienceMinMs, tookMs));
+    return answered;
+  } finally {
+    clock.stop();
+  }
+}
+
+/** Limit for the time in which this process gets no processor, as a multiple of the time limit. */
+const lostShareMax = 4;
+
+interface Contact {
+  readonly answered: number;
+  readonly tookMs: number;
+}
+
+async function contactSeeds(options: JoinOptions, deadline: Deadline): Promise<Contact> {
+  const { clock, membership, seeds, retryMs } = options;
+  const { signal } = deadline;
+  for (;;) {
+    let failure: ClusterError;
+    const startedMs = clock.nowMs();
+    try {
+      const answered = await membership.join(seeds, signal ?? new AbortController().signal);
+      return { answered, tookMs: clock.nowMs() - startedMs };
+    } catch (error) {
+      failure = asClusterError(error, 'MANAGER_JOIN_FAILED');
+    }
+    if (signal?.aborted !== true && failure.retry === 'useless') throw failure;
+    if (deadline.leftMs <= retryMs) throw joinFailed(seeds, failure);
+    await deadline.sleep(retryMs);
+    deadline.check('MANAGER_JOIN_FAILED', failure);
+  }
+}
+
+async function connectToOne(options: JoinOptions, deadline: Deadline, patienceMs: number): Promise<void> {
+  const { membership, messenger, replicas, retryMs, seeds } = options;
+  for (;;) {
+    const self = membership.self().id;
+    const others = membership
+      .members()
+      .filter(
+        ({ id, state, tags }) => id !== self && state === 'Alive' && tags[tagNames.transport] !== undefined,
+      )
+      .map(({ id }) => id);
+    // Members without a transport are other software that speaks this gossip: they have no certificates to check.
+    if (others.length === 0) return;
+    // A connected member and this node have accepted the certificates of each other.
+    const isConnected = (): boolean => others.some((id) => messenger.isConnected(id));
+    const failures = await askInTurn(
+      askingOrder(self, others, replicas),
+      { ...options, patienceMs, isConnected },
+      deadline,
+      (id) => messenger.ping(id, { timeoutMs: Math.max(1, deadline.leftMs), signal: deadline.signal }),
+    );
+    if (failures === null) return;
+    const failure = mostUseful(failures);
+    if (isRefusal(failure)) throw failure;
+    if (deadline.leftMs <= retryMs) throw joinFailed(seeds, failure);
+    await deadline.sleep(retryMs);
+    deadline.check('MANAGER_JOIN_FAILED', failure);
+  }
+}
+
+/** The shortest time until the next member is asked as well. It is at least the time that the seeds took, and doubles with each member. */
+const patienceMinMs = 250;
+
+/**
+ * Asks one member after the other until one answers. The next is asked when the last has failed or is slow. One answer is enough: if a
+ * hundred nodes that start together each connected to all others, none could cope with that.
+ * @returns the errors of all members; null when one has answered, or has connected to this node meanwhile.
+ */
+function askInTurn(
+  members: readonly string[],
+  {
+    clock,
+    patienceMs,
+    isConnected,
+  }: Pick<JoinOptions, 'clock'> & { readonly patienceMs: number; readonly isConnected: () => boolean },
+  deadline: Deadline,
+  ask: (member: string) => Promise<unknown>,
+): Promise<readonly ClusterError[] | null> {
+  return new Promise((resolve) => {
+    const failures: ClusterError[] = [];
+    let [asked, isOver] = [0, false];
+    const end = (outcome: readonly ClusterError[] | null): void => {
+      isOver = true;
+      resolve(outcome);
+    };
+    const askNext = (): void => {
+      const member = members[asked];
+      if (isOver) return;
+      if (isConnected()) return end(null);
+      if (member === undefined) return;
+      asked++;
+      let isLast = true;
+      const goOn = (): void => {
+        if (isLast) askNext();
+        isLast = false;
+      };
+      const patience = clock.setTimer(patienceMs * 2 ** Math.min(asked - 1, 16), goOn);
+      ask(member).then(
+        () => {
+          patience.cancel();
+          return end(null);
+        },
+        (error: unknown) => {
+          patience.cancel();
+          failures.push(asClusterError(error));
+          const isTimeUp = deadline.leftMs === 0 || deadline.signal?.aborted === true;
+          if (isTimeUp || failures.length === members.length) end(failures);
+          else goOn();
+        },
+      );
+    };
+    askNext();
+  });
+}
+
+/**
+ * The order in which members are asked: by name, beginning after the name of this node, so that nodes that start together do not all ask
+ * the same member. One replica comes first, because this node connects to it in any case: each replica for as many nodes. If that one is
+ * slow, the other replicas are probably as busy, so any other member comes next.
+ */
+function askingOrder(
+  self: string,
+  others: readonly string[],
+  replicas: readonly string[],
+): readonly string[] {
+  const rank = (name: string): number => (name > self ? 0 : 1);
+  const ordered = others.toSorted((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1));
+  const holders = others.filter((name) => replicas.includes(name)).toSorted();
+  const first = holders[others.filter((name) => name < self).length % holders.length];
+  return first === undefined ? ordered : [first, ...ordered.filter((name) => name !== first)];
+}
+
+/** Whether one side has refused the other, for its certificate, cluster or version. Waiting changes none of them. */
+const isRefusal = ({ retry, fault }: ClusterError): boolean => retry === 'useless' || fault === 'peer';
+
+/** The most useful of several errors: one that no retry can fix, if there is any. */
+const mostUseful = (failures: readonly ClusterError[]): ClusterError =>
+  failures.find(isRefusal) ?? (failures[0] as ClusterError);
+
+function joinFailed(seeds: readonly string[], cause: ClusterError): ClusterError {
+  return managerError(
+    'MANAGER_JOIN_FAILED',
+    `No seed of ${seeds.join(', ')} let this node in: ${cause.line}`,
+    { cause },
+  );
+}

@@ -1,0 +1,55 @@
+/** Converts members into the form of the public API. */
+import { formatAddress } from '@cluster/core';
+import type { Endpoint } from '../queries/ports.ts';
+import type { MemberView } from './ports.ts';
+import type { NodeInfo, NodeState } from '../types.ts';
+
+/** Tags with a meaning for the manager; all others are metadata of the application. */
+export const tagNames = {
+  transport: 'ta',
+  datacenter: 'dc',
+  rack: 'rack',
+  capacity: 'cap',
+  version: 'v',
+  boot: 'boot',
+  log: '~log',
+} as const;
+
+const own: ReadonlySet<string> = new Set([
+  tagNames.transport,
+  tagNames.datacenter,
+  tagNames.rack,
+  tagNames.capacity,
+  tagNames.log,
+]);
+
+export function toNodeInfo(member: MemberView, state: NodeState, wallNowMs: number): NodeInfo {
+  const { tags } = member;
+  return {
+    id: member.id,
+    addr: formatAddress(member.address),
+    transportAddr: tags[tagNames.transport] ?? null,
+    state,
+    incarnation: member.incarnation,
+    metadata: Object.fromEntries(Object.entries(tags).filter(([name]) => !own.has(name))),
+    lastSeen: Math.round(wallNowMs - member.silentMs),
+    datacenter: tags[tagNames.datacenter] ?? '',
+    rack: tags[tagNames.rack] ?? '',
+    capacity: capacityOf(tags),
+  };
+}
+
+/** Gossip may carry any text. An invalid or absurd number counts as 1. */
+function capacityOf(tags: Readonly<Record<string, string>>): number {
+  const value = Number(tags[tagNames.capacity] ?? '1');
+  return value >= 0.01 && value <= 1000 ? value : 1;
+}
+
+export function toEndpoint({ id, tags }: MemberView): Endpoint {
+  return {
+    nodeId: id,
+    weight: capacityOf(tags),
+    datacenter: tags[tagNames.datacenter] ?? '',
+    rack: tags[tagNames.rack] ?? '',
+  };
+}

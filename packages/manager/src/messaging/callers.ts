@@ -1,0 +1,60 @@
+/**
+ * Knows for whom this node answers a query. The application may have a handler of its own for `Query`, which calls `manager.query()`. Such a call acts
+ * for the client that asked: it may use the client's session, and takes the client's share.
+ */
+import { failureOf } from '@cluster/core';
+import type { AsyncContext } from '@cluster/sessions';
+import type { ClientGuard } from '../queries/client-permissions.ts';
+import type { Serve } from './dispatcher.ts';
+import { identityOf } from './writer-wire.ts';
+
+/** Who has sent the query that is being answered. */
+export interface Caller {
+  readonly actor: string;
+  /** Another node has chosen this one, so the query must not be passed on. */
+  readonly isRouted: boolean;
+}
+
+export class Callers {
+  readonly #nodeId: string;
+  readonly #guard: ClientGuard;
+  readonly #context: AsyncContext<Caller> | undefined;
+
+  /** @param context undefined: handlers of the application act for this node. */
+  constructor(nodeId: string, guard: ClientGuard, context: AsyncContext<Caller> | undefined) {
+    this.#nodeId = nodeId;
+    this.#guard = guard;
+    this.#context = context;
+  }
+
+  /** Undefined for a call of the application itself. */
+  get current(): Caller | undefined {
+    return this.#context?.getStore();
+  }
+
+  /** Runs work for a client. */
+  during<T>(client: string, work: () => Promise<T>): Promise<T> {
+    const caller = { actor: identityOf('client', client), isRouted: false };
+    return this.#context === undefined ? work() : this.#context.run(caller, work);
+  }
+
+  /** Call it when the node takes no more calls. Otherwise the context would slow down every promise for as long as the process runs. */
+  stop(): void {
+    this.#context?.disable?.();
+  }
+
+  readonly serve: Serve = (message, context, handle, isBuiltIn) => {
+    const refusal = this.#guard.refusalOf(message, context);
+    if (message.kind !== 'Query') {
+      if (refusal !== null) throw refusal;
+      return handle();
+    }
+    // An answer is final for the client. After an error it would ask the other nodes.
+    if (refusal !== null) return { kind: 'QueryResult', nodeId: this.#nodeId, failure: failureOf(refusal) };
+    // Before Node 24, the first use of a context makes every promise of the process slower, for good.
+    if (isBuiltIn || this.#context === undefined) return handle();
+    const sender = identityOf(context.role, context.from);
+    const actor = context.role === 'node' ? (message.actor ?? sender) : sender;
+    return this.#context.run({ actor, isRouted: message.routed }, handle);
+  };
+}

@@ -1,0 +1,340 @@
+/** Typed messages over the transport: registers their handlers, and sends them. */
+import {
+  type CallOptions,
+  type Clock,
+  type ClusterError,
+  complete,
+  type Done,
+  failureOf,
+  isPromise,
+  type Outcome,
+} from '@cluster/core';
+import type { ByteResponder, DirectMessenger, MessengerComponent, PeerContext } from './ports.ts';
+import type { PathsComponent } from '../health/ports.ts';
+import { asClusterError, managerError } from '../errors.ts';
+import type { Priority } from '../types.ts';
+import type { MessageCodec } from './codec.ts';
+import { CallsUnderWay } from './in-flight-calls.ts';
+import { fanOut } from './fan-out.ts';
+import { Silence } from './silence.ts';
+import {
+  clientKinds,
+  type ClusterMessage,
+  type ClusterMessageInput,
+  type MessageKind,
+  messageKinds,
+  type MessageOf,
+  messageTypeIds,
+} from './messages.ts';
+
+/** Handles a message. `from` is the id in the sender's certificate. What it returns is the answer to `sendMessage`. */
+export type MessageHandler<K extends MessageKind> = (
+  message: MessageOf<K>,
+  from: string,
+  context: PeerContext,
+) => Promise<ClusterMessageInput | void> | ClusterMessageInput | void;
+
+/** Options for sending a message. */
+export interface SendMessageOptions extends CallOptions {
+  /** Default `Normal`. */
+  readonly priority?: Priority | undefined;
+  /** `handled`: resolves when the remote handler has completed (default). `received`: on arrival, which promises no more. */
+  readonly ack?: 'handled' | 'received';
+  /** Rejects as soon as the connection is lost, instead of waiting for it to come back. Default false. */
+  readonly failFast?: boolean;
+}
+
+/** The result of a broadcast at one node. */
+export type BroadcastResult =
+  /** Its handler has completed, or with `{ack: 'received'}` the message has arrived; `answer` is what the handler returned. */
+  | {
+      readonly nodeId: string;
+      readonly status: 'delivered';
+      readonly answer: ClusterMessage | undefined;
+    }
+  /**
+   * `error` says why. `MANAGER_PEER_LOST`: it has not answered for two seconds, not even a ping. `TRANSPORT_REMOTE_ERROR`: its handler has failed,
+   * with a `remoteCode`.
+   */
+  | { readonly nodeId: string; readonly status: 'failed'; readonly error: ClusterError }
+  /** It is believed to be dead, and nothing was sent to it. */
+  | { readonly nodeId: string; readonly status: 'notSent' };
+
+/** The result of a broadcast, in total and for each node. */
+export interface BroadcastOutcome {
+  readonly delivered: readonly string[];
+  readonly failed: readonly { readonly nodeId: string; readonly error: ClusterError }[];
+  /** The result at every other member that has not left, by name. */
+  readonly results: readonly BroadcastResult[];
+}
+
+/**
+ * Whether the node has done its work, although the query failed. A bad statement fails on every node, and a replica that is behind is right
+ * to say so.
+ */
+const isNoFaultOf = (failure: MessageOf<'QueryResult'>['failure']): boolean =>
+  failure === null || failure.fault === 'caller' || failure.code === 'MANAGER_REPLICA_BEHIND';
+
+type AnyHandler = MessageHandler<MessageKind>;
+type Answer = ReturnType<AnyHandler>;
+/** Answers a message of another process: by its handler, or by a refusal. @param isBuiltIn the application has no handler for it. */
+export type Serve = (
+  message: ClusterMessage,
+  context: PeerContext,
+  handle: () => Answer,
+  isBuiltIn: boolean,
+) => Answer;
+
+const kindsById = new Map<unknown, MessageKind>(messageKinds.map((kind) => [messageTypeIds[kind], kind]));
+
+/** Resolves to the answer, or to nothing where only the arrival is awaited. */
+const sendBytes = (
+  messenger: MessengerComponent,
+  to: string,
+  typeId: number,
+  bytes: Uint8Array,
+  options: SendMessageOptions,
+): Promise<Uint8Array | void> =>
+  options.ack === 'received'
+    ? messenger.deliver(to, typeId, bytes, options)
+    : messenger.request(to, typeId, bytes, options);
+
+const sendFor = (done: Done<Uint8Array | void>, ...sent: Parameters<typeof sendBytes>): void =>
+  void complete(() => sendBytes(...sent), done);
+
+/** The options of a call that was given none. */
+export const noOptions: SendMessageOptions = {};
+
+export class Dispatcher {
+  readonly #codec: MessageCodec;
+  readonly #clock: Clock;
+  readonly #onRefused: () => void;
+  readonly #handlers = new Map<MessageKind, AnyHandler>();
+  readonly #builtIn = new Map<MessageKind, AnyHandler>();
+  #messenger: MessengerComponent | null = null;
+  #silence: Silence | null = null;
+  #beginCall: PathsComponent['beginCall'];
+  readonly #underWay: CallsUnderWay;
+  readonly #serve: Serve;
+
+  /**
+   * @param onRefused called when the bytes of a peer are no valid message.
+   * @param serve how the messages of others are handled; default: all of them.
+   */
+  constructor(
+    codec: MessageCodec,
+    clock: Clock,
+    onRefused: () => void,
+    underWay: CallsUnderWay = new CallsUnderWay(),
+    serve: Serve = (_message, _context, handle) => handle(),
+  ) {
+    this.#codec = codec;
+    this.#clock = clock;
+    this.#onRefused = onRefused;
+    this.#underWay = underWay;
+    this.#serve = serve;
+  }
+
+  /** Sets the handler of a kind for which the application has registered none. */
+  setBuiltIn<K extends MessageKind>(kind: K, handler: MessageHandler<K>): void {
+    this.#builtIn.set(kind, handler as unknown as AnyHandler);
+  }
+
+  /** Replaces the kind's handler; returns a function that takes it away again. */
+  on<K extends MessageKind>(kind: K, handler: MessageHandler<K>): () => void {
+    const any = handler as unknown as AnyHandler;
+    this.#handlers.set(kind, any);
+    return () => {
+      if (this.#handlers.get(kind) === any) this.#handlers.delete(kind);
+    };
+  }
+
+  /**
+   * Registers every kind; a client's certificate opens only those for clients.
+   * @param beginCall called for every call. Its result takes whether the peer did its work.
+   */
+  bind(messenger: MessengerComponent, beginCall?: PathsComponent['beginCall']): void {
+    this.#messenger = messenger;
+    this.#silence = new Silence(this.#clock, messenger);
+    this.#beginCall = beginCall;
+    for (const kind of messageKinds) {
+      if (kind === 'Custom' && messenger.direct !== undefined) {
+        this.#handleDirectly(messenger.direct, kind);
+        continue;
+      }
+      const isForClients = clientKinds.includes(kind);
+      const roles = isForClients ? (['node', 'client'] as const) : (['node'] as const);
+      // Messages of clients may have to wait for their turn.
+      const options = { lent: !isForClients };
+      messenger.handle(
+        messageTypeIds[kind],
+        roles,
+        (bytes, context) => this.#receive(kind, bytes, context),
+        options,
+      );
+    }
+  }
+
+  /** Resolves to what the remote handler returned, if anything. @param isCounted the node finishes this call before it goes. */
+  send(
+    to: string,
+    message: ClusterMessageInput,
+    options: SendMessageOptions = noOptions,
+    isCounted = false,
+  ): Promise<ClusterMessage | undefined> {
+    return new Promise((resolve, reject) => {
+      const messenger = this.#messenger;
+      if (messenger === null) throw managerError('MANAGER_NOT_RUNNING', 'There is no transport.');
+      const direct = options.ack === 'received' ? undefined : messenger.direct;
+      const bytes = this.#codec.pack(message, 0, direct !== undefined);
+      const typeId = messageTypeIds[message.kind];
+      // A request for changes is answered only when there are some, so its time says nothing about the peer.
+      const end = message.kind === 'ReplicationLog' ? undefined : this.#beginCall?.(to);
+      const done = this.#settling(resolve, reject, end, isCounted ? this.#underWay.begin() : undefined);
+      if (direct === undefined) sendFor(done, messenger, to, typeId, bytes, options);
+      else direct.request(to, typeId, bytes, options, done);
+    });
+  }
+
+  /** A separate method, so that a call that waits does not hold its message in memory. */
+  #settling(
+    resolve: (answer: ClusterMessage | undefined) => void,
+    reject: (error: unknown) => void,
+    end: ((ok: boolean | null) => void) | undefined,
+    ended: (() => void) | undefined,
+  ): Done<Uint8Array | void> {
+    return (outcome) => {
+      try {
+        if (!outcome.ok) throw outcome.error;
+        const answer = this.decodeAnswer(outcome.value);
+        end?.(answer?.kind !== 'QueryResult' || isNoFaultOf(answer.failure));
+        resolve(answer);
+      } catch (error) {
+        end?.(asClusterError(error).fault === 'caller' ? null : false);
+        reject(error);
+      }
+      ended?.();
+    };
+  }
+
+  /**
+   * @param dead nodes that get no message, and are only listed in the result.
+   * @throws ClusterError `MANAGER_MESSAGE_INVALID` before anything is sent.
+   */
+  async broadcast(
+    nodes: readonly string[],
+    dead: readonly string[],
+    message: ClusterMessageInput,
+    options: SendMessageOptions,
+  ): Promise<BroadcastOutcome> {
+    const [messenger, silence] = [this.#messenger, this.#silence];
+    if (messenger === null || silence === null)
+      throw managerError('MANAGER_NOT_RUNNING', 'There is no transport.');
+    const bytes = this.#codec.encode(message);
+    const send = async (nodeId: string, timeoutMs: number): Promise<BroadcastResult> => {
+      try {
+        const typeId = messageTypeIds[message.kind];
+        const answer = await silence.unlessSilent(nodeId, options.signal, (signal) =>
+          sendBytes(messenger, nodeId, typeId, bytes, Object.assign({}, options, { signal, timeoutMs })),
+        );
+        return { nodeId, status: 'delivered', answer: this.decodeAnswer(answer) };
+      } catch (error) {
+        return { nodeId, status: 'failed', error: asClusterError(error) };
+      }
+    };
+    const { timeoutMs = messenger.requestTimeoutMs } = options;
+    const sent = await fanOut({ nodes, bytes: bytes.length, timeoutMs, clock: this.#clock, send });
+    const results = [...sent, ...dead.map((nodeId) => ({ nodeId, status: 'notSent' }) as const)];
+    return {
+      delivered: sent.filter(({ status }) => status === 'delivered').map(({ nodeId }) => nodeId),
+      failed: sent.filter((result) => result.status === 'failed'),
+      results: results.toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1)),
+    };
+  }
+
+  /** An answer is the number of its kind, then the message. It is empty when the handler returned nothing. */
+  encodeAnswer(message: ClusterMessageInput, isLent = false): Uint8Array {
+    const answer = this.#codec.pack(message, 1, isLent);
+    answer[0] = messageTypeIds[message.kind];
+    return answer;
+  }
+
+  decodeAnswer(bytes: Uint8Array | void): ClusterMessage | undefined {
+    if (bytes === undefined || bytes.length === 0) return undefined;
+    const kind = kindsById.get(bytes[0]);
+    if (kind === undefined) throw managerError('MANAGER_MESSAGE_REFUSED', 'An answer is of no known kind.');
+    return this.#codec.decode(kind, bytes, 1);
+  }
+
+  #handle(kind: MessageKind, bytes: Uint8Array, context: PeerContext): Answer {
+    let message: ClusterMessage;
+    try {
+      message = this.#codec.decode(kind, bytes);
+    } catch (error) {
+      this.#onRefused();
+      throw error;
+    }
+    const own = this.#handlers.get(kind);
+    const handler = own ?? this.#builtIn.get(kind);
+    if (handler === undefined)
+      throw managerError('MANAGER_NO_HANDLER', `This node has no handler for ${kind}.`);
+    return this.#serve(message, context, () => handler(message, context.from, context), own === undefined);
+  }
+
+  /** As `#receive`, without a second promise. */
+  #handleDirectly(direct: DirectMessenger, kind: MessageKind): void {
+    const outcomeOf = (answer: ClusterMessageInput | void): Outcome<Uint8Array | undefined> => {
+      try {
+        return { ok: true, value: this.#respond(answer, true) };
+      } catch (error) {
+        return { ok: false, error: direct.errorOf(error) };
+      }
+    };
+    direct.handle(messageTypeIds[kind], (bytes, context, reply) => {
+      const answer = this.#handle(kind, bytes, context);
+      if (!isPromise(answer)) return reply(outcomeOf(answer));
+      const end = this.#underWay.begin();
+      answer.then(
+        (message) => {
+          end();
+          return reply(outcomeOf(message));
+        },
+        (error: unknown) => {
+          end();
+          reply({ ok: false, error: direct.errorOf(error) });
+        },
+      );
+    });
+  }
+
+  /** No promise is created for a handler that needs none. */
+  #receive(kind: MessageKind, bytes: Uint8Array, context: PeerContext): ReturnType<ByteResponder> {
+    const answer = this.#handle(kind, bytes, context);
+    if (!isPromise(answer)) return this.#respond(answer);
+    // Whoever asks for changes waits until there are some, and can go on elsewhere.
+    const end = kind === 'ReplicationLog' ? undefined : this.#underWay.begin();
+    return answer.then(
+      (message) => {
+        end?.();
+        return this.#respond(message);
+      },
+      (error: unknown) => {
+        end?.();
+        throw error;
+      },
+    );
+  }
+
+  #respond(answer: ClusterMessageInput | void, isLent = false): Uint8Array | undefined {
+    if (answer === undefined) return undefined;
+    try {
+      return this.encodeAnswer(answer, isLent);
+    } catch (error) {
+      if (answer.kind !== 'QueryResult') throw error;
+      // A result that cannot be sent would be the same at every node. Without an answer, the sender would ask them all until its time is up.
+      const { nodeId, load } = answer;
+      const failure = failureOf(asClusterError(error));
+      return this.encodeAnswer({ kind: 'QueryResult', nodeId, load, failure });
+    }
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * Delivers messages of a node to itself. The transport only dials other nodes, so these messages go directly to the handler. They end like
+ * messages to a peer: with its answer, a `RemoteHandlerError`, or the errors of the transport for a call that timed out or was aborted.
+ */
+import { type Clock, ClusterError, describeError, onAbort, withReason } from '@cluster/core';
+import { RemoteHandlerError } from '@cluster/transport';
+import type { ByteResponder, SendOptions } from './ports.ts';
+
+export class Loopback {
+  readonly #nodeId: string;
+  readonly #clock: Clock;
+  readonly #handlers = new Map<number, ByteResponder>();
+
+  constructor(nodeId: string, clock: Clock) {
+    this.#nodeId = nodeId;
+    this.#clock = clock;
+  }
+
+  isFor(to: string): boolean {
+    return to === this.#nodeId;
+  }
+
+  /** @param roles roles that may send it; this node has the role `node`. */
+  handle(typeId: number, roles: readonly ('node' | 'client')[], handler: ByteResponder): void {
+    if (roles.includes('node')) this.#handlers.set(typeId, handler);
+  }
+
+  /** The message has arrived, and the sender does not wait for more. So the handler has no deadline, and its result is ignored. */
+  deliver(typeId: number, bytes: Uint8Array): void {
+    this.#run(typeId, new Uint8Array(bytes), new AbortController().signal).catch(() => undefined);
+  }
+
+  request(
+    typeId: number,
+    bytes: Uint8Array,
+    { signal, timeoutMs }: Pick<SendOptions, 'signal'> & { readonly timeoutMs: number },
+  ): Promise<Uint8Array> {
+    const end = new AbortController();
+    // Copied as in the transport, because the sender may reuse its buffer for the next message.
+    const sent = new Uint8Array(bytes);
+    return new Promise<Uint8Array>((resolve, reject) => {
+      const giveUp = (error: ClusterError): void => {
+        reject(error);
+        end.abort(error);
+      };
+      const stopWaiting = onAbort(signal, () =>
+        giveUp(withReason(ended('TRANSPORT_ABORTED', 'caller', 'The call was aborted.'), signal)),
+      );
+      if (signal?.aborted === true) return;
+      const timer = this.#clock.setTimer(timeoutMs, () =>
+        giveUp(ended('TRANSPORT_TIMEOUT', 'environment', `No answer from this node within ${timeoutMs} ms.`)),
+      );
+      void this.#run(typeId, sent, end.signal)
+        .then(resolve, reject)
+        .finally(() => {
+          timer.cancel();
+          stopWaiting();
+        });
+    });
+  }
+
+  async #run(typeId: number, bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+    try {
+      // Like a message over the network, it never arrives before the call has returned.
+      await Promise.resolve();
+      const handler = this.#handlers.get(typeId);
+      if (handler === undefined) throw new Error(`no handler of type ${typeId}`);
+      const answer = await handler(bytes, { from: this.#nodeId, role: 'node', signal });
+      return answer ?? new Uint8Array(0);
+    } catch (error) {
+      const isKnown = ClusterError.is(error);
+      const message = isKnown ? error.message : describeError(error);
+      throw new RemoteHandlerError(this.#nodeId, isKnown ? error.code : 'HANDLER_FAILED', message);
+    }
+  }
+}
+
+const ended = (code: string, fault: 'caller' | 'environment', message: string): ClusterError =>
+  new ClusterError({
+    code,
+    fault,
+    message,
+    advice: 'The handler may have done its work all the same.',
+    stateChanged: true,
+    retry: 'unsafe',
+  });

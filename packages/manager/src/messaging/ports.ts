@@ -1,0 +1,70 @@
+/** The messaging port, which `transport-adapter.ts` implements with `@cluster/transport`. */
+import type { Address, ClusterError, Done } from '@cluster/core';
+import type { Priority } from '../types.ts';
+
+/** The sender of a message. */
+export interface PeerContext {
+  readonly from: string;
+  readonly role: 'node' | 'client';
+  readonly signal: AbortSignal;
+  /** The span of the caller, as W3C names it. */
+  readonly traceparent?: string | undefined;
+}
+
+/** Answers the bytes of a message. */
+export type ByteHandler = (bytes: Uint8Array, context: PeerContext) => Promise<Uint8Array | undefined>;
+
+/** As `ByteHandler`, but it may answer at once. */
+export type ByteResponder = (
+  ...message: Parameters<ByteHandler>
+) => ReturnType<ByteHandler> | Uint8Array | undefined;
+
+/** Options for sending bytes. */
+export interface SendOptions {
+  readonly priority?: Priority | undefined;
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** Rejects with `MANAGER_PEER_LOST` as soon as the connection is lost, instead of waiting for the session to be resumed. */
+  readonly failFast?: boolean;
+  readonly traceparent?: string | undefined;
+}
+
+/** `request` and `handle` with callbacks, which are faster. All bytes are lent: whoever gets them may read them only until the call returns. */
+export interface DirectMessenger {
+  request(to: string, typeId: number, bytes: Uint8Array, options: SendOptions, done: Done<Uint8Array>): void;
+  /** Only nodes may send this type. The handler throws, or calls `answer` once. */
+  handle(
+    typeId: number,
+    handler: (bytes: Uint8Array, context: PeerContext, answer: Done<Uint8Array | undefined>) => void,
+  ): void;
+  /** What the sender is told of what a handler has thrown. */
+  errorOf(thrown: unknown): ClusterError;
+}
+
+/** The transport, as the manager uses it. */
+export interface MessengerComponent {
+  readonly address: Address;
+  /** Deadline of a call that names none. */
+  readonly requestTimeoutMs: number;
+  /** @param options `lent`: the handler reads its bytes only until it returns its promise, so they need not be copied for it. */
+  handle(
+    typeId: number,
+    roles: readonly ('node' | 'client')[],
+    handler: ByteResponder,
+    options?: { readonly lent: boolean },
+  ): void;
+  /** The remote handler's answer. */
+  request(to: string, typeId: number, bytes: Uint8Array, options: SendOptions): Promise<Uint8Array>;
+  /** Absent: only the methods with promises are used. */
+  readonly direct?: DirectMessenger | undefined;
+  /** Resolves when the bytes have arrived, handled or not. */
+  deliver(to: string, typeId: number, bytes: Uint8Array, options: SendOptions): Promise<void>;
+  ping(to: string, options: SendOptions): Promise<number>;
+  /** Also true after the connection was closed because it was idle: the next message opens another. */
+  isConnected(peer: string): boolean;
+  onPeer(
+    listener: (change: { readonly up: boolean; readonly peer: string; readonly reason: string }) => void,
+  ): void;
+  close(): Promise<void>;
+  metrics(): Readonly<Record<string, number>>;
+}

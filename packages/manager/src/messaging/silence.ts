@@ -1,0 +1,77 @@
+/** Ends a wait for a node that is frozen or cut off. Such a node answers no ping either, while one that is only slow at its work does. */
+import { type Clock, type TimerHandle, withFirstAbort } from '@cluster/core';
+import type { MessengerComponent } from './ports.ts';
+import { managerError } from '../errors.ts';
+
+/** After this time without an answer, the node is pinged, and again as often. */
+const pauseMs = 1000;
+const pingTimeoutMs = 1000;
+/** Waits that begin within this time share their pings and their signal, which cost more than a message. */
+const sharedMs = 50;
+
+/** The waits for one node that began at about the same time. */
+interface Waits {
+  readonly beganMs: number;
+  readonly silent: AbortController;
+  count: number;
+  timer?: TimerHandle;
+}
+
+export class Silence {
+  readonly #clock: Clock;
+  readonly #messenger: Pick<MessengerComponent, 'ping'>;
+  readonly #latest = new Map<string, Waits>();
+
+  constructor(clock: Clock, messenger: Pick<MessengerComponent, 'ping'>) {
+    this.#clock = clock;
+    this.#messenger = messenger;
+  }
+
+  /**
+   * @param signal of the caller.
+   * @throws ClusterError `MANAGER_PEER_LOST` when the node answers no ping, or what the work throws.
+   */
+  async unlessSilent<T>(
+    nodeId: string,
+    signal: AbortSignal | undefined,
+    work: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const waits = this.#waitsFor(nodeId);
+    waits.count++;
+    try {
+      return await withFirstAbort([signal, waits.silent.signal], work);
+    } catch (error) {
+      if (!waits.silent.signal.aborted || signal?.aborted === true) throw error;
+      throw managerError('MANAGER_PEER_LOST', `${nodeId} has not answered, not even a ping.`, {
+        cause: error,
+      });
+    } finally {
+      if (--waits.count === 0) {
+        waits.timer?.cancel();
+        if (this.#latest.get(nodeId) === waits) this.#latest.delete(nodeId);
+      }
+    }
+  }
+
+  #waitsFor(nodeId: string): Waits {
+    const nowMs = this.#clock.nowMs();
+    const latest = this.#latest.get(nodeId);
+    if (latest !== undefined && nowMs - latest.beganMs < sharedMs) return latest;
+    const waits = { beganMs: nowMs, silent: new AbortController(), count: 0 };
+    this.#latest.set(nodeId, waits);
+    this.#pingLater(nodeId, waits);
+    return waits;
+  }
+
+  #pingLater(nodeId: string, waits: Waits): void {
+    const ping = async (): Promise<void> => {
+      try {
+        await this.#messenger.ping(nodeId, { timeoutMs: pingTimeoutMs });
+        if (waits.count > 0) this.#pingLater(nodeId, waits);
+      } catch (error) {
+        waits.silent.abort(error);
+      }
+    };
+    waits.timer = this.#clock.setTimer(pauseMs, () => void ping());
+  }
+}

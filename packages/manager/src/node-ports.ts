@@ -1,0 +1,60 @@
+/**
+ * What a node needs of the machine that it runs on. Node and the simulator provide it. `open-node.ts` does everything else, so a simulated node
+ * is the same node as a real one.
+ */
+import type { Clock, Disk, Logger, Metrics, Tracer, WallClock } from '@cluster/core';
+import type { EtcdConfig, EtcdStore, LeaseTimings } from '@cluster/leases';
+import type { RaftPorts, WalConfigInput } from '@cluster/raft';
+import type { Swim, SwimConfigInput } from '@cluster/swim';
+import type { Transport, TransportConfigInput } from '@cluster/transport';
+import type { OnComponentFailed } from './components.ts';
+import type { MemberDirectory } from './membership/directory.ts';
+
+/** An open folder, in which one or several logs are stored. */
+export interface LogFolder {
+  readonly ports: Pick<
+    RaftPorts,
+    'afterPoll' | 'afterTurn' | 'clock' | 'markShared' | 'snapshots' | 'storage' | 'wallClock'
+  >;
+  readonly close: () => Promise<void>;
+}
+
+/** The data folder of a node, or what takes its place in memory. */
+export interface NodeFolder {
+  readonly disk: Disk;
+  openLogs(name: string, wal: WalConfigInput | undefined): Promise<LogFolder>;
+  release(): Promise<void>;
+}
+
+/** What every protocol is given. */
+export interface ProtocolPorts {
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly tracer: Tracer | undefined;
+  readonly onFailure: OnComponentFailed;
+}
+
+export interface NodePorts {
+  readonly clock: Clock;
+  readonly wallClock: WallClock;
+  /** A random number for each protocol. */
+  readonly seed: () => number;
+  /** Letters and digits, a new one at each call. */
+  readonly randomId: () => string;
+  /** Differs from process to process. */
+  readonly bootId: string;
+  readonly takeFolder: () => Promise<NodeFolder>;
+  readonly startTransport: (
+    config: TransportConfigInput,
+    ports: ProtocolPorts & { readonly directory: MemberDirectory },
+  ) => Promise<Transport>;
+  readonly startSwim: (config: SwimConfigInput, ports: ProtocolPorts) => Promise<Swim>;
+  /** Opens the records where they are in etcd. */
+  readonly openEtcd: (etcd: EtcdConfig, timings: LeaseTimings) => Promise<EtcdStore>;
+  /** Runs something in the next turn of the event loop; absent: time does not pass while a node works. */
+  readonly nextTurn?: (run: () => void) => void;
+  /** Offers backups to other processes of this machine. @returns a function that ends it. */
+  readonly serveBackups?: (
+    backup: (signal: AbortSignal) => AsyncIterable<Uint8Array>,
+  ) => Promise<() => Promise<void>>;
+}

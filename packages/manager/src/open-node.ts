@@ -1,0 +1,360 @@
+/** Composes a node from its ports: opens each part after those that it needs. After a failure, closes those that were opened. */
+import { Balancer } from '@cluster/balancer';
+import {
+  type Address,
+  ClusterError,
+  describeError,
+  formatAddress,
+  type Logger,
+  type MetricsRegistry,
+  throwIfAborted,
+  type Tracer,
+} from '@cluster/core';
+import { HealthMonitor } from '@cluster/health';
+import { coordinationCodecHash } from '@cluster/leases/internal';
+import { raftCodecHash, raftLabelCodecHash, raftRestCodecHash } from '@cluster/raft';
+import { sessionCodecHash } from '@cluster/sessions/internal';
+import type { SwimConfigInput } from '@cluster/swim';
+import { type Database, type StateMachine, volatileStateMachine } from '@cluster/transactions';
+import type { Transport } from '@cluster/transport';
+import type { Components, OnComponentFailed } from './components.ts';
+import type { MembershipComponent } from './membership/ports.ts';
+import type { MessengerComponent } from './messaging/ports.ts';
+import { backupOf } from './replication/backup.ts';
+import type { Environment } from './environment.ts';
+import type { Shard } from './replication/shard.ts';
+import { isWildcard, type ManagerConfig } from './config.ts';
+import { ClientTurns, withClientTurns } from './messaging/fair-scheduler.ts';
+import { tracedMessenger } from './tracing/tracing.ts';
+import { tagNames } from './membership/node-info.ts';
+import { messageCodecHash } from './messaging/codec.ts';
+import type { ReplicaMap } from './types.ts';
+import { balancerComponent } from './queries/balancer-adapter.ts';
+import { farFrom, MemberDirectory } from './membership/directory.ts';
+import { Logs } from './replication/raft-groups.ts';
+import { Loopback } from './messaging/loopback.ts';
+import { membershipComponent } from './membership/swim-adapter.ts';
+import { messengerComponent } from './messaging/transport-adapter.ts';
+import { announceAddresses } from './membership/announce-addresses.ts';
+import type { NodePorts, ProtocolPorts } from './node-ports.ts';
+import { openCoordination } from './coordination/open-coordination.ts';
+import { openOwnLogs } from './bootstrap/open-own-logs.ts';
+import { hasJoinedOthers, holdsLog } from './bootstrap/own-log-files.ts';
+import { acknowledgedBytes, MeasuredPaths, pathProber, trainOver } from './health/paths.ts';
+import { openQuorum } from './quorum/open-quorum.ts';
+import { raftChannel } from './replication/raft-channel.ts';
+import { openRevocations } from './coordination/revocations.ts';
+import { Relays } from './health/relays.ts';
+import { scopedMetrics } from './base/scoped-metrics.ts';
+
+/** Where one of these is smaller than its default, a sender may have to wait for acknowledgements. */
+const senderBounds = [
+  'windowMessages',
+  'inFlightBytesMin',
+  'queueMessagesMax',
+  'queueBytesMax',
+  'streamWindowBytes',
+];
+
+/** What a node is made of, apart from its ports. */
+export interface NodeParts extends Pick<Environment, 'participants' | 'tracing'> {
+  readonly nodeId: string;
+  readonly config: ManagerConfig;
+  readonly database: Database | undefined;
+  /** All replicated databases, the main one first. */
+  readonly shards: readonly Shard[];
+  /** Applies the log of the data where there is no database. */
+  readonly stateMachine: StateMachine | undefined;
+  readonly replicas?: ReplicaMap | undefined;
+  readonly logger: Logger;
+  readonly metrics: MetricsRegistry;
+  readonly tracer: Tracer | undefined;
+}
+
+/** The part of a manager's environment that is the same everywhere. */
+export function composeNode(
+  parts: NodeParts,
+  ports: NodePorts,
+): Omit<Environment, 'recorder' | 'utilization' | 'versions' | 'writeFile'> {
+  const { nodeId, config, database = null, shards, participants, logger, metrics, tracer, tracing } = parts;
+  const { clock, wallClock } = ports;
+  return {
+    nodeId,
+    config,
+    database,
+    shards,
+    participants,
+    clock,
+    wallClock,
+    logger,
+    metrics,
+    tracer,
+    tracing,
+    hasStateMachine: parts.stateMachine !== undefined,
+    open: (signal, onFailed) => openNode(parts, ports, signal, onFailed),
+  };
+}
+
+/** Compared in the transport's handshake. */
+export const codecHashes = {
+  manager: messageCodecHash,
+  raft: raftCodecHash,
+  raftLabels: raftLabelCodecHash,
+  raftRest: raftRestCodecHash,
+  coordination: coordinationCodecHash,
+  sessions: sessionCodecHash,
+};
+
+const scopes = { gossip: { part: 'gossip' }, transport: { part: 'transport' } };
+
+async function openNode(
+  parts: NodeParts,
+  ports: NodePorts,
+  signal: AbortSignal,
+  onFailed: OnComponentFailed,
+): Promise<Components> {
+  const { config, logger, metrics, nodeId, shards: databases, tracer } = parts;
+  const machines =
+    parts.database === undefined
+      ? [{ group: 0, stateMachine: parts.stateMachine ?? volatileStateMachine() }, ...databases]
+      : databases;
+  const { bootId, clock, wallClock } = ports;
+  const closers: (() => Promise<void> | void)[] = [];
+  const onError = (error: unknown): void => {
+    if (ClusterError.is(error)) onFailed(error);
+    else logger.log('error', describeError(error));
+  };
+  const protocol = (scope: Readonly<Record<string, string>>): ProtocolPorts => ({
+    logger,
+    metrics: scopedMetrics(metrics, scope),
+    tracer,
+    onFailure: onFailed,
+  });
+  try {
+    const folder = await ports.takeFolder();
+    closers.push(() => folder.release());
+    throwIfAborted(signal);
+
+    const directory = new MemberDirectory(config.peers);
+    const transport = await ports.startTransport(
+      {
+        // Acknowledgements travel with the heartbeats of the log, also while it rests, and wake nobody.
+        ackDelayMs: senderBounds.some((name) => config.messaging[name] !== undefined) ? 100 : 1500,
+        ...config.messaging,
+        ...(config.relay === undefined ? {} : { relay: config.relay }),
+        nodeId,
+        clusterName: config.clusterName,
+        bind: config.transport.bind ?? { host: config.bind.host, port: 0 },
+        codecHashes,
+      },
+      { ...protocol(scopes.transport), directory },
+    );
+    closers.push(() => transport.stop());
+    const { tracing } = parts;
+    const { datacenterOf } = directory;
+    const isFar = farFrom(config.datacenter, datacenterOf);
+    const plain = messengerComponent(
+      transport,
+      metrics,
+      scopes.transport,
+      new Loopback(nodeId, clock),
+      isFar,
+    );
+    const fair =
+      ports.nextTurn === undefined ? plain : withClientTurns(plain, new ClientTurns(clock, ports.nextTurn));
+    const messenger = tracing === undefined ? fair : tracedMessenger(fair, tracing);
+    throwIfAborted(signal);
+
+    const swim = await ports.startSwim(
+      membershipSettings(parts, bootId, transport.local),
+      protocol(scopes.gossip),
+    );
+    closers.push(() => swim.stop());
+    const membership = membershipComponent(swim, clock, metrics, scopes.gossip, onError);
+    directory.learnAll(membership.members());
+    membership.onEvent((change) => {
+      if (change.type === 'Overflow') directory.learnAll(membership.members());
+      else directory.learn(change);
+    });
+    announceAddresses(transport, membership, clock);
+    throwIfAborted(signal);
+
+    const { disk } = folder;
+    const hasLog = (await hasJoinedOthers(disk)) || (await holdsLog(disk));
+    const logs = new Logs({
+      ...parts,
+      machines,
+      ports,
+      folder,
+      hasLog,
+      channel: raftChannel(transport, isFar),
+      onError,
+    });
+    const { ownLogs, opened } =
+      config.voters === undefined
+        ? await openOwnLogs({ nodeId, clock, disk, logs, machines })
+        : { ownLogs: null, opened: await logs.open() };
+    for (const log of opened.values()) closers.push(() => log.stop());
+    const log = opened.get(0) ?? null;
+    const shards = new Map([...opened].filter(([group]) => group !== 0));
+    throwIfAborted(signal);
+    const quorum = await openQuorum({ ...parts, clock, bootId, swim, messenger, logs, data: log, onError });
+    if (quorum !== null) closers.push(() => quorum.stop());
+    throwIfAborted(signal);
+
+    const coordination = await openCoordination({
+      nodeId,
+      config,
+      clock,
+      wallClock,
+      randomId: ports.randomId,
+      logger,
+      tracer,
+      recordsGroup: (timings, onLeaderChanged) => logs.recordsGroup(log, timings, onLeaderChanged),
+      openEtcd: ports.openEtcd,
+      data: log,
+      messenger,
+      membership,
+      onError,
+    });
+    if (coordination !== null) closers.push(() => coordination.stop());
+    const revocations =
+      coordination &&
+      (await openRevocations({
+        disk,
+        coordination: coordination.coordination,
+        nowMs: () => wallClock.nowMs(),
+        refuse: (names) => transport.revoke(names),
+        onError,
+      }));
+
+    const endBackups =
+      log === null ? undefined : await ports.serveBackups?.((aborted) => backupOf({ log, shards }, aborted));
+    if (endBackups !== undefined) closers.push(endBackups);
+
+    const { datacenter, rack, strategy } = config;
+    const balancer = new Balancer(
+      {
+        nodeId,
+        strategy,
+        ...(datacenter === '' ? {} : { datacenter }),
+        ...(rack === '' ? {} : { rack }),
+        ...config.balancer,
+      },
+      { clock, seed: ports.seed(), metrics, logger, tracer, replicas: parts.replicas },
+    );
+    closers.push(() => balancer.stop());
+    const paths = openPaths(parts, ports, { transport, messenger, membership, directory });
+    return {
+      membership,
+      messenger,
+      log,
+      shards,
+      ownLogs,
+      quorum,
+      coordination,
+      revocations,
+      balancer: balancerComponent(balancer, paths, clock),
+      paths,
+      datacenterOf,
+      release: async () => {
+        await endBackups?.();
+        await folder.release();
+      },
+    };
+  } catch (error) {
+    for (const close of closers.toReversed()) {
+      try {
+        await close();
+      } catch (cause) {
+        logger.log('warn', 'a component did not close cleanly', { error: describeError(cause) });
+      }
+    }
+    throw error;
+  }
+}
+
+interface Connected {
+  readonly transport: Transport;
+  readonly messenger: MessengerComponent;
+  readonly membership: MembershipComponent;
+  readonly directory: MemberDirectory;
+}
+
+function openPaths(
+  { config, nodeId, logger, metrics, tracer }: NodeParts,
+  { clock, seed }: NodePorts,
+  { transport, messenger, membership, directory }: Connected,
+): MeasuredPaths {
+  const isDirect = (peer: string): boolean =>
+    transport.channels().some(({ peer: to, connection }) => to === peer && connection?.isRelayed === false);
+  // With only one, each lost datagram would be a lost probe.
+  const idleDatagrams = config.health?.['datagrams'] === undefined ? 2 : undefined;
+  const monitor = new HealthMonitor(
+    { nodeId, idleDatagrams, ...config.health },
+    {
+      clock,
+      prober: pathProber(membership, messenger, isDirect),
+      seed: seed(),
+      acknowledgedBytes: acknowledgedBytes(transport, clock),
+      sendTrain: trainOver(messenger),
+      tell: (report) => paths.tell(report),
+      metrics,
+      logger,
+      tracer,
+    },
+  );
+  const paths = new MeasuredPaths({ monitor, messenger, pings: membership, registry: metrics });
+  if (config.relay === true) {
+    const relays = new Relays(clock, monitor);
+    relays.learnAll(membership.members());
+    membership.onEvent((change) => {
+      if (change.type === 'Overflow') relays.learnAll(membership.members());
+      else relays.memberChanged(change);
+    });
+    transport.onEvent((change) => relays.peerChanged(change));
+    directory.relays = relays;
+    monitor.onEvent(({ type, peer }) => {
+      if (type === 'Relayed' || type === 'Direct') transport.renew(peer);
+    });
+  }
+  return paths;
+}
+
+function membershipSettings(
+  { config, nodeId }: NodeParts,
+  bootId: string,
+  transportLocal: Address,
+): SwimConfigInput {
+  const { advertise, bind, dataDir } = config;
+  return {
+    // The label keeps the members of other clusters out, which may be reached by mistake.
+    label: config.clusterName,
+    // The name belongs to the process that the transport admits by its certificate: see introductions.ts.
+    nameConflict: 'report',
+    datacenterTag: tagNames.datacenter,
+    lazyCoordinates: true,
+    ...config.swim,
+    name: nodeId,
+    // Gossip only binds to addresses; only seeds may be names.
+    bind: bind.host === 'localhost' ? { host: '127.0.0.1', port: bind.port } : bind,
+    tags: tagsOf(config, bootId, transportLocal),
+    ...(advertise === undefined ? {} : { advertise }),
+    ...(dataDir === undefined ? {} : { dataDir }),
+  };
+}
+
+function tagsOf(config: ManagerConfig, bootId: string, local: Address): Record<string, string> {
+  const { advertise } = config;
+  const host = isWildcard(local.host) ? (advertise?.host ?? local.host) : local.host;
+  const tags: Record<string, string> = {
+    ...config.metadata,
+    [tagNames.transport]: formatAddress(config.transport.advertise ?? { host, port: local.port }),
+    [tagNames.boot]: bootId,
+  };
+  if (config.datacenter !== '') tags[tagNames.datacenter] = config.datacenter;
+  if (config.rack !== '') tags[tagNames.rack] = config.rack;
+  if (config.capacity !== 1) tags[tagNames.capacity] = String(config.capacity);
+  if (config.version !== '') tags[tagNames.version] = config.version;
+  return tags;
+}

@@ -1,0 +1,98 @@
+import { type Balancer, explanationLine } from '@cluster/balancer';
+import type { Clock } from '@cluster/core';
+import type { BalancerComponent, Endpoint } from './ports.ts';
+import type { PathsComponent, PathView } from '../health/ports.ts';
+
+/** How often the balancer gets the state of the paths, while there are queries. */
+const pathsEveryMs = 1000;
+/** The quality of a path to a node that answers pings but fails its work. */
+const failingQuality = 0.1;
+
+const qualityOf = ({ score, work }: PathView): number | null => (work === 'failing' ? failingQuality : score);
+
+/** @param paths the measured paths to the nodes. */
+export function balancerComponent(
+  balancer: Balancer,
+  paths: Pick<PathsComponent, 'paths'>,
+  clock: Clock,
+): BalancerComponent {
+  let updatedMs = -Infinity;
+  let hasRouted = false;
+  let newEndpoints: readonly Endpoint[] | null = null;
+  /** The balancer with the latest endpoints. */
+  const current = (): Balancer => {
+    if (newEndpoints !== null && balancer.failure === null) {
+      const endpoints = newEndpoints;
+      newEndpoints = null;
+      balancer.setEndpoints(endpoints);
+    }
+    return balancer;
+  };
+  const updatePaths = (): void => {
+    const nowMs = clock.nowMs();
+    if (nowMs - updatedMs < pathsEveryMs) return;
+    updatedMs = nowMs;
+    balancer.setPaths(paths.paths().map((path) => [path.peer, qualityOf(path)]));
+  };
+  return {
+    isStrict: balancer.config.affinity.strict,
+    setEndpoints: (endpoints) => {
+      newEndpoints = endpoints;
+      // Until the first query there is no route and no session that could end with its node. So while a cluster starts, where the nodes
+      // change all the time, the balancer gets them only when somebody asks.
+      if (hasRouted) current();
+    },
+    get strategy() {
+      return balancer.strategy;
+    },
+    setStrategy: (name) => balancer.setStrategy(name),
+    report: (nodeId, load) => current().report(nodeId, load),
+    pick: (request) => {
+      hasRouted = true;
+      current();
+      updatePaths();
+      return balancer.pick(request);
+    },
+    explain: (request) => {
+      const explanation = current().explain(request);
+      return explanation && explanationLine(explanation);
+    },
+    isHotKey: (key) => balancer.isHotKey(key),
+    countServed: (key) => balancer.countServed(key),
+    demand: () => balancer.demand(),
+    reportDemand: (nodeId, demand) => current().reportDemand(nodeId, demand),
+    coalesce: (key, question, ask) => balancer.coalesce(key, question, ask),
+    hedge: (...request) => balancer.hedge(...request),
+    onEvent: (listener) =>
+      void balancer.onEvent((event) => {
+        switch (event.type) {
+          case 'HotspotDetected':
+          case 'HotspotCleared':
+          case 'HotKeyRelieved':
+          case 'SessionMoved':
+            return listener(event);
+          case 'Draining':
+          case 'Ejected':
+          case 'EjectionRefused':
+          case 'Probing':
+          case 'Restored':
+            // An endpoint's mode is in `endpoints`.
+            return;
+        }
+      }),
+    drain: (nodeId) => current().drain(nodeId),
+    resume: (nodeId) => current().resume(nodeId),
+    endpoints: () => current().endpoints(),
+    failure: () => balancer.failure,
+    stop: () => void balancer.stop(),
+    metrics: () => {
+      const endpoints = current().endpoints();
+      return {
+        endpoints: endpoints.length,
+        endpoints_ejected: endpoints.filter(({ state }) => state === 'ejected').length,
+        queries_in_flight: endpoints.reduce((sum, { inFlight }) => sum + inFlight, 0),
+        ...balancer.totals(),
+      };
+    },
+  };
+}

@@ -1,0 +1,86 @@
+/** The load balancer port, which `balancer-adapter.ts` implements with `@cluster/balancer`. */
+import type { ClusterError } from '@cluster/core';
+import type { LoadReport, RoutingChange, RoutingStrategy } from '../types.ts';
+
+/** The node that was chosen for a query. */
+export interface Route extends Disposable {
+  readonly nodeId: string;
+  /** `ok` is null for a query that was given up. */
+  done(outcome: {
+    readonly ok: boolean | null;
+    readonly latencyMs?: number;
+    readonly load?: LoadReport;
+  }): void;
+}
+
+/** A node that may get queries. */
+export interface Endpoint {
+  readonly nodeId: string;
+  readonly weight: number;
+  readonly datacenter: string;
+  readonly rack: string;
+}
+
+/** The queries that a node gets from all nodes. */
+export interface Demand {
+  readonly queriesPerSecond: number;
+  /** The busiest keys. */
+  readonly keys: readonly { readonly key: string; readonly queriesPerSecond: number }[];
+}
+
+/** The query that a node is chosen for. */
+export interface PickRequest {
+  readonly key?: string;
+  /** Nodes that do not hold the data of the key can answer too, but less well. */
+  readonly prefersReplicas?: boolean;
+  readonly readOnly?: boolean;
+  readonly candidates?: readonly string[];
+  /** Preferred nodes. Others are chosen when these have far more to do. */
+  readonly preferred?: readonly string[];
+  readonly exclude?: readonly string[];
+  /** Queries of one session go to one node. */
+  readonly sessionId?: string;
+  /** The text, for whose cost at each node the balancer may choose. */
+  readonly statement?: string;
+}
+
+/** The balancer, as the manager uses it. */
+export interface BalancerComponent {
+  /** Whether the queries of a session go to its node even while that does not answer. */
+  readonly isStrict?: boolean;
+  setEndpoints(endpoints: readonly Endpoint[]): void;
+  readonly strategy?: RoutingStrategy;
+  setStrategy(name: RoutingStrategy): void;
+  /** Takes a load that a node has reported without a query. */
+  report?(nodeId: string, load: LoadReport): void;
+  pick(request: PickRequest): Route | null;
+  /** What `pick` would choose now, and why, in one line. */
+  explain?(request: PickRequest): string | null;
+  isHotKey?(key: string): boolean;
+  /** Counts a query that this node has answered, from whichever router. */
+  countServed?(key: string | undefined): void;
+  /** The queries that this node answers. */
+  demand?(): Demand;
+  reportDemand?(nodeId: string, demand: Demand): void;
+  /** Asks the question, or shares the pending answer to an equal question about this hot key. */
+  coalesce?<T>(key: string, question: string, ask: () => Promise<T>): Promise<T>;
+  /**
+   * Asks the node `nodeId` and, when its answer is late, another one (null: there is none). The first answer counts, and the signal of the other
+   * request aborts.
+   */
+  hedge?<T>(
+    ask: (signal: AbortSignal) => Promise<T>,
+    askAnother: () => ((signal: AbortSignal) => Promise<T>) | null,
+    nodeId: string,
+    statement?: string,
+  ): Promise<T>;
+  onEvent?(listener: (change: RoutingChange) => void): void;
+  /** No new queries for this node, until `resume`. */
+  drain?(nodeId: string): void;
+  resume?(nodeId: string): void;
+  endpoints(): readonly { readonly nodeId: string; readonly state: string; readonly inFlight: number }[];
+  /** Why it has stopped by itself; null while it works. */
+  failure?(): ClusterError | null;
+  stop(): void;
+  metrics(): Readonly<Record<string, number>>;
+}

@@ -1,0 +1,79 @@
+/**
+ * Lets clients take turns with their writes. The replicas apply all writes one after the other, so what a client has in the log holds up whoever writes
+ * after it. While the database cannot keep up with the log, fewer writes are in the log at once, and the others wait here.
+ *
+ * The limit halves when the database is behind, and else grows with each write while others wait, as the window of TCP does. A slow disk or network does
+ * not lower it: then it is the log that is late.
+ */
+import { type Clock, FairQueue, notBegun } from '@cluster/core';
+import type { LogComponent } from '../replication/ports.ts';
+import type { Deadline } from '../deadline.ts';
+
+/** The database is behind when it takes longer than this to apply what is agreed on. */
+const lateMs = 50;
+const limitMin = 2;
+const limitAtStart = 8;
+
+export class WriteLine {
+  readonly #clock: Clock;
+  readonly #log: Pick<LogComponent, 'position' | 'status'>;
+  readonly #waiting = new FairQueue<() => void>();
+  #limit = limitAtStart;
+  #underWay = 0;
+  /** An index that was agreed on at that time, and that the database has yet to apply. */
+  #mark = { index: 0, atMs: 0 };
+
+  constructor(clock: Clock, log: Pick<LogComponent, 'position' | 'status'>) {
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  /** Puts a write into the log when it is the turn of its client. */
+  async run<T>(client: string, deadline: Deadline, write: () => Promise<T>): Promise<T> {
+    if (this.#waiting.size > 0 || this.#underWay >= this.#limit) await this.#turn(client, deadline);
+    else this.#underWay++;
+    try {
+      return await write();
+    } finally {
+      this.#underWay--;
+      this.#adapt();
+      this.#goOn();
+    }
+  }
+
+  async #turn(client: string, deadline: Deadline): Promise<void> {
+    let go = (): void => undefined;
+    const turn = new Promise<void>((resolve) => {
+      go = resolve;
+    });
+    this.#waiting.push(client, go);
+    try {
+      await deadline.with(notBegun).limit(turn, 'MANAGER_QUERY_TIMEOUT');
+    } catch (error) {
+      // It may have got its turn in the last moment, and does not use it.
+      if (!this.#waiting.remove(client, go)) {
+        this.#underWay--;
+        this.#goOn();
+      }
+      throw error;
+    }
+  }
+
+  #goOn(): void {
+    while (this.#underWay < this.#limit && this.#waiting.size > 0) {
+      this.#underWay++;
+      this.#waiting.shift()?.();
+    }
+  }
+
+  #adapt(): void {
+    const isFull = this.#underWay + 1 >= this.#limit;
+    const { appliedIndex, commitIndex } = this.#log.position?.() ?? this.#log.status();
+    const nowMs = this.#clock.nowMs();
+    const isLate = appliedIndex < this.#mark.index && nowMs - this.#mark.atMs > lateMs;
+    if (isLate) this.#limit = Math.max(limitMin, Math.floor(Math.min(this.#limit, this.#underWay + 1) / 2));
+    else if (isFull) this.#limit++;
+    // After a change of the limit, what is agreed on from now on shows its effect.
+    if (isLate || appliedIndex >= this.#mark.index) this.#mark = { index: commitIndex, atMs: nowMs };
+  }
+}

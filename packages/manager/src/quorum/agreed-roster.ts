@@ -1,0 +1,49 @@
+/**
+ * The roster of quorum, as agreed on in the coordinator's log: the voters of that log. Its epoch is the index of their entry.
+ *
+ * Only committed rosters are reported. After a restart, a node may know an earlier epoch than before until it hears from a leader. That is
+ * safe under `lease-majority`, for which this is made: there the lease decides, and not the count.
+ */
+import type { Outcome } from '@cluster/core';
+import type { Roster, RosterChange, RosterPort } from '@cluster/swim';
+import type { LogComponent } from '../replication/ports.ts';
+import { asClusterError } from '../errors.ts';
+
+/** Epochs of a roster begin with 1. Indexes of the log begin with 0, which stands for the configuration. */
+const epochAt = (index: number): number => index + 1;
+
+/** @param change requests a change of the members that were agreed on at `index`. */
+export function agreedRoster(
+  log: Pick<LogComponent, 'status' | 'onEvent'>,
+  change: (change: RosterChange, index: number) => Promise<void>,
+): RosterPort {
+  const listeners = new Set<(roster: Roster) => void>();
+  const { voters, membersIndex, commitIndex } = log.status();
+  let roster: Roster =
+    membersIndex <= commitIndex
+      ? { epoch: epochAt(membersIndex), members: voters }
+      : { epoch: 0, members: [] };
+  log.onEvent((event) => {
+    if (event.type !== 'MembersChanged' || epochAt(event.index) <= roster.epoch) return;
+    roster = { epoch: epochAt(event.index), members: event.voters };
+    for (const listener of listeners) listener(roster);
+  });
+  return {
+    current: () => roster,
+    onChange: (listener) => {
+      listeners.add(listener);
+      return () => void listeners.delete(listener);
+    },
+    propose: (asked, epoch, done) => {
+      const answer = async (): Promise<Outcome<Roster>> => {
+        try {
+          await change(asked, epoch - 1);
+          return { ok: true, value: roster };
+        } catch (error) {
+          return { ok: false, error: asClusterError(error) };
+        }
+      };
+      void (async () => done(await answer()))();
+    },
+  };
+}

@@ -1,0 +1,33 @@
+/** The lease's ledger as the state machine of a log. Volatile: each start reads it from the latest snapshot and the log behind it. */
+import { runTask, type Task } from '@cluster/core';
+import type { LeaseReplica } from '@cluster/swim/internal';
+import type { ByteSource, StateMachine } from '@cluster/transactions';
+import { managerError } from '../errors.ts';
+import { piecesOf, readImage } from '../replication/snapshot-chunks.ts';
+
+/** @param onApplied called with the index up to which this process has applied the log, as soon as it has. */
+export function leaseMachine(replica: LeaseReplica, onApplied: (index: number) => void): StateMachine {
+  return {
+    restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
+    apply: ({ entries, lastIndex }, done) => {
+      const answers = entries.map(({ index, command }) => replica.apply(index, command));
+      onApplied(lastIndex);
+      done({ ok: true, value: answers });
+    },
+    images: {
+      take: (done) => done({ ok: true, value: piecesOf(replica.image()) }),
+      install: ({ index }, image, done) =>
+        runTask(install(replica, image), (outcome) => {
+          image.close();
+          if (outcome.ok) onApplied(index);
+          done(outcome);
+        }),
+    },
+  };
+}
+
+function* install(replica: LeaseReplica, image: ByteSource): Task<void> {
+  // The checksum of the image was right, so another version wrote it, or this version has a bug.
+  if (!replica.install(yield* readImage(image)))
+    throw managerError('MANAGER_INTERNAL', 'The image of the lease cannot be read.');
+}

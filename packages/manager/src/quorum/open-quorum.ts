@@ -1,0 +1,123 @@
+/** Quorum of swim under `lease-majority`, over a small log of its own: its roster, its lease, and the events that follow from its decisions. */
+import type { Clock, Logger, Metrics, Tracer } from '@cluster/core';
+import type { Raft } from '@cluster/raft';
+import { parseQuorumConfig, type QuorumConfigInput, type QuorumEngine, type Swim } from '@cluster/swim';
+import { LeaseReplica, LoggedLease } from '@cluster/swim/internal';
+import type { LogComponent } from '../replication/ports.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import type { QuorumComponent } from './ports.ts';
+import type { ManagerConfig } from '../config.ts';
+import { Deadline } from '../deadline.ts';
+import { forwardRosterChange } from '../replication/roster-wire.ts';
+import { RosterChanges } from '../replication/roster.ts';
+import type { QuorumChange } from '../types.ts';
+import { agreedRoster } from './agreed-roster.ts';
+import { leaseMachine } from './lease-state-machine.ts';
+import { logComponent } from '../replication/raft-adapter.ts';
+import type { Logs } from '../replication/raft-groups.ts';
+
+export type QuorumSettings = Omit<QuorumConfigInput, 'name' | 'strategy'>;
+
+/** @throws ClusterError `SWIM_QUORUM_CONFIG_INVALID` */
+export const quorumSettings = (nodeId: string, settings: Readonly<Record<string, unknown>>) =>
+  parseQuorumConfig({ ...(settings as QuorumSettings), name: nodeId, strategy: 'lease-majority' });
+
+/** A few small entries a second, and a state of some kilobytes. */
+const logSettings = { groupId: 1, snapshotEntries: 2000, logTailEntries: 500 };
+/** Time limit for a roster change that quorum itself proposes, in beats. */
+const proposalBeats = 20;
+
+export interface QuorumParts {
+  readonly nodeId: string;
+  readonly config: ManagerConfig;
+  readonly clock: Clock;
+  readonly bootId: string;
+  readonly swim: Swim;
+  readonly messenger: MessengerComponent;
+  readonly logs: Pick<Logs, 'openSmall'>;
+  /** The log of the data, whose members follow the roster when that shrinks. */
+  readonly data: LogComponent | null;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly tracer: Tracer | undefined;
+  readonly onError: (error: unknown) => void;
+}
+
+/** Null where quorum is not configured, and on a node without a log. */
+export async function openQuorum(parts: QuorumParts): Promise<QuorumComponent | null> {
+  const { clock, config, data, logs, messenger, nodeId, onError } = parts;
+  if (config.quorum === undefined || data === null) return null;
+  const settings = quorumSettings(nodeId, config.quorum);
+  const { quorumTtlMs, clockMargin, beatPeriodMs } = settings;
+  const lease: LoggedLease = new LoggedLease({
+    clock,
+    outlastMs: quorumTtlMs * (1 + clockMargin),
+    // A later result has no effect.
+    propose: (command, done) =>
+      void raft?.replica.propose(command, { timeoutMs: quorumTtlMs }, (outcome) =>
+        done(outcome.ok ? { ok: true, value: outcome.value.result } : outcome),
+      ),
+  });
+  const machine = leaseMachine(new LeaseReplica(), (index) => lease.applied(index));
+  const raft: Raft | null = await logs.openSmall('coordinator', logSettings, machine);
+  if (raft === null) return null;
+  const log = logComponent(raft, onError);
+  const changesOf = (changed: LogComponent, name: 'data' | 'coordinator'): RosterChanges =>
+    new RosterChanges({
+      nodeId,
+      clock,
+      log: changed,
+      attemptTimeoutMs: config.attemptTimeoutMs,
+      contact: (id, { leftMs, signal }) => messenger.ping(id, { timeoutMs: leftMs, signal }),
+      forward: forwardRosterChange(messenger, name),
+    });
+  const roster = changesOf(log, 'coordinator');
+  const followers = changesOf(data, 'data');
+  const rosterPort = agreedRoster(log, async ({ type, name }, index) => {
+    const change = { nodeId: name, becomes: type === 'add' ? 'staged' : 'removed' } as const;
+    const deadline = new Deadline(clock, beatPeriodMs * proposalBeats, undefined);
+    await roster.change({ ...change, epoch: index }, deadline);
+    await followers.change({ ...change, epoch: null }, deadline);
+  });
+  const listeners: ((change: QuorumChange) => void)[] = [];
+  const publish = (change: QuorumChange): void => {
+    for (const listener of listeners) listener(change);
+  };
+  const { bootId, logger, metrics, swim, tracer } = parts;
+  let life = 1;
+  let rejoining: { cancel(): void } | null = null;
+  try {
+    const engine: QuorumEngine = swim.quorum(settings, {
+      clock,
+      boot: `${bootId}.${life}`,
+      roster: rosterPort,
+      lease,
+      owner: {
+        standDown: (reason) => {
+          publish({ type: 'StoodDown', reason });
+          // By then, every listener has had time to release what this node owned.
+          rejoining?.cancel();
+          rejoining = clock.setTimer(quorumTtlMs, () => engine.rejoin(`${bootId}.${++life}`));
+        },
+        takeOver: (nodeIds, epoch) => publish({ type: 'TakenOver', nodeIds, epoch: epoch ?? 0 }),
+      },
+      logger,
+      metrics,
+      tracer,
+    });
+    engine.onEvent(({ type, side, missing }) => publish({ type, side, missing }));
+    return {
+      roster,
+      view: engine,
+      onEvent: (listener) => void listeners.push(listener),
+      stop: async () => {
+        rejoining?.cancel();
+        engine.stop();
+        await raft.stop();
+      },
+    };
+  } catch (error) {
+    await raft.stop();
+    throw error;
+  }
+}

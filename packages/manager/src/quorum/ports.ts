@@ -1,0 +1,33 @@
+/** The quorum port, which `open-quorum.ts` implements with `@cluster/swim`. */
+import type { RosterComponent } from '../replication/ports.ts';
+import type { QuorumChange } from '../types.ts';
+
+/** How a node sees a partition, and whether it may act for the cluster. */
+export interface QuorumView {
+  /** Whether it is so at this moment. It ends by the clock alone: ask again before every act. */
+  readonly holdsQuorum: boolean;
+  /** Give it with every act for the cluster: a node that has seen a higher one refuses. */
+  readonly epoch: number;
+  /** `joining`, `rostered.whole`, `rostered.suspected.settling`, `rostered.upheld`, `downed`, … */
+  readonly partition: string;
+  readonly roster: { readonly epoch: number; readonly members: readonly string[] };
+  /** Members of the roster that are not on this node's side. */
+  readonly missing: readonly string[];
+  /** Which operations on data are allowed here and now in this mode. */
+  permits(
+    mode: 'strict' | 'read-only-stale' | 'available',
+    operation: 'read' | 'write',
+    staleMaxMs?: number,
+  ):
+    | { readonly allowed: true; readonly stale: boolean; readonly merges: boolean }
+    | { readonly allowed: false; readonly reason: 'no_quorum' | 'too_stale' };
+}
+
+/** The decision which nodes may act for the cluster, as the manager uses it. */
+export interface QuorumComponent {
+  readonly view: QuorumView;
+  /** Changes the roster, which consists of the voters of the coordinator's log. */
+  readonly roster: RosterComponent;
+  onEvent(listener: (change: QuorumChange) => void): void;
+  stop(): Promise<void>;
+}

@@ -1,0 +1,154 @@
+/**
+ * Lets writes travel together. Those that begin in the same turn of the event loop share an entry. While several entries of this node are under way,
+ * or results are still being given out, further writes wait, and share the next one. So a lone write is not delayed, and many cost little more than one.
+ *
+ * An entry has one exactly-once mark, and is repeated as it is until its result comes. Each write keeps its own result and deadline.
+ */
+import { type Clock, type ClusterError, type Due, DueTimes, notBegun, onAbort } from '@cluster/core';
+import type { WriteSharing } from '@cluster/transactions';
+import type { Committed } from './ports.ts';
+import { Deadline } from '../deadline.ts';
+import { asClusterError } from '../errors.ts';
+
+export interface SharedEntriesOptions {
+  readonly clock: Clock;
+  /** Runs a function after this turn of the event loop. */
+  readonly afterTurn: (run: () => void) => void;
+  readonly sharing: WriteSharing;
+  /** Puts a command into the log, exactly once. */
+  readonly propose: (command: Uint8Array, deadline: Deadline) => Promise<Committed>;
+}
+
+/** With more entries under way, a slow disk would get no larger ones. */
+const entriesMax = 4;
+const writesMax = 128;
+const bytesMax = 256 * 1024;
+/** Each result lets its caller go on, mostly with the next write. Timers and messages must not wait for hundreds of them. */
+const resultsPerTurn = 32;
+
+interface Write extends Due {
+  readonly command: Uint8Array;
+  readonly deadline: Deadline;
+  readonly resolve: (committed: Committed) => void;
+  readonly reject: (error: ClusterError) => void;
+  /** Stops listening to its signal. */
+  readonly stopListening: () => void;
+  isSent: boolean;
+}
+
+export class SharedEntries {
+  readonly #options: SharedEntriesOptions;
+  /** Writes that are not sent yet. One that has ended meanwhile stays here until it is its turn, or its place is needed. */
+  #waiting: Write[] = [];
+  /** The writes that have not ended. */
+  readonly #open: DueTimes<Write>;
+  #underWay = 0;
+  /** Results that wait for their turn of the event loop. */
+  readonly #results: (() => void)[] = [];
+  #isNextTurnDue = false;
+
+  constructor(options: SharedEntriesOptions) {
+    this.#options = options;
+    this.#open = new DueTimes(options.clock, (write) => this.#giveUp(write));
+  }
+
+  propose(command: Uint8Array, deadline: Deadline): Promise<Committed> {
+    const { propose, sharing } = this.#options;
+    const { dueMs, signal } = deadline;
+    if (!sharing.mayShare(command) || signal?.aborted === true) return propose(command, deadline);
+    return new Promise((resolve, reject) => {
+      const stopListening = onAbort(signal, () => this.#giveUp(write));
+      const write = { command, deadline, resolve, reject, stopListening, isSent: false, dueMs, place: -1 };
+      this.#open.add(write);
+      // What else this turn brings comes along: the writes of an entry end together, and so do their next ones begin.
+      if (this.#waiting.push(write) % writesMax === 1) void Promise.resolve().then(() => this.#send());
+    });
+  }
+
+  /** The time of a write is up, or its caller has gone. */
+  #giveUp(write: Write): void {
+    this.#stopWatching(write);
+    if (this.#waiting.length > 2 * this.#open.size) this.#waiting = this.#waiting.filter(isOpen);
+    const deadline = write.isSent ? write.deadline : write.deadline.with(notBegun);
+    write.reject(deadline.error('MANAGER_QUERY_TIMEOUT'));
+  }
+
+  #stopWatching(write: Write): void {
+    write.stopListening();
+    this.#open.delete(write);
+    // Its timer would keep the process alive.
+    if (this.#open.size === 0) this.#open.clear();
+  }
+
+  /** Sends what waits once the entry has its result, or has failed. */
+  async #track<T>(entry: Promise<T>): Promise<T> {
+    this.#underWay++;
+    try {
+      return await entry;
+    } finally {
+      this.#underWay--;
+      this.#send();
+    }
+  }
+
+  #send(): void {
+    // Those who get a result will probably write again. Each entry costs all nodes as much as dozens of writes.
+    const writesMin = this.#results.length > 0 ? writesMax : 1;
+    while (this.#underWay < entriesMax && this.#waiting.length >= writesMin) {
+      let count = 0;
+      let bytes = 0;
+      for (const { command } of this.#waiting) {
+        bytes += command.length;
+        if (count === writesMax || (count > 0 && bytes > bytesMax)) break;
+        count++;
+      }
+      const writes = this.#waiting.splice(0, count).filter(isOpen);
+      for (const write of writes) write.isSent = true;
+      if (writes.length > 0) void this.#track(this.#carry(writes));
+    }
+  }
+
+  #giveResults(): void {
+    const given = this.#results.splice(0, resultsPerTurn);
+    for (const give of given) give();
+    this.#isNextTurnDue = given.length === resultsPerTurn;
+    if (this.#isNextTurnDue) this.#options.afterTurn(() => this.#giveResults());
+    if (this.#results.length === 0 && this.#waiting.length > 0) this.#options.afterTurn(() => this.#send());
+  }
+
+  /** Never rejects: each write has its own outcome. */
+  async #carry(writes: readonly Write[]): Promise<void> {
+    const { clock, propose, sharing } = this.#options;
+    const [first] = writes as readonly [Write];
+    try {
+      if (writes.length === 1) {
+        // Its entry ends with its deadline, and that error tells more, e.g. that no leader took it.
+        this.#stopWatching(first);
+        return first.resolve(await propose(first.command, first.deadline));
+      }
+      const dueMs = Math.max(...writes.map((write) => write.dueMs));
+      const { index, term, result } = await propose(
+        sharing.join(writes.map(({ command }) => command)),
+        new Deadline(clock, dueMs - clock.nowMs(), undefined),
+      );
+      const results = sharing.split(result);
+      writes.forEach((write, at) => {
+        this.#stopWatching(write);
+        this.#results.push(() => write.resolve({ index, term, result: results[at] ?? new Uint8Array(0) }));
+      });
+      if (!this.#isNextTurnDue) this.#giveResults();
+    } catch (error) {
+      const failure = asClusterError(error);
+      // Each of them may be small enough.
+      if (failure.code === 'RAFT_COMMAND_TOO_LARGE' && writes.length > 1)
+        await Promise.all(writes.map((write) => this.#carry([write])));
+      else
+        for (const write of writes) {
+          this.#stopWatching(write);
+          write.reject(failure);
+        }
+    }
+  }
+}
+
+const isOpen = ({ place }: Write): boolean => place >= 0;

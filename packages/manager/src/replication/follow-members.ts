@@ -1,0 +1,66 @@
+/**
+ * Makes the members of one log follow those of another. The leader of the following log adds missing members and removes former ones, one
+ * at a time. If it dies, the next leader sees and finishes the change. A leader that is no member any more hands over to one that is.
+ */
+import type { Clock, TimerHandle } from '@cluster/core';
+import type { LogComponent, LogStatus, MemberChange } from './ports.ts';
+
+const checkIntervalMs = 1000;
+/** Somebody waits for a change that is under way. */
+const soonMs = 50;
+const changeTimeoutMs = 30_000;
+
+/** The next change that gives `follower` the members of `data`; null when there is none. No member is removed before all are added. */
+export function nextChange(data: LogStatus, follower: LogStatus): MemberChange | null {
+  const wanted = [...data.voters, ...data.learners];
+  const there = [...follower.voters, ...follower.learners];
+  const missing = wanted.find((node) => !there.includes(node));
+  if (missing !== undefined)
+    return { nodeId: missing, becomes: data.voters.includes(missing) ? 'staged' : 'learner' };
+  const promoted = data.voters.find((node) => follower.learners.includes(node));
+  if (promoted !== undefined) return { nodeId: promoted, becomes: 'staged' };
+  const gone = there.find((node) => !wanted.includes(node));
+  return gone === undefined ? null : { nodeId: gone, becomes: 'removed' };
+}
+
+export function followMembers(data: LogComponent, follower: LogComponent, clock: Clock): { cancel(): void } {
+  let timer: TimerHandle | null = null;
+  let isCancelled = false;
+  const checkAfter = (ms: number): void => {
+    timer?.cancel();
+    if (!isCancelled) timer = clock.setTimer(ms, () => void check());
+  };
+  const check = async (): Promise<void> => {
+    timer = null;
+    const [from, to] = [data.status(), follower.status()];
+    // Only what is agreed on counts: a change that is under way may be taken back.
+    const isAgreed = from.membersIndex <= from.commitIndex && from.voters.length > 0;
+    // If a change was refused or is late, the next check sees what is left to do.
+    if (to.role === 'leader' && from.standing === 'none') await handOver(from, to, follower);
+    else if (to.role === 'leader' && isAgreed) {
+      const change = nextChange(from, to);
+      if (change !== null)
+        await follower.changeMembers([change], { timeoutMs: changeTimeoutMs }).catch(() => undefined);
+    }
+    const isSettled = isAgreed && nextChange(from, to) === null;
+    checkAfter(isSettled || to.role !== 'leader' ? checkIntervalMs : soonMs);
+  };
+  data.onEvent(({ type }) => {
+    if (type === 'MembersChanged' && timer !== null) checkAfter(soonMs);
+  });
+  checkAfter(checkIntervalMs);
+  return {
+    cancel: () => {
+      isCancelled = true;
+      timer?.cancel();
+    },
+  };
+}
+
+/** Only a member of the data knows who else is one. */
+async function handOver(data: LogStatus, own: LogStatus, follower: LogComponent): Promise<void> {
+  const others = own.voters.filter((node) => node !== own.leaderId);
+  const to = others.find((node) => data.voters.includes(node)) ?? others[0];
+  if (to !== undefined)
+    await follower.transferLeadership?.(to, { timeoutMs: checkIntervalMs }).catch(() => undefined);
+}

@@ -1,0 +1,128 @@
+/**
+ * Whether this replica is fresh enough for a stale read.
+ *
+ * After a start or a disconnection, a replica has an old state until its log has caught up. It cannot tell from its own log how old that
+ * state is, because it does not know what it has missed. So it asks the leader for a point in the log (a barrier), and counts as behind
+ * until that is applied here. Everything that the leader had committed by then is applied too. After that it stays fresh while it has a
+ * leader and applies what it knows to be committed. Without either for longer than `maxStalenessMs` it is behind again, and takes a new
+ * barrier when there is a leader again.
+ *
+ * Limit: a process that was suspended still believes in its old leader until its next election timeout.
+ */
+import { type Clock, ClusterError, type TimerHandle } from '@cluster/core';
+import type { LogComponent, LogPosition } from './ports.ts';
+
+const barrierTimeoutMs = 2000;
+const pauseMs = 50;
+
+export interface FreshnessOptions {
+  readonly clock: Clock;
+  readonly log: LogComponent;
+  /** 0 = every replica is fresh enough, always. */
+  readonly maxStalenessMs: number;
+}
+
+export class Freshness {
+  readonly #options: FreshnessOptions;
+  #isCaughtUp = false;
+  #isCatchingUp = false;
+  /** When the last barrier began that is applied here. The data is not older than that. */
+  #provenMs = -Infinity;
+  #timer: TimerHandle | null = null;
+  /** When the last leader was lost; null while there is one. */
+  #leaderlessMs: number | null = null;
+  /** A commit index and when it was seen: it must be applied soon after. */
+  #lastCommit = { index: 0, atMs: 0 };
+
+  constructor(options: FreshnessOptions) {
+    this.#options = options;
+    if (options.log.status().leaderId === null) this.#leaderlessMs = options.clock.nowMs();
+    options.log.onEvent((change) => {
+      if (change.type === 'LeaderChanged') this.#leaderChanged(change.leaderId);
+    });
+    if (options.maxStalenessMs > 0) this.#startCatchingUp();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  get isFresh(): boolean {
+    const { log, maxStalenessMs } = this.#options;
+    if (maxStalenessMs === 0) return true;
+    const position = log.position?.() ?? log.status();
+    // Only a voter notices a disconnection, by its election timeout.
+    if (position.standing !== 'voter')
+      return (
+        position.standing === 'learner' && this.#options.clock.nowMs() - this.#provenMs <= maxStalenessMs
+      );
+    return !this.#isLeaderLongGone && this.#appliesInTime(position);
+  }
+
+  /** A log that rests may have lost its leader a rest before it noticed. */
+  get #isLeaderLongGone(): boolean {
+    const { leaderlessMs } = this;
+    const { log, maxStalenessMs } = this.#options;
+    return leaderlessMs !== null && leaderlessMs + (log.restMs?.() ?? 0) > maxStalenessMs;
+  }
+
+  /** Whether the replica has caught up since its start or its last disconnection, and since then applies committed entries in time. */
+  get isCaughtUp(): boolean {
+    const { log, maxStalenessMs } = this.#options;
+    return maxStalenessMs === 0 || this.#appliesInTime(log.position?.() ?? log.status());
+  }
+
+  #appliesInTime({ appliedIndex, commitIndex }: LogPosition): boolean {
+    if (!this.#isCaughtUp) return false;
+    const { clock, maxStalenessMs } = this.#options;
+    const nowMs = clock.nowMs();
+    if (appliedIndex >= this.#lastCommit.index) this.#lastCommit = { index: commitIndex, atMs: nowMs };
+    return nowMs - this.#lastCommit.atMs <= maxStalenessMs;
+  }
+
+  /** How long no leader has been known; null while one is. */
+  get leaderlessMs(): number | null {
+    return this.#leaderlessMs === null ? null : this.#options.clock.nowMs() - this.#leaderlessMs;
+  }
+
+  #leaderChanged(leaderId: string | null): void {
+    const { clock, maxStalenessMs } = this.#options;
+    const nowMs = clock.nowMs();
+    if (leaderId === null) {
+      this.#leaderlessMs ??= nowMs;
+      return;
+    }
+    const wasLongGone = this.#isLeaderLongGone;
+    this.#leaderlessMs = null;
+    if (maxStalenessMs > 0 && wasLongGone) {
+      this.#isCaughtUp = false;
+      this.#startCatchingUp();
+    }
+  }
+
+  #startCatchingUp(): void {
+    if (this.#isCatchingUp) return;
+    this.#isCatchingUp = true;
+    void this.#catchUp().finally(() => (this.#isCatchingUp = false));
+  }
+
+  /** Ends when the replica has caught up, or when the log has stopped. A replica without a vote goes on, to know how old its data is. */
+  async #catchUp(): Promise<void> {
+    const { clock, log, maxStalenessMs } = this.#options;
+    for (;;) {
+      const beganMs = clock.nowMs();
+      try {
+        await log.barrier({ timeoutMs: barrierTimeoutMs });
+        this.#isCaughtUp = true;
+        this.#provenMs = beganMs;
+        if (log.status().standing !== 'learner') return;
+        await new Promise<void>((wake) => void (this.#timer = clock.setTimer(maxStalenessMs / 3, wake)));
+      } catch (error) {
+        // A former member gets no answer.
+        if (log.status().standing === 'none') return;
+        if (!ClusterError.is(error) || error.code === 'RAFT_STOPPED' || error.retry === 'useless') return;
+        await new Promise<void>((wake) => void clock.setTimer(pauseMs, wake));
+      }
+    }
+  }
+}

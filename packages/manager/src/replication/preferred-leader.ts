@@ -1,0 +1,91 @@
+/**
+ * Keeps the leadership of the logs in one datacenter, where most writes come from: a write there needs no trip to another one to find the leader.
+ *
+ * Elections know nothing of datacenters, so that a cluster always gets a leader at once. Whoever leads elsewhere hands over afterwards, when a voter in
+ * the preferred datacenter has been there for a while. The log stops for a moment then, so after a failure the next attempt waits longer.
+ */
+import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
+import type { BalancerComponent } from '../queries/ports.ts';
+import type { LogComponent } from './ports.ts';
+import type { MembershipComponent } from '../membership/ports.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { tagNames } from '../membership/node-info.ts';
+
+const lookMs = 5000;
+const pauseMaxMs = 300_000;
+const timeoutMs = 2000;
+
+export interface PreferredLeaderOptions {
+  readonly nodeId: string;
+  /** The preferred datacenter. */
+  readonly prefer: string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly membership: Pick<MembershipComponent, 'members'>;
+  readonly messenger: Pick<MessengerComponent, 'isConnected'>;
+  readonly balancer: Pick<BalancerComponent, 'endpoints'>;
+  readonly logs: () => readonly (LogComponent | null)[];
+}
+
+export class PreferredLeader {
+  readonly #options: PreferredLeaderOptions;
+  /** Nodes that could lead at the last look. */
+  #able: readonly string[] = [];
+  #pauseMs = lookMs;
+  #attempts = 0;
+  #isStopped = false;
+  #timer: TimerHandle;
+
+  constructor(options: PreferredLeaderOptions) {
+    this.#options = options;
+    this.#timer = options.clock.setTimer(lookMs, () => void this.#look());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer.cancel();
+  }
+
+  async #look(): Promise<void> {
+    const { clock, logs, nodeId } = this.#options;
+    const before = this.#able;
+    this.#able = this.#findAble();
+    // A node that is back may be gone again.
+    const lasting = this.#able.filter((id) => before.includes(id));
+    const isElsewhere = !this.#able.includes(nodeId);
+    const led = logs().filter((log) => log?.status().role === 'leader');
+    const results = isElsewhere ? await Promise.all(led.map((log) => this.#handOver(log, lasting))) : [];
+    this.#pauseMs = results.includes(false) ? Math.min(pauseMaxMs, 2 * this.#pauseMs) : lookMs;
+    if (!this.#isStopped) this.#timer = clock.setTimer(this.#pauseMs, () => void this.#look());
+  }
+
+  /** The nodes of the preferred datacenter that no rolling restart takes down now. */
+  #findAble(): readonly string[] {
+    const { balancer, membership, messenger, nodeId, prefer } = this.#options;
+    const leaving = balancer.endpoints().filter(({ state }) => state === 'draining');
+    return membership
+      .members()
+      .filter(({ state, tags }) => state === 'Alive' && tags[tagNames.datacenter] === prefer)
+      .map(({ id }) => id)
+      .filter((id) => id === nodeId || messenger.isConnected(id))
+      .filter((id) => leaving.every((one) => one.nodeId !== id));
+  }
+
+  /** @returns false when it failed. */
+  async #handOver(log: LogComponent | null, able: readonly string[]): Promise<boolean> {
+    const voters = log?.status().voters.filter((id) => able.includes(id)) ?? [];
+    const to = voters[this.#attempts % Math.max(1, voters.length)];
+    if (to === undefined) return true;
+    this.#attempts++;
+    try {
+      await log?.transferLeadership?.(to, { timeoutMs });
+      return true;
+    } catch (error) {
+      const { logger, prefer } = this.#options;
+      logger.log('info', `the lead was not handed over to ${to} in ${prefer}`, {
+        error: describeError(error),
+      });
+      return false;
+    }
+  }
+}

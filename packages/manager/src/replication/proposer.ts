@@ -1,0 +1,230 @@
+/**
+ * Proposes commands to the replicated log, each exactly once.
+ *
+ * When a leader dies, it is unknown whether it has committed the commands that it had. So every command carries (client id, sequence). The
+ * replica gives such a command to each new leader until its result comes back, and it is proposed again here when the replica gives up
+ * earlier. The log remembers the results of the last 256 sequences of a writer, so a writer never has more than that in doubt. The Raft thesis
+ * calls writers client sessions (6.3).
+ */
+import { type Clock, ClusterError, complete, type Done } from '@cluster/core';
+import type { SessionMark, WriteSharing } from '@cluster/transactions';
+import type { Committed, LogComponent } from './ports.ts';
+import { Deadline } from '../deadline.ts';
+import { asClusterError, managerError, type ManagerErrorDetails } from '../errors.ts';
+import { untilFree, Writer } from './writer.ts';
+import { SharedEntries } from './batched-entries.ts';
+
+const pauseMs = 20;
+const applyPollMs = 2;
+
+/** With these errors, no leader has taken the command. */
+const refusedBeforeLog: ReadonlySet<string> = new Set(['RAFT_NO_LEADER', 'RAFT_BUSY']);
+const notProposed: ManagerErrorDetails = {
+  advice:
+    'No leader took it, and nothing was written: check that a majority of the voters runs, then repeat it.',
+  retry: 'safe',
+};
+
+export interface ProposerOptions {
+  readonly clock: Clock;
+  /** Runs a function after this turn of the event loop. Default: by a timer. */
+  readonly afterTurn?: ((run: () => void) => void) | undefined;
+  readonly log: LogComponent;
+  /** A replica that is behind may take half of it to hear of the writer of a caller. */
+  readonly attemptTimeoutMs: number;
+  /** The identity of this node: it owns the writers that it opens for itself. */
+  readonly self: string;
+  /** Of the database; absent: each command has an entry of its own. */
+  readonly sharing?: WriteSharing | undefined;
+  /** Waits until no transaction holds the data. False: this node knows of none. */
+  readonly released?: (deadline: Deadline) => Promise<boolean>;
+}
+
+export class Proposer {
+  readonly #options: ProposerOptions;
+  readonly #writer: Writer;
+  readonly #shared: SharedEntries | null;
+
+  constructor(options: ProposerOptions) {
+    this.#options = options;
+    const { clock, sharing, afterTurn = (run) => void clock.setTimer(0, run) } = options;
+    const propose = (command: Uint8Array, deadline: Deadline): Promise<Committed> =>
+      this.propose(command, deadline);
+    this.#shared = sharing === undefined ? null : new SharedEntries({ clock, afterTurn, sharing, propose });
+    this.#writer = new Writer(options.clock, (deadline) => this.openWriter(options.self, deadline));
+  }
+
+  /** Proposes a command of this node's own writer, in an entry of its own. */
+  propose(command: Uint8Array, deadline: Deadline): Promise<Committed> {
+    return this.#writer.useOnce(deadline, (mark) => this.proposeAs(command, mark, deadline, false));
+  }
+
+  /**
+   * As `propose`, without promises, which would take a quarter of a busy leader's time. `done` may be called within a step of the log.
+   * @param dueMs when the timeout ends, by the clock.
+   * @returns false: the command would have to wait for a mark, and nothing has happened.
+   */
+  proposeNow(command: Uint8Array, timeoutMs: number, dueMs: number, done: Done<Committed>): boolean {
+    const { clock, log } = this.#options;
+    const { marks } = this.#writer;
+    if (log.submit === undefined || marks === null) return false;
+    const mark = marks.takeNow();
+    if (mark === null) return false;
+    log.submit(command, { session: mark, timeoutMs }, (outcome) => {
+      if (outcome.ok) {
+        marks.settle(mark);
+        return done(outcome);
+      }
+      const deadline = new Deadline(clock, dueMs - clock.nowMs(), undefined);
+      const goOn = (next: SessionMark): Promise<Committed> =>
+        next === mark
+          ? this.#proposeAgain(command, mark, deadline, false, outcome.error)
+          : this.proposeAs(command, next, deadline, false);
+      void complete(() => this.#writer.useOnce(deadline, goOn, { marks, mark }), done);
+    });
+    return true;
+  }
+
+  /**
+   * Proposes a command, which may share its entry with others, and returns what `read` makes of the result. When `read` throws
+   * `MANAGER_DATA_HELD`, the command is proposed again.
+   */
+  proposeFor<T>(command: Uint8Array, deadline: Deadline, read: (committed: Committed) => T): Promise<T> {
+    return untilFree(
+      deadline,
+      () => (this.#shared ?? this).propose(command, deadline).then(read),
+      this.#options.released,
+    );
+  }
+
+  /** Whether the log has given this id to a writer of this node. */
+  isOwn(clientId: number): boolean {
+    return this.#options.log.sessionOwner(clientId) === this.#options.self;
+  }
+
+  /** Runs the work with the next mark of this node's own writer. */
+  withMark<T>(deadline: Deadline, work: (mark: SessionMark) => Promise<T>): Promise<T> {
+    return this.#writer.use(deadline, work);
+  }
+
+  /**
+   * Proposes a command with a mark: a repetition with the same mark gives the same result.
+   * @param isOfCaller whether the caller has the mark, and so can repeat the command elsewhere.
+   */
+  proposeAs(
+    command: Uint8Array,
+    session: SessionMark,
+    deadline: Deadline,
+    isOfCaller = true,
+  ): Promise<Committed> {
+    // The first attempt has no `async` function, whose state would be much of the memory of a proposal under way.
+    const { leftMs: timeoutMs, signal } = deadline;
+    if (timeoutMs <= 0 || signal?.aborted === true)
+      return Promise.reject(deadline.with(notProposed).error('MANAGER_QUERY_TIMEOUT'));
+    const again = (error: unknown): Promise<Committed> =>
+      this.#proposeAgain(command, session, deadline, isOfCaller, error);
+    try {
+      return this.#options.log.propose(command, { session, timeoutMs, signal }).catch(again);
+    } catch (error) {
+      return again(error);
+    }
+  }
+
+  async #proposeAgain(
+    command: Uint8Array,
+    session: SessionMark,
+    deadline: Deadline,
+    isOfCaller: boolean,
+    firstError: unknown,
+  ): Promise<Committed> {
+    let last = sessionFailure(firstError, true);
+    let mayBeInLog = false;
+    for (;;) {
+      mayBeInLog ||= !refusedBeforeLog.has(last.code);
+      if (last.code === 'RAFT_STOPPED' && !isOfCaller) throw stoppedMeanwhile(last);
+      if (isFinal(last)) throw last;
+      await deadline.sleep(pauseMs);
+      const { leftMs: timeoutMs, signal } = deadline;
+      if (timeoutMs <= 0 || signal?.aborted === true)
+        throw (mayBeInLog ? deadline : deadline.with(notProposed)).error('MANAGER_QUERY_TIMEOUT', last);
+      try {
+        return await this.#options.log.propose(command, { session, timeoutMs, signal });
+      } catch (error) {
+        last = sessionFailure(error, false);
+      }
+    }
+  }
+
+  /** Lets only the owner of a writer use it, as the log knows the owner. @param actors one of them must be the owner. */
+  async authorize(
+    { clientId }: SessionMark,
+    actors: string | readonly string[],
+    deadline: Deadline,
+  ): Promise<void> {
+    const { log, clock, attemptTimeoutMs } = this.#options;
+    const giveUpMs = clock.nowMs() + attemptTimeoutMs / 2;
+    // The id of a writer is the index of its opening, so a replica that has not applied that index cannot know the writer.
+    for (;;) {
+      const owner = log.sessionOwner(clientId);
+      if (owner !== undefined) {
+        const known = typeof actors === 'string' ? [actors] : actors;
+        if (known.includes(owner)) return;
+        throw managerError('MANAGER_SESSION_FORBIDDEN', `Session ${clientId} is not of ${known[0]}.`);
+      }
+      const { appliedIndex } = log.status();
+      if (appliedIndex >= clientId)
+        throw managerError('MANAGER_SESSION_EXPIRED', 'The log has closed this session.', { retry: 'safe' });
+      if (clock.nowMs() >= giveUpMs)
+        throw managerError(
+          'MANAGER_REPLICA_BEHIND',
+          `This replica has applied ${appliedIndex}, and the session was opened at ${clientId}.`,
+        );
+      await deadline.sleep(applyPollMs);
+      deadline.check('MANAGER_QUERY_TIMEOUT');
+    }
+  }
+
+  async openWriter(owner: string, deadline: Deadline): Promise<number> {
+    let last: ClusterError | undefined;
+    for (;;) {
+      deadline.check('MANAGER_NO_LEADER', last);
+      try {
+        return await this.#options.log.openSession({ owner, ...callOf(deadline) });
+      } catch (error) {
+        // If the writer was opened and its id was lost, it only costs an entry, and is closed when enough others are newer.
+        last = asClusterError(error);
+        if (isFinal(last)) throw last;
+        await deadline.sleep(pauseMs);
+      }
+    }
+  }
+}
+
+const callOf = ({ leftMs: timeoutMs, signal }: Deadline): { timeoutMs: number; signal?: AbortSignal } =>
+  signal === undefined ? { timeoutMs } : { timeoutMs, signal };
+
+const stoppedMeanwhile = ({ code, fault, message, cause }: ClusterError): ClusterError =>
+  new ClusterError({
+    code,
+    fault,
+    message,
+    advice:
+      'The log of this node has stopped, and the write may have happened all the same: look before you repeat it at another node.',
+    stateChanged: true,
+    retry: 'unsafe',
+    cause,
+  });
+
+/** A stopped replica does not return: the caller may ask another node. */
+const isFinal = ({ code, retry }: ClusterError): boolean =>
+  retry === 'useless' || code === 'MANAGER_SESSION_EXPIRED' || code === 'RAFT_STOPPED';
+
+function sessionFailure(error: unknown, isFirstAttempt: boolean): ClusterError {
+  const failure = asClusterError(error);
+  if (failure.code !== 'RAFT_SESSION_EXPIRED') return failure;
+  return managerError('MANAGER_SESSION_EXPIRED', 'The log has closed this session.', {
+    cause: failure,
+    // Only after the first attempt is it certain that the command is not in the log.
+    retry: isFirstAttempt ? 'safe' : 'unsafe',
+  });
+}

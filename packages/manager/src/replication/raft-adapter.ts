@@ -1,0 +1,75 @@
+import type { Raft, RaftEvent, RaftStatus } from '@cluster/raft';
+import type { LogChange, LogComponent, LogStatus } from './ports.ts';
+import { pump } from '../base/forward-events.ts';
+
+export function logComponent(raft: Raft, onError: (error: unknown) => void): Required<LogComponent> {
+  const listeners: ((change: LogChange) => void)[] = [];
+  pump(
+    raft.events(),
+    (event) => {
+      const change = changeOf(event);
+      for (const listener of listeners) listener(change);
+    },
+    onError,
+  );
+  return {
+    propose: (command, options) => raft.propose(command, options),
+    submit: (command, options, done) => void raft.replica.propose(command, options, done),
+    openSession: (options) => raft.openSession(options),
+    sessionOwner: (clientId) => raft.sessionOwner(clientId),
+    // Uses a read index, which adds no entry to the log.
+    barrier: (options) => raft.read(options),
+    status: () => statusOf(raft.status(), raft.replica.config.electionTimeoutMinMs),
+    position: () => {
+      const { appliedIndex, commitIndex, configuration, isLeftOut } = raft.replica.core;
+      const standing = standingOf(raft.replica.config.nodeId, isLeftOut, configuration);
+      return { appliedIndex, commitIndex, standing, voters: configuration.voters };
+    },
+    applyAtOnce: () => raft.replica.applyAtOnce(),
+    onProgress: (listener) => raft.replica.onProgress(listener),
+    stayAwake: () => raft.replica.stayAwake(),
+    restMs: () => raft.replica.core.restMs,
+    applied: (fromIndex) => raft.applied(fromIndex),
+    backup: (options) => raft.backup(options),
+    changeMembers: (changes, options) => raft.changeMembers(changes, options),
+    transferLeadership: (to, options) => raft.transferLeadership(to, options),
+    onEvent: (listener) => void listeners.push(listener),
+    stop: () => raft.stop(),
+  };
+}
+
+function changeOf(event: RaftEvent): LogChange {
+  if (event.type === 'MembersChanged') return membersChanged(event);
+  if (event.type === 'StrangerHeard') return { type: event.type, nodeId: event.peer, log: event.log };
+  if (event.type === 'StorageReplaced')
+    return { type: event.type, nodeId: event.nodeId, isTakenIn: event.isTakenIn };
+  return event.type === 'StorageTakenIn' ? { type: event.type, nodeId: event.nodeId } : event;
+}
+
+const membersChanged = ({
+  configuration: { voters, learners },
+  index,
+}: Extract<RaftEvent, { type: 'MembersChanged' }>): LogChange => ({
+  type: 'MembersChanged',
+  voters,
+  learners,
+  index,
+});
+
+function standingOf(
+  nodeId: string,
+  isLeftOut: boolean,
+  { voters, outgoing, learners }: RaftStatus['configuration'],
+): LogStatus['standing'] {
+  if (isLeftOut) return 'none';
+  if (voters.includes(nodeId) || outgoing.includes(nodeId)) return 'voter';
+  return learners.includes(nodeId) ? 'learner' : 'none';
+}
+
+function statusOf(status: RaftStatus, electionTimeoutMinMs: number): LogStatus {
+  const { nodeId, leftOut, configuration, majorityHeardMsAgo } = status;
+  const isCutOff = majorityHeardMsAgo !== null && majorityHeardMsAgo >= electionTimeoutMinMs;
+  const standing = standingOf(nodeId, leftOut, configuration);
+  const { learners } = configuration;
+  return { learners, membersIndex: status.configurationIndex, standing, isCutOff, ...status };
+}

@@ -1,0 +1,231 @@
+/** Opens the replicated logs of a node. All share its connections. */
+import type { Logger, MetricsRegistry, Tracer } from '@cluster/core';
+import type { LeaseTimings } from '@cluster/leases';
+import {
+  groupChannels,
+  Raft,
+  type RaftChannel,
+  type RaftConfigInput,
+  type RaftPorts,
+  type WalConfigInput,
+} from '@cluster/raft';
+import type { StateMachine } from '@cluster/transactions';
+import type { LogComponent } from './ports.ts';
+import { dataLogSettings, type ManagerConfig } from '../config.ts';
+import { followMembers } from './follow-members.ts';
+import { logComponent } from './raft-adapter.ts';
+import type { LogFolder, NodeFolder, NodePorts } from '../node-ports.ts';
+import { RecordsGroup, recordsSettings } from '../coordination/control-store-group.ts';
+
+/** The state machine of a database, and the number of its log. */
+export interface ReplicatedMachine {
+  readonly group: number;
+  readonly stateMachine: StateMachine;
+}
+
+export interface LogsOptions {
+  readonly nodeId: string;
+  readonly config: ManagerConfig;
+  readonly logger: Logger;
+  readonly metrics: MetricsRegistry;
+  readonly tracer: Tracer | undefined;
+  /** The data has group 0. All others are shards. */
+  readonly machines: readonly ReplicatedMachine[];
+  readonly ports: Pick<NodePorts, 'clock' | 'seed'>;
+  readonly folder: Pick<NodeFolder, 'openLogs'>;
+  /** Whether the folder contains a log. */
+  readonly hasLog: boolean;
+  readonly channel: RaftChannel;
+  readonly onError: (error: unknown) => void;
+}
+
+type OpenLog = Required<LogComponent>;
+type GroupPorts = Pick<RaftPorts, 'channel' | 'stateMachine'>;
+type GroupSettings = Pick<
+  RaftConfigInput,
+  'applyEveryMs' | 'commandBytesMax' | 'groupId' | 'logTailEntries' | 'rests' | 'snapshotEntries'
+>;
+
+const dataGroup = 0;
+const applyEveryMs = 10;
+/** A rest lasts 21 heartbeats. A log rests only where that is short: for health checks, and beside the age of stale reads. */
+const resting = { heartbeatMsMax: 100, stalenessMsMin: 5000 } as const;
+const smallWal: WalConfigInput = { segmentBytes: 1024 * 1024, growthBytes: 1024 * 1024 };
+
+/** The voters with which the logs begin; null on a node without a log. */
+function votersOf({ config: { voters, join }, nodeId, hasLog }: LogsOptions): readonly string[] | null {
+  // Where nobody has named voters, the node is alone, unless it is to look for others, or its stored log knows them.
+  if (voters === undefined) return hasLog || (join ?? []).length > 0 ? [] : [nodeId];
+  // An empty list means a replica that waits to be added.
+  if (voters.length === 0 || voters.includes(nodeId)) return voters;
+  // A member that was added later is in no configuration. The log on its disk contains it.
+  return hasLog ? [] : null;
+}
+
+export class Logs {
+  readonly #options: LogsOptions;
+  readonly #channelOf: (groupId: number) => RaftChannel;
+  #voters: readonly string[] | null;
+
+  constructor(options: LogsOptions) {
+    this.#options = options;
+    this.#voters = votersOf(options);
+    const { channel, config, machines, ports } = options;
+    // A single group has no messages of other groups to wait for.
+    const lingerMs = config.quorum === undefined && machines.length === 1 ? 0 : undefined;
+    this.#channelOf = groupChannels(channel, { clock: ports.clock, lingerMs });
+  }
+
+  /** For logs that are opened anew. */
+  beginWith(voters: readonly string[]): void {
+    this.#voters = voters;
+  }
+
+  /**
+   * Opens the logs of the databases, by their groups; none on a node without a log. The shards share one store on the disk, so that writes of
+   * the same turn need only one flush.
+   */
+  async open(machines = this.#options.machines): Promise<ReadonlyMap<number, OpenLog>> {
+    const { config, logger, onError } = this.#options;
+    const [main, ...shards] = machines;
+    if (this.#voters === null || main === undefined) return new Map();
+    if (config.dataDir === undefined)
+      // A single node has this by default, for development. In a cluster it is a risk: a restarted voter has forgotten its votes.
+      logger.log(
+        this.#voters.length > 1 ? 'warn' : 'info',
+        'the replicated log is kept in memory only: give dataDir to keep it over a restart',
+      );
+    const ports = { channel: this.#channelOf(dataGroup), stateMachine: main.stateMachine };
+    const data = logComponent(await this.#start('.', this.#dataSettings(dataGroup), ports), onError);
+    try {
+      return new Map([[dataGroup, data], ...(await this.#openShards(shards, data))]);
+    } catch (error) {
+      await data.stop();
+      throw error;
+    }
+  }
+
+  /** Opens a small log beside that of the data; null on a node without a log. */
+  async openSmall(name: string, settings: GroupSettings, stateMachine: StateMachine): Promise<Raft | null> {
+    if (this.#voters === null) return null;
+    return this.#start(
+      name,
+      settings,
+      { channel: this.#channelOf(settings.groupId ?? 0), stateMachine },
+      smallWal,
+    );
+  }
+
+  /** The log of the records, which opens when it is needed; null on a node without a log. */
+  recordsGroup(
+    data: LogComponent | null,
+    timings: LeaseTimings,
+    onLeaderChanged: () => void,
+  ): RecordsGroup | null {
+    if (this.#voters === null || data === null) return null;
+    const { logger, ports } = this.#options;
+    return new RecordsGroup({
+      clock: ports.clock,
+      data,
+      timings,
+      logger,
+      onLeaderChanged,
+      channel: this.#channelOf(recordsSettings.groupId),
+      open: (group) => this.#start('records', recordsSettings, group, smallWal, this.#votersBeside(data)),
+    });
+  }
+
+  async #openShards(
+    shards: readonly ReplicatedMachine[],
+    data: LogComponent,
+  ): Promise<ReadonlyMap<number, OpenLog>> {
+    const { folder, onError, ports } = this.#options;
+    const logs = new Map<number, OpenLog>();
+    if (shards.length === 0) return logs;
+    const opened = await folder.openLogs('shards', this.#wal);
+    const open = new Set(shards.map(({ group }) => group));
+    const closed = async (group: number): Promise<void> => {
+      if (open.delete(group) && open.size === 0) await opened.close();
+    };
+    try {
+      for (const { group, stateMachine } of shards) {
+        const channel = this.#channelOf(group);
+        const raft = await this.#startIn(
+          opened,
+          this.#dataSettings(group),
+          { channel, stateMachine },
+          () => closed(group),
+          this.#votersBeside(data),
+        );
+        const log = logComponent(raft, onError);
+        const following = followMembers(data, log, ports.clock);
+        const stop = (): Promise<void> => {
+          following.cancel();
+          return log.stop();
+        };
+        logs.set(group, { ...log, stop });
+      }
+      return logs;
+    } catch (error) {
+      for (const log of logs.values()) await log.stop();
+      for (const group of open) await closed(group);
+      throw error;
+    }
+  }
+
+  /** The voters with which a log begins that this node has not had before its restart. If it votes alone on the data, it does so there, too. */
+  #votersBeside(data: LogComponent): readonly string[] {
+    const { voters } = data.status();
+    const isAlone = voters.length === 1 && voters[0] === this.#options.nodeId;
+    return isAlone ? voters : (this.#voters ?? []);
+  }
+
+  /** A database commits each batch. The small logs do not, and others wait for what they apply. */
+  #dataSettings(groupId: number): GroupSettings {
+    const { raft, maxStalenessMs } = this.#options.config;
+    const given = raft as Partial<RaftConfigInput>;
+    const isRestShort =
+      (given.heartbeatMs ?? 0) <= resting.heartbeatMsMax &&
+      (maxStalenessMs === 0 || maxStalenessMs >= resting.stalenessMsMin);
+    const rests = isRestShort && given.rests !== false;
+    return { groupId, applyEveryMs: given.applyEveryMs ?? applyEveryMs, rests };
+  }
+
+  get #wal(): WalConfigInput | undefined {
+    return this.#options.config.raft['wal'] as WalConfigInput | undefined;
+  }
+
+  /** Starts a replica in a folder of its own. */
+  async #start(
+    name: string,
+    settings: GroupSettings,
+    ports: GroupPorts,
+    wal = this.#wal,
+    voters = this.#voters ?? [],
+  ): Promise<Raft> {
+    const folder = await this.#options.folder.openLogs(name, wal);
+    try {
+      return await this.#startIn(folder, settings, ports, folder.close, voters);
+    } catch (error) {
+      await folder.close();
+      throw error;
+    }
+  }
+
+  #startIn(
+    folder: LogFolder,
+    settings: GroupSettings,
+    group: GroupPorts,
+    onStop: () => Promise<void>,
+    voters: readonly string[],
+  ): Promise<Raft> {
+    const { config, nodeId, logger, metrics, tracer, ports } = this.#options;
+    const given = Object.entries(dataLogSettings(config)).filter(([name]) => name !== 'wal');
+    const raft = Object.fromEntries(given);
+    return Raft.start(
+      { ...raft, ...settings, nodeId, voters: [...voters] },
+      { ...folder.ports, ...group, seed: ports.seed(), logger, metrics, tracer },
+      onStop,
+    );
+  }
+}

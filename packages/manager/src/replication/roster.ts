@@ -1,0 +1,154 @@
+/**
+ * Changes the members of the replicated log, and its voters among them, by agreement while the cluster runs.
+ *
+ * Only the leader can begin a change, one at a time. Any member takes the call and forwards it to the leader. A change that is already in
+ * effect is no error, so after a failure the call is simply repeated until the time is up. A new node first gets the log as a learner,
+ * which does not vote, and becomes a voter once it has nearly caught up (Raft thesis 4.2.1).
+ *
+ * Other logs follow the members of this one: those of the shards and of the records. A change ends when they have followed. Otherwise a node
+ * could be stopped after its removal, though it had the only copy of a shard.
+ */
+import { type Clock, ClusterError } from '@cluster/core';
+import type { LogComponent, LogStatus, RosterCall, RosterChange, RosterComponent } from './ports.ts';
+import { Deadline } from '../deadline.ts';
+import { asClusterError, managerError } from '../errors.ts';
+
+const pauseMs = 20;
+
+export interface RosterOptions {
+  readonly nodeId: string;
+  readonly clock: Clock;
+  readonly log: LogComponent;
+  readonly attemptTimeoutMs: number;
+  /** Connects to the node, which proves its identity by its certificate. */
+  readonly contact: (nodeId: string, deadline: Deadline) => Promise<unknown>;
+  /** Sends a change to the leader. Rejects with the reason when that refuses. */
+  readonly forward: (to: string, change: RosterChange, call: RosterCall) => Promise<void>;
+  /** The logs that follow this one, as far as this node knows; null for one that is being opened. */
+  readonly followers?: () => readonly (LogStatus | null)[];
+}
+
+/** Time within which all members learn of a new one. */
+const gossipMs = 3000;
+/** These errors pass. While another change is under way, perhaps that of an earlier attempt, this one waits for its turn. */
+const passing: ReadonlySet<string> = new Set([
+  'MANAGER_NO_LEADER',
+  'MANAGER_NOT_VOTER',
+  'RAFT_NOT_LEADER',
+  'RAFT_CHANGE_NOT_READY',
+  'RAFT_CHANGE_UNDER_WAY',
+]);
+
+const isAgreed = ({ membersIndex, commitIndex }: LogStatus): boolean => membersIndex <= commitIndex;
+
+export class RosterChanges implements RosterComponent {
+  readonly #options: RosterOptions;
+
+  constructor(options: RosterOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves once it is agreed on that the node is a voter, or with `voter` false a learner. */
+  async add(nodeId: string, voter: boolean, deadline: Deadline): Promise<void> {
+    const { log, nodeId: self } = this.#options;
+    if (nodeId !== self) await this.#reach(nodeId, deadline);
+    await this.change({ nodeId, becomes: voter ? 'staged' : 'learner', epoch: null }, deadline);
+    if (!voter) return;
+    for (let wasLearner = false; ;) {
+      const status = log.status();
+      const isVoter = status.voters.includes(nodeId);
+      if (isAgreed(status) && isVoter && this.#haveFollowed([nodeId])) return;
+      const isLearner = status.learners.includes(nodeId);
+      if (wasLearner && !isLearner && !isVoter && isAgreed(status))
+        throw managerError('MANAGER_CHANGE_UNFINISHED', `${nodeId} was taken off again meanwhile.`);
+      wasLearner = isLearner;
+      await deadline.sleep(pauseMs);
+      deadline.check('MANAGER_CHANGE_UNFINISHED');
+    }
+  }
+
+  /** Waits until gossip has announced a node that has just joined. */
+  async #reach(nodeId: string, deadline: Deadline): Promise<void> {
+    const { clock, contact } = this.#options;
+    const giveUpMs = clock.nowMs() + gossipMs;
+    for (;;) {
+      try {
+        await contact(nodeId, deadline);
+        return;
+      } catch (error) {
+        const isUnknown = ClusterError.is(error) && error.code === 'TRANSPORT_PEER_UNKNOWN';
+        if (!isUnknown || clock.nowMs() > giveUpMs || deadline.leftMs <= pauseMs) throw error;
+        await deadline.sleep(pauseMs);
+      }
+    }
+  }
+
+  /** Resolves once it is agreed on that the node is no member. */
+  remove(nodeId: string, deadline: Deadline): Promise<void> {
+    return this.change({ nodeId, becomes: 'removed', epoch: null }, deadline);
+  }
+
+  /** Asks the leader, whichever node that is, until the change is agreed on. */
+  async change(change: RosterChange, deadline: Deadline): Promise<void> {
+    let last: ClusterError | undefined;
+    for (;;) {
+      deadline.check('MANAGER_CHANGE_UNFINISHED', last);
+      try {
+        return await this.#ask(change, deadline);
+      } catch (error) {
+        last = asClusterError(error);
+        if (isFinal(last)) throw last;
+        await deadline.sleep(pauseMs);
+      }
+    }
+  }
+
+  /** Makes the change if this node leads. @throws ClusterError of the log, or `MANAGER_ROSTER_CHANGED`. */
+  async serve({ nodeId, becomes, epoch }: RosterChange, { timeoutMs, signal }: RosterCall): Promise<void> {
+    const { log } = this.#options;
+    const status = log.status();
+    const { voters, membersIndex, role } = status;
+    if (epoch !== null && (epoch !== membersIndex || !isAgreed(status)))
+      throw managerError('MANAGER_ROSTER_CHANGED', `The roster is that of ${membersIndex}, not ${epoch}.`);
+    // It has what it is to get.
+    if (role === 'leader' && becomes === 'staged' && voters.includes(nodeId)) return;
+    if (becomes !== 'removed') return log.changeMembers([{ nodeId, becomes }], { timeoutMs, signal });
+    const deadline = new Deadline(this.#options.clock, timeoutMs, signal);
+    const others = voters.filter((id) => id !== nodeId);
+    await this.#followed(others, undefined, deadline);
+    await log.changeMembers([{ nodeId, becomes }], { timeoutMs: deadline.leftMs, signal });
+    await this.#followed(others, nodeId, deadline);
+  }
+
+  async #followed(members: readonly string[], former: string | undefined, deadline: Deadline): Promise<void> {
+    while (!this.#haveFollowed(members, former)) {
+      deadline.check('MANAGER_CHANGE_UNFINISHED');
+      await deadline.sleep(pauseMs);
+    }
+  }
+
+  /** Whether all other logs have agreed on these members, and on leaving out a former one. */
+  #haveFollowed(members: readonly string[], former?: string): boolean {
+    return (this.#options.followers?.() ?? []).every(
+      (log) =>
+        log !== null &&
+        isAgreed(log) &&
+        members.every((id) => log.voters.includes(id)) &&
+        (former === undefined || !log.voters.includes(former)),
+    );
+  }
+
+  async #ask(change: RosterChange, deadline: Deadline): Promise<void> {
+    const { nodeId, log, forward, attemptTimeoutMs } = this.#options;
+    const { leaderId } = log.status();
+    const call = { timeoutMs: Math.min(attemptTimeoutMs, deadline.leftMs), signal: deadline.signal };
+    if (leaderId === nodeId) return this.serve(change, call);
+    if (leaderId === null)
+      throw managerError('MANAGER_NO_LEADER', 'This node knows no leader.', { retry: 'safe' });
+    await forward(leaderId, change, call);
+  }
+}
+
+/** Whether a repetition would fail in the same way, or another component has to decide. */
+const isFinal = ({ code, fault, retry }: ClusterError): boolean =>
+  !passing.has(code) && (fault === 'caller' || retry === 'useless' || code === 'RAFT_STOPPED');

@@ -1,0 +1,122 @@
+/** A replicated database at this node: the main one or a further shard. */
+import { type Clock, ClusterError, complete, type Done, toPromise } from '@cluster/core';
+import {
+  type Database,
+  HolderWatch,
+  LogParticipant,
+  type Participant,
+  type SessionMark,
+  type StateMachine,
+} from '@cluster/transactions';
+import type { Committed, LogComponent } from './ports.ts';
+import { Deadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
+import type { Proposer } from './proposer.ts';
+
+export interface ShardOptions {
+  /** Name of the database as a participant. */
+  readonly name: string;
+  /** Number of its replicated log. */
+  readonly group: number;
+  readonly database: Database;
+  readonly clock: Clock;
+}
+
+/** The log of a shard, and the proposer that puts commands into the log exactly once. */
+export interface ShardLog {
+  readonly log: LogComponent;
+  readonly proposer: Proposer;
+}
+
+export class Shard {
+  readonly name: string;
+  readonly group: number;
+  readonly database: Database;
+  /** The database's state machine, watched by `watch`. The log has to use this one. */
+  readonly stateMachine: StateMachine;
+  readonly watch: HolderWatch;
+  readonly #clock: Clock;
+
+  constructor({ name, group, database, clock }: ShardOptions) {
+    this.name = name;
+    this.group = group;
+    this.database = database;
+    this.#clock = clock;
+    this.watch = new HolderWatch(() => database.transactions?.holder() ?? null, clock);
+    this.stateMachine = this.watch.watching(database.stateMachine);
+  }
+
+  /** Waits until the transaction that holds the data now has ended, so that others may write. @returns whether there was one. */
+  async released(deadline: Deadline): Promise<boolean> {
+    if (this.watch.holderId === null) return false;
+    await toPromise<void>((done) => this.watch.released(Math.max(1, deadline.leftMs), done));
+    return true;
+  }
+
+  /** Waits until the outcome of the transaction that is being decided is visible here. Undefined: there is none. */
+  decided(deadline: Deadline): Promise<void> | undefined {
+    if (this.watch.preparedId === null) return undefined;
+    return toPromise<void>((done) => this.watch.decided(Math.max(1, deadline.leftMs), done));
+  }
+
+  /** Puts a command of the application into the log. If a transaction holds the data, the command is repeated until the data is free. */
+  async propose(
+    { proposer }: Pick<ShardLog, 'proposer'>,
+    command: Uint8Array,
+    deadline: Deadline,
+    session?: SessionMark,
+  ): Promise<Committed> {
+    if (session !== undefined) {
+      await this.released(deadline);
+      return proposer.proposeAs(command, session, deadline);
+    }
+    await this.decided(deadline);
+    return proposer.proposeFor(command, deadline, (committed) => {
+      try {
+        this.database.decodeResult(committed.result);
+      } catch (error) {
+        // All other errors are results of the database, and the caller reads them.
+        if (ClusterError.is(error) && error.code === 'MANAGER_DATA_HELD') throw error;
+      }
+      return committed;
+    });
+  }
+
+  /** @param current returns the present log, and throws while this node takes no part in it. */
+  participant(
+    current: () => ShardLog,
+    {
+      callTimeoutMs,
+      decisionTimeoutMs,
+    }: { readonly callTimeoutMs: number; readonly decisionTimeoutMs: number },
+  ): Participant {
+    const { transactions } = this.database;
+    if (transactions === undefined) return unable(this.name);
+    return new LogParticipant({
+      transactions,
+      watch: this.watch,
+      callTimeoutMs,
+      decisionTimeoutMs,
+      log: {
+        propose: (command, timeoutMs, done) =>
+          void complete(async () => {
+            const deadline = new Deadline(this.#clock, timeoutMs, undefined);
+            return (await current().proposer.propose(command, deadline)).index;
+          }, done),
+        isOwn: (clientId) => current().proposer.isOwn(clientId),
+        barrier: (timeoutMs, done) =>
+          void complete(async () => void (await current().log.barrier({ timeoutMs })), done),
+      },
+    });
+  }
+}
+
+/** The participant for a database without `transactions`. It refuses every call. The database works as usual otherwise. */
+function unable(name: string): Participant {
+  const error = managerError(
+    'MANAGER_PARTICIPANT_UNKNOWN',
+    `The database ${name} cannot take part in transactions: it has no \`transactions\`.`,
+  );
+  const refuse = (...args: unknown[]): void => (args.at(-1) as Done<never>)({ ok: false, error });
+  return { work: refuse, prepare: refuse, finish: refuse, inDoubt: refuse };
+}

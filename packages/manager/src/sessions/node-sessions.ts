@@ -1,0 +1,227 @@
+/** Connects the parts for sessions and rolling restarts at one node: the engine, its messages, and the services that the manager offers. */
+import { type Clock, complete, type Done, type Tracer, type WallClock } from '@cluster/core';
+import type { Coordination } from '@cluster/leases';
+import {
+  type AsyncContext,
+  type SessionChannel,
+  sessionReconcilers,
+  SessionEngine,
+  type SessionsConfig,
+  SessionService,
+  type SlotMove,
+} from '@cluster/sessions';
+import type { PendingRequest } from '@cluster/sessions/internal';
+import type { ClientGuard } from '../queries/client-permissions.ts';
+import type { MemberView } from '../membership/ports.ts';
+import type { MessengerComponent, SendOptions } from '../messaging/ports.ts';
+import { managerError } from '../errors.ts';
+import { typeOf } from '../messaging/message-type.ts';
+import { controlTypeIds } from '../messaging/messages.ts';
+import { identityOf } from '../messaging/writer-wire.ts';
+import { RestartAgent, type RestartGroup } from '../restart/agent.ts';
+import { decodeReport, encodeReport } from '../restart/node-report.ts';
+import { progressOf } from '../restart/progress.ts';
+import { RestartService } from '../restart/service.ts';
+import type { NodeInfo, RestartProgress } from '../types.ts';
+import type { Environment } from '../environment.ts';
+import { type LeftBehind, NodeReplacement, type NodeReplacementOptions } from './node-replacement.ts';
+
+export interface NodeSessionsOptions {
+  readonly nodeId: string;
+  readonly clock: Clock;
+  readonly wallClock: WallClock;
+  readonly running: AsyncContext<PendingRequest> | undefined;
+  readonly markShared: Environment['markShared'];
+  readonly afterTurn: Environment['afterTurn'];
+  readonly afterCallback: Environment['afterCallback'];
+  readonly tracer: Tracer | undefined;
+  readonly coordination: Coordination;
+  readonly messenger: MessengerComponent;
+  readonly guard: Pick<ClientGuard, 'refusal'>;
+  readonly config: SessionsConfig;
+  readonly lifeTtlMs: number;
+  readonly withoutRecordsMs: NodeReplacementOptions['withoutRecordsMs'];
+  /** The deadline of calls that name none. */
+  readonly timeoutMs: number;
+  /** Counts a call that the node finishes before it goes. @returns what to call at its end. */
+  readonly beginCall: () => () => void;
+  readonly members: () => readonly MemberView[];
+  readonly node: (id: string) => NodeInfo;
+  /** `''`: not known. */
+  readonly datacenterOf?: ((id: string) => string) | undefined;
+  /** Replicated logs of this node. */
+  readonly groups: () => readonly RestartGroup[];
+  readonly transactions: () => { readonly count: number; readonly oldestMs: number };
+  readonly onMoved: (move: SlotMove) => void;
+  readonly onMigrated: () => void;
+  /** Null: no rolling restart is under way any more. */
+  readonly onRestartProgress: (progress: RestartProgress | null) => void;
+  readonly onRestarted: () => void;
+  readonly onBug: (error: unknown) => void;
+}
+
+const reportTimeoutMs = 2000;
+/** How long the first distribution of slots waits for further nodes. How soon these start does not depend on how long a lease counts. */
+const gatherMs = 1000;
+
+export class NodeSessions {
+  readonly service: SessionService;
+  readonly restarts: RestartService;
+  readonly #options: NodeSessionsOptions;
+  readonly #engine: SessionEngine;
+  readonly #agent: RestartAgent;
+  readonly #replacement: NodeReplacement;
+  #isLeaving = false;
+
+  constructor(options: NodeSessionsOptions) {
+    this.#options = options;
+    const { nodeId, clock, tracer, coordination, messenger, config, lifeTtlMs, timeoutMs, onBug } = options;
+    const { records, lease, controlStore } = coordination;
+    const shared = { nodeId, clock, tracer, records, lease, controlStore, onBug };
+    const { idleMs, followCallers = true, copyAt } = config;
+    const datacenterOf = followCallers ? options.datacenterOf : undefined;
+    const homes = datacenterOf && { datacenterOf, copyAt };
+    const copySilenceMs = Math.max(100, lifeTtlMs / 8);
+    // Answers to all requests from one read of a socket are sent together.
+    const afterTurn = options.afterTurn ?? ((run: () => void) => void clock.setTimer(0, run));
+    const channel = channelOver(messenger);
+    this.#engine = new SessionEngine({
+      ...shared,
+      wallClock: options.wallClock,
+      running: options.running,
+      markShared: options.markShared,
+      channel,
+      afterTurn,
+      afterCallback: options.afterCallback,
+      limits: { ownMax: config.max, bytesMax: config.bytesMax, idleMs, copySilenceMs },
+      homes: datacenterOf?.(nodeId) ? homes : undefined,
+      onMoved: options.onMoved,
+      onMigrated: options.onMigrated,
+    });
+    const isAlive = (id: string): boolean =>
+      options.members().some((member) => member.id === id && member.state === 'Alive');
+    this.#replacement = new NodeReplacement({
+      ...shared,
+      engine: this.#engine,
+      isAlive,
+      withoutRecordsMs: options.withoutRecordsMs,
+    });
+    this.service = new SessionService({
+      ...shared,
+      isAlive,
+      engine: this.#engine,
+      channel,
+      timeoutMs,
+      idleMs,
+      beginCall: options.beginCall,
+    });
+    for (const reconciler of sessionReconcilers({
+      clock,
+      wallClock: options.wallClock,
+      settleMs: lifeTtlMs * 2.5,
+      gatherMs,
+      homes,
+    }))
+      coordination.addReconciler(reconciler);
+    this.#agent = new RestartAgent({
+      ...shared,
+      groups: options.groups,
+      transactions: options.transactions,
+      onProgress: (record) => options.onRestartProgress(record === null ? null : progressOf(record)),
+    });
+    this.restarts = new RestartService({
+      ...shared,
+      node: options.node,
+      onDone: options.onRestarted,
+      isLeaving: () => this.#isLeaving,
+      members: () =>
+        new Map(
+          options
+            .members()
+            .filter(({ state }) => state !== 'Left')
+            .map(({ id, state }) => [id, state === 'Alive']),
+        ),
+      report: (to, done) => {
+        if (to === nodeId) return done({ ok: true, value: this.#agent.report() });
+        const options = { timeoutMs: reportTimeoutMs };
+        void complete(
+          async () =>
+            decodeReport(await messenger.request(to, controlTypeIds.nodeReport, new Uint8Array(0), options)),
+          done,
+        );
+      },
+    });
+    this.#listen();
+  }
+
+  #listen(): void {
+    const { messenger, coordination } = this.#options;
+    for (const type of [controlTypeIds.sessionCall, controlTypeIds.sessionRequest])
+      messenger.handle(
+        type,
+        ['node', 'client'],
+        (bytes, context) =>
+          new Promise((resolve, reject) => {
+            const { role, from } = context;
+            const refusal = this.#options.guard.refusal(context, { to: 'sessions' });
+            const sender = { role, identity: identityOf(role, from), refusal };
+            this.#engine.receiveCall(bytes, sender, resolve, reject);
+          }),
+      );
+    messenger.handle(
+      controlTypeIds.sessionCopy,
+      ['node'],
+      async (bytes, { from }) => this.#engine.receiveCopies(bytes, from),
+      { lent: true },
+    );
+    messenger.handle(controlTypeIds.nodeReport, ['node'], async () => {
+      // A node that is asked for a report has to follow the record of the rolling restart, and takes a lease for it.
+      coordination.records.start();
+      return encodeReport(this.#agent.report());
+    });
+  }
+
+  /** The node that serves a session, as far as this node knows. Null: no node serves it, or sessions are not in use. */
+  ownerOf(sessionId: string): string | null {
+    if (this.#options.coordination.isInUse) this.#engine.follow();
+    const { table } = this.#engine;
+    return table.ownerOf(table.slotOf(sessionId));
+  }
+
+  get isServing(): boolean {
+    return this.#engine.isServing;
+  }
+
+  /** What a node that has just begun to serve sessions waits for before it is ready. Null: nothing. */
+  awaits(): string | null {
+    return this.#replacement.awaits();
+  }
+
+  /** Gives every session to other nodes. @returns what was left when the time was up, else null. */
+  drain(timeoutMs: number): Promise<LeftBehind | null> {
+    this.#isLeaving = true;
+    return new Promise((resolve) => this.#replacement.drain(timeoutMs, resolve));
+  }
+
+  stop(): void {
+    this.#agent.stop();
+    this.restarts.stop();
+    this.#replacement.stop();
+    this.#engine.stop(managerError('MANAGER_STOPPED', 'This manager has stopped.'));
+  }
+}
+
+function channelOver(messenger: Pick<MessengerComponent, 'request'>): SessionChannel {
+  const send = (
+    to: string,
+    typeId: number,
+    bytes: Uint8Array,
+    options: SendOptions,
+    done: Done<Uint8Array>,
+  ): void => void complete(() => messenger.request(to, typeId, bytes, options), done);
+  return {
+    call: (to, bytes, timeoutMs, done) => send(to, typeOf(bytes), bytes, { timeoutMs }, done),
+    copy: (to, bytes, { isUrgent, timeoutMs }, done) =>
+      send(to, controlTypeIds.sessionCopy, bytes, { timeoutMs, priority: isUrgent ? 'High' : 'Low' }, done),
+  };
+}

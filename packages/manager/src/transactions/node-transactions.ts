@@ -1,0 +1,333 @@
+/** Connects the parts for transactions at one node: the transactions that it coordinates, its databases, and the messages to other nodes. */
+import { type Clock, type ClusterError, type Outcome, toPromise, type Tracer } from '@cluster/core';
+import {
+  type Cancellable,
+  type ControlStore,
+  type Reconciler,
+  formatRecord,
+  type NodeLease,
+  nodeLeaseRecord,
+  type RecordsView,
+} from '@cluster/leases';
+import {
+  CheckedParticipant,
+  TransactionReconciler,
+  HolderSettling,
+  parseTransactionId,
+  type Participant,
+  ParticipantRouter,
+  ParticipationEngine,
+  type PartKey,
+  recordsNameOf,
+  type StatementResult,
+  TransactionEngine,
+  type TransactionOutcome,
+  type TransactionParts,
+  type Vote,
+} from '@cluster/transactions';
+import { mainParticipant } from '@cluster/transactions/internal';
+import type { LogChange } from '../replication/ports.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { managerError } from '../errors.ts';
+import { MessageCodec } from '../messaging/codec.ts';
+import type { Dispatcher } from '../messaging/dispatcher.ts';
+import { controlTypeIds } from '../messaging/messages.ts';
+import { TransportParticipants } from './remote-participants.ts';
+import type { Shard, ShardLog } from '../replication/shard.ts';
+import { decodeWork, encodeWorkAnswer, parsePartName } from './wire.ts';
+
+export interface NodeTransactionsOptions {
+  readonly nodeId: string;
+  readonly clock: Clock;
+  readonly tracer: Tracer | undefined;
+  readonly coordination: {
+    readonly controlStore: ControlStore;
+    readonly records: RecordsView;
+    readonly lease: NodeLease;
+    addReconciler(reconciler: Reconciler): void;
+  };
+  readonly messenger: MessengerComponent;
+  readonly dispatcher: Dispatcher;
+  /** Databases of the application, by name. */
+  readonly participants: Readonly<Record<string, Participant>>;
+  /** Replicated databases of this node. */
+  readonly shards: readonly Shard[];
+  /** The log of a replicated database. Null: this node has no replica now. */
+  readonly logOf: (shard: Shard) => ShardLog | null;
+  /** Nodes with a replica of the main database. */
+  readonly replicas: () => readonly string[];
+  /** The default time limit of a transaction. */
+  readonly timeoutMs: number;
+  readonly onSettled: (key: PartKey, outcome: TransactionOutcome) => void;
+  readonly onBug: (error: unknown) => void;
+}
+
+const openMax = 10_000;
+/** How long a reachable coordinator may take from the vote to the outcome. The loss of a coordinator is noticed sooner. */
+const decisionTimeoutMs = 5000;
+/** How long one call may wait for a shard. Other calls of this node have to wait for it. */
+const shardCallMs = 5000;
+/** How long another node may take to carry out an outcome. */
+const finishTimeoutMs = 5000;
+/** How often databases of the application are asked for their prepared transactions. */
+const lookMs = 5000;
+/** How long after its connection a node may take to declare its databases. It has to take a lease first. */
+const declaredMs = 3000;
+
+export class NodeTransactions {
+  readonly parts: TransactionParts;
+  readonly #options: NodeTransactionsOptions;
+  readonly #engine: TransactionEngine;
+  readonly #participations: ParticipationEngine;
+  #need: Cancellable | null = null;
+  /** When another node was last connected, in ms. */
+  #connectedMs = -Infinity;
+  readonly #codec = new MessageCodec();
+  /** One for each shard, by the group of the shard. */
+  readonly #settling = new Map<number, HolderSettling>();
+
+  constructor(options: NodeTransactionsOptions) {
+    this.#options = options;
+    const {
+      nodeId,
+      clock,
+      tracer,
+      coordination,
+      messenger,
+      dispatcher,
+      onBug,
+      onSettled,
+      shards,
+      timeoutMs,
+    } = options;
+    const { controlStore: records, lease } = coordination;
+    const recordsName = (): string | null => {
+      const format = coordination.records.get(formatRecord);
+      return format === undefined ? null : recordsNameOf(format.value);
+    };
+    const check = (name: string, participant: Participant): readonly [string, Participant] => [
+      name,
+      new CheckedParticipant({ name, participant, clock, callTimeoutMs: timeoutMs }),
+    ];
+    this.#participations = new ParticipationEngine({
+      nodeId,
+      clock,
+      tracer,
+      onBug,
+      onSettled,
+      records,
+      participants: new Map([
+        ...Object.entries(options.participants).map(([name, participant]) => check(name, participant)),
+        ...shards.map((shard) =>
+          check(
+            shard.name,
+            shard.participant(() => this.#logOf(shard), {
+              callTimeoutMs: Math.min(timeoutMs, shardCallMs),
+              decisionTimeoutMs,
+            }),
+          ),
+        ),
+      ]),
+      // Replicated databases are not asked, because `HolderSettling` watches them.
+      lookFor: Object.keys(options.participants),
+      lookMs,
+      recordsName,
+    });
+    const router = new ParticipantRouter({
+      nodeId,
+      local: this.#participations,
+      remote: new TransportParticipants({
+        nodeId,
+        messenger,
+        dispatcher,
+        codec: this.#codec,
+        finishTimeoutMs,
+      }),
+      isHere: (name) => this.#isHere(name),
+      hosts: (name) => this.#hosts(name),
+    });
+    this.#engine = new TransactionEngine({
+      nodeId,
+      clock,
+      tracer,
+      onBug,
+      records,
+      lease,
+      openMax,
+      participants: router,
+      era: () => coordination.records.get(formatRecord)?.value.era ?? null,
+      recordsName,
+    });
+    this.parts = {
+      nodeId,
+      clock,
+      records,
+      lease,
+      needLease: () => void (this.#need ??= lease.need({})),
+      timeoutMs,
+      engine: this.#engine,
+      participants: () => this.#known(),
+      inDoubt: () => this.#inDoubt(),
+      mayAppear: (name) =>
+        clock.nowMs() - this.#connectedMs < declaredMs &&
+        !this.#isHere(name) &&
+        this.#hosts(name).length === 0,
+      mainIsReady: () => (coordination.records.get(formatRecord)?.value.version ?? 0) >= 1,
+    };
+    coordination.addReconciler(new TransactionReconciler({ clock, records, calls: router }));
+    this.#serve();
+  }
+
+  /** Begins to settle unfinished transactions, and declares in the records which databases this node can act for. */
+  start(): void {
+    const { coordination, participants, shards } = this.#options;
+    const names = [...Object.keys(participants), ...shards.map(({ name }) => name)].filter(
+      (name) => name !== mainParticipant,
+    );
+    if (names.length > 0) coordination.lease.need({ participants: names });
+    for (const shard of shards) {
+      const settling = new HolderSettling({
+        participant: shard.name,
+        watch: shard.watch,
+        participations: this.#participations,
+        isLeader: () => this.#options.logOf(shard)?.log.status().role === 'leader',
+        isCoordinated: (id) => this.#isCoordinated(id),
+      });
+      this.#settling.set(shard.group, settling);
+      settling.look();
+    }
+    this.#participations.start();
+  }
+
+  stop(): void {
+    this.#engine.stop();
+    this.#participations.stop();
+  }
+
+  /** To be called when the log of one of this node's databases has changed. */
+  logChanged(group: number, change: LogChange): void {
+    if (change.type === 'RoleChanged' && change.role === 'leader') this.#settling.get(group)?.look();
+  }
+
+  metrics(): Readonly<Record<string, number>> {
+    const ages = this.#participations.inDoubt().map(({ ageMs }) => ageMs);
+    return {
+      transactions_open: this.#engine.open,
+      transactions_in_doubt: ages.length,
+      oldest_transaction_in_doubt_ms: Math.max(0, ...ages),
+    };
+  }
+
+  #logOf(shard: Shard): ShardLog {
+    const log = this.#options.logOf(shard);
+    if (log !== null) return log;
+    throw managerError('MANAGER_NOT_VOTER', `This node takes no part in the log of ${shard.name}.`);
+  }
+
+  #isHere(name: string): boolean {
+    const shard = this.#options.shards.find((one) => one.name === name);
+    return shard === undefined ? this.#participations.has(name) : this.#options.logOf(shard) !== null;
+  }
+
+  /** Other nodes that can act for a database, connected ones first. */
+  #hosts(name: string): readonly string[] {
+    const { nodeId, messenger, replicas, coordination } = this.#options;
+    const leases = [...coordination.records.all(nodeLeaseRecord)];
+    const nodes =
+      name === mainParticipant
+        ? replicas()
+        : leases
+            .filter(([, { value }]) => !value.ended && value.participants.includes(name))
+            .map(([node]) => node);
+    const others = nodes.filter((node) => node !== nodeId);
+    const isNear = (node: string): boolean => messenger.isConnected(node);
+    return [...others.filter(isNear), ...others.filter((node) => !isNear(node))];
+  }
+
+  #known(): readonly string[] {
+    const { coordination, participants, shards } = this.#options;
+    const declared = [...coordination.records.all(nodeLeaseRecord).values()].flatMap(
+      ({ value }) => value.participants,
+    );
+    return [...new Set([...declared, ...Object.keys(participants), ...shards.map(({ name }) => name)])];
+  }
+
+  #inDoubt(): readonly string[] {
+    const held = this.#options.shards.flatMap(({ watch }) => watch.preparedId ?? []);
+    return [...new Set([...this.#participations.inDoubt().map(({ id }) => id), ...held])];
+  }
+
+  #isCoordinated(id: string): boolean {
+    const { nodeId, messenger } = this.#options;
+    const node = parseTransactionId(id)?.node ?? '';
+    return node === nodeId ? this.#engine.has(id) : messenger.isConnected(node);
+  }
+
+  #serve(): void {
+    const { nodeId, messenger, dispatcher, coordination } = this.#options;
+    messenger.onPeer(({ up, peer }) => {
+      if (up) this.#connectedMs = this.#options.clock.nowMs();
+      else this.#participations.peerLost(peer);
+    });
+    const lastLeases = new Map<string, string>();
+    coordination.records.onChange((keys) => {
+      for (const key of keys) {
+        const node = nodeLeaseRecord.nameOf(key);
+        if (node === null) continue;
+        const lease = coordination.records.get(nodeLeaseRecord, node)?.value;
+        const last = lastLeases.get(node);
+        // Several changes may arrive together. Then only the next lease is visible, and not the end of the last one.
+        if (last !== undefined && last !== lease?.id) this.#participations.leaseEnded(last);
+        if (lease?.ended === true) this.#participations.leaseEnded(lease.id);
+        if (lease !== undefined) lastLeases.set(node, lease.id);
+      }
+    });
+    messenger.handle(controlTypeIds.transactionWork, ['node'], async (bytes) => {
+      const { statement, timeoutMs, ...key } = decodeWork(this.#codec, bytes);
+      const outcome = await new Promise<Outcome<StatementResult>>((resolve) => {
+        this.#participations.work(key, statement, timeoutMs, resolve);
+      });
+      // Outside the participant's callback, because a result that is too large for a message throws here.
+      return encodeWorkAnswer(this.#codec, nodeId, outcome);
+    });
+    dispatcher.setBuiltIn('TransactionPrepare', async ({ transactionId }, from) => {
+      const { key, isCoordinator } = partOf(transactionId, from);
+      if (!isCoordinator) throw foreign(transactionId);
+      const vote = await toPromise<Vote>((done) => this.#participations.prepare(key, done));
+      if (vote === 'no')
+        throw managerError('MANAGER_TRANSACTION_REFUSED', `${key.participant} cannot commit ${key.id}.`);
+    });
+    const finish = async (
+      transactionId: string,
+      from: string,
+      outcome: TransactionOutcome,
+    ): Promise<void> => {
+      const { key, isCoordinator } = partOf(transactionId, from);
+      await toPromise<void>((done) =>
+        isCoordinator
+          ? this.#participations.finish(key, outcome, done)
+          : this.#participations.settleNow(key, done),
+      );
+    };
+    dispatcher.setBuiltIn('TransactionCommit', ({ transactionId }, from) =>
+      finish(transactionId, from, 'committed'),
+    );
+    dispatcher.setBuiltIn('TransactionAbort', ({ transactionId }, from) =>
+      finish(transactionId, from, 'aborted'),
+    );
+  }
+}
+
+const foreign = (transactionId: string): ClusterError =>
+  managerError('MANAGER_MESSAGE_REFUSED', `${transactionId} is no transaction of whoever sent this.`);
+
+/** @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
+function partOf(
+  transactionId: string,
+  from: string,
+): { readonly key: PartKey; readonly isCoordinator: boolean } {
+  const key = parsePartName(transactionId);
+  const id = key === null ? null : parseTransactionId(key.id);
+  if (key === null || id === null) throw foreign(transactionId);
+  return { key, isCoordinator: id.node === from };
+}

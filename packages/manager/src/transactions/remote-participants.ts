@@ -1,0 +1,70 @@
+/** Calls to the participants of other nodes, over the transport. */
+import { complete, type Done } from '@cluster/core';
+import type {
+  PartKey,
+  RemoteParticipants,
+  Statement,
+  StatementResult,
+  TransactionOutcome,
+  Vote,
+} from '@cluster/transactions';
+import { partName } from '@cluster/transactions/internal';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import type { MessageCodec } from '../messaging/codec.ts';
+import type { Dispatcher } from '../messaging/dispatcher.ts';
+import { type ClusterMessageInput, controlTypeIds } from '../messaging/messages.ts';
+import { decodeWorkAnswer, encodeWork } from './wire.ts';
+
+export interface TransportParticipantsOptions {
+  readonly nodeId: string;
+  readonly messenger: Pick<MessengerComponent, 'request'>;
+  readonly dispatcher: Pick<Dispatcher, 'send'>;
+  readonly codec: MessageCodec;
+  /** How long another node may take to confirm that it has carried out an outcome. */
+  readonly finishTimeoutMs: number;
+}
+
+export class TransportParticipants implements RemoteParticipants {
+  readonly #options: TransportParticipantsOptions;
+
+  constructor(options: TransportParticipantsOptions) {
+    this.#options = options;
+  }
+
+  work(to: string, key: PartKey, statement: Statement, timeoutMs: number, done: Done<StatementResult>): void {
+    const { messenger, codec } = this.#options;
+    void complete(async () => {
+      const bytes = encodeWork(codec, { ...key, statement, timeoutMs });
+      const options = { timeoutMs, failFast: true };
+      return decodeWorkAnswer(
+        codec,
+        await messenger.request(to, controlTypeIds.transactionWork, bytes, options),
+      );
+    }, done);
+  }
+
+  prepare(to: string, key: PartKey, timeoutMs: number, done: Done<Vote>): void {
+    const { nodeId, dispatcher } = this.#options;
+    void complete(async () => {
+      const message: ClusterMessageInput = {
+        kind: 'TransactionPrepare',
+        transactionId: partName(key),
+        coordinator: nodeId,
+        // The participant knows the statements already.
+        statements: [],
+        timeoutMs: Math.ceil(timeoutMs),
+      };
+      // The message has no answer with a value. A participant that votes no answers with an error.
+      await dispatcher.send(to, message, { timeoutMs, failFast: true });
+      return 'yes' as const;
+    }, done);
+  }
+
+  finish(to: string, key: PartKey, outcome: TransactionOutcome, done: Done<void>): void {
+    const { dispatcher, finishTimeoutMs: timeoutMs } = this.#options;
+    const kind = outcome === 'committed' ? 'TransactionCommit' : 'TransactionAbort';
+    void complete(async () => {
+      await dispatcher.send(to, { kind, transactionId: partName(key) }, { timeoutMs, failFast: true });
+    }, done);
+  }
+}

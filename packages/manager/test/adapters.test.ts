@@ -1,0 +1,251 @@
+import { MetricsRegistry } from '@cluster/core';
+import { failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
+import type { PeerEvent, SendOptions, Transport } from '@cluster/transport';
+import { describe, expect, it } from 'vitest';
+import { MemberDirectory } from '../src/membership/directory.ts';
+import { Loopback } from '../src/messaging/loopback.ts';
+import { messengerComponent } from '../src/messaging/transport-adapter.ts';
+import { raftChannel } from '../src/replication/raft-channel.ts';
+import { scopedMetrics } from '../src/base/scoped-metrics.ts';
+import { ClusterError } from '../src/index.ts';
+import { member } from './fakes.ts';
+
+it('an error has one of the codes that are listed: one that is misspelt does not compile', () => {
+  const error: unknown = failure('MANAGER_QUERY_TIMEOUT', 'unsafe');
+  expect(ClusterError.is(error) && error.code === 'MANAGER_QUERY_TIMEOUT').toBe(true);
+  // @ts-expect-error It is misspelt.
+  expect(ClusterError.is(error) && error.code === 'MANAGER_QUERY_TIMEUOT').toBe(false);
+});
+
+describe('the directory', () => {
+  const configured = { n2: { host: '10.0.0.2', port: 2 } };
+
+  it('prefers what a member says of itself to what was configured', () => {
+    const directory = new MemberDirectory(configured);
+    expect(directory.lookup('n2')).toEqual({ host: '10.0.0.2', port: 2 });
+    directory.learn({ type: 'Joined', member: member('n2', { tags: { ta: '10.9.9.9:9' } }) });
+    expect(directory.lookup('n2')).toEqual({ host: '10.9.9.9', port: 9 });
+    directory.learn({ type: 'Updated', member: member('n2', { tags: { ta: '[::1]:7' } }) });
+    expect(directory.lookup('n2')).toEqual({ host: '::1', port: 7 });
+  });
+
+  it('keeps the address of a dead member, since gossip may be mistaken, and drops that of one that left', () => {
+    const directory = new MemberDirectory({});
+    directory.learn({ type: 'Dead', member: member('n3', { state: 'Dead' }) });
+    expect(directory.lookup('n3')).toEqual({ host: '127.0.0.1', port: 2 });
+    directory.learn({ type: 'Left', member: member('n3', { state: 'Left' }) });
+    expect(directory.lookup('n3')).toBeUndefined();
+    directory.learnAll([member('n3', { state: 'Left' }), member('n4')]);
+    expect([directory.lookup('n3'), directory.lookup('n4')]).toEqual([
+      undefined,
+      { host: '127.0.0.1', port: 2 },
+    ]);
+  });
+
+  it('takes no nonsense, and knows nobody by the names of the language', () => {
+    const directory = new MemberDirectory(configured);
+    for (const ta of ['', 'nonsense', '10.0.0.1:0', '10.0.0.1:99999', ':1']) {
+      directory.learn({ type: 'Joined', member: member('n5', { tags: { ta } }) });
+    }
+    expect(directory.lookup('n5')).toBeUndefined();
+    expect(directory.lookup('constructor')).toBeUndefined();
+  });
+});
+
+describe("the log's channel", () => {
+  it('posts under its type, with priority, and accepts messages of nodes only', () => {
+    const posted: unknown[] = [];
+    let deliver: (bytes: Uint8Array<ArrayBuffer>) => void = () => undefined;
+    let roles: unknown;
+    const listeners: ((event: PeerEvent) => void)[] = [];
+    const channel = raftChannel({
+      onEvent: (listener) => {
+        listeners.push(listener);
+        return () => undefined;
+      },
+      post: (to, typeId, bytes, options) => {
+        posted.push([to, typeId, [...bytes], options?.priority]);
+        return false;
+      },
+      handle: (typeId, handler, options) => {
+        expect(typeId).toBe(1);
+        roles = options?.roles;
+        deliver = (bytes) => void handler(bytes, { from: 'n2' } as never);
+      },
+    });
+    const received: Uint8Array[] = [];
+    channel.onMessage((_from, bytes) => received.push(bytes));
+    channel.send('n3', Uint8Array.of(1));
+    expect(posted).toEqual([['n3', 1, [1], 'High']]);
+    expect(roles).toEqual(['node']);
+    // The transport lends its buffer; the log keeps what it is given.
+    const borrowed = Buffer.from([5, 6]);
+    deliver(borrowed);
+    borrowed.fill(0);
+    expect(received.map((bytes) => [...bytes])).toEqual([[5, 6]]);
+    expect(received[0]?.constructor).toBe(Uint8Array);
+
+    // A connection that breaks is a hint for the log; one that is made is none.
+    const lost: string[] = [];
+    channel.onPeerLost?.((peer) => lost.push(peer));
+    for (const listen of listeners) listen({ type: 'up', peer: 'n2', reason: 'connected' });
+    for (const listen of listeners) listen({ type: 'down', peer: 'n3', reason: 'test' });
+    expect(lost).toEqual(['n3']);
+  });
+});
+
+describe('the messenger', () => {
+  const setUp = () => {
+    const listeners: ((event: PeerEvent) => void)[] = [];
+    const tell = (type: 'up' | 'down', peer: string, reason = 'test'): void => {
+      for (const listener of listeners) listener({ type, peer, reason });
+    };
+    const transport = {
+      local: { host: '127.0.0.1', port: 1 },
+      peers: () => [{ peer: 'n2', session: 'up' }],
+      channels: () => [],
+      onEvent: (listener: (event: PeerEvent) => void) => listeners.push(listener),
+      request: (_to: string, _typeId: number, _bytes: Uint8Array, { signal }: SendOptions = {}) =>
+        new Promise((_resolve, reject) => {
+          signal?.addEventListener('abort', () => reject(failure('TRANSPORT_ABORTED', 'unsafe', 'caller')));
+        }),
+    } as unknown as Transport;
+    return { messenger: messengerComponent(transport, new MetricsRegistry(), {}), tell };
+  };
+
+  it('knows who is connected, from before and from events', () => {
+    const { messenger, tell } = setUp();
+    tell('up', 'n3');
+    expect(['n2', 'n3', 'n4'].map((peer) => messenger.isConnected(peer))).toEqual([true, true, false]);
+    tell('down', 'n2');
+    expect(messenger.isConnected('n2')).toBe(false);
+  });
+
+  it('counts on who rests, until a message finds nobody there', async () => {
+    const { messenger, tell } = setUp();
+    tell('down', 'n2', 'TRANSPORT_CONNECTION_IDLE');
+    expect([messenger.isConnected('n2'), messenger.metrics()['peers_connected']]).toEqual([true, 0]);
+    const abort = new AbortController();
+    const failed = rejection(messenger.request('n2', 16, new Uint8Array(0), { signal: abort.signal }));
+    abort.abort();
+    await failed;
+    expect(messenger.isConnected('n2')).toBe(false);
+  });
+});
+
+describe('a message of a node to itself', () => {
+  const clock = new ManualClock();
+  const setUp = () => {
+    const transport = {
+      local: { host: '127.0.0.1', port: 1 },
+      requestTimeoutMs: 700,
+      peers: () => [],
+      onEvent: () => undefined,
+      handle: () => undefined,
+      request: () => expect.unreachable(),
+      send: () => expect.unreachable(),
+      ping: () => expect.unreachable(),
+    } as unknown as Transport;
+    const loopback = new Loopback('n1', clock);
+    return messengerComponent(transport, new MetricsRegistry(), {}, loopback);
+  };
+  const bytes = Uint8Array.of(7);
+
+  it('reaches its own handler, and ends with the answer', async () => {
+    const messenger = setUp();
+    const seen: unknown[] = [];
+    messenger.handle(16, ['node'], async (heard, { from, role }) => {
+      seen.push([[...heard], from, role]);
+      return Uint8Array.of(8);
+    });
+    const answer = messenger.request('n1', 16, bytes, {});
+    expect(seen).toEqual([]);
+    expect([...(await answer)]).toEqual([8]);
+    expect(seen).toEqual([[[7], 'n1', 'node']]);
+    expect(await messenger.ping('n1', {})).toBe(0);
+  });
+
+  it('is as it was when it was sent, whatever becomes of its bytes', async () => {
+    const messenger = setUp();
+    messenger.handle(16, ['node'], async (heard) => heard);
+    const buffer = Uint8Array.of(7);
+    const answer = messenger.request('n1', 16, buffer, {});
+    buffer[0] = 9;
+    expect([...(await answer)]).toEqual([7]);
+  });
+
+  it('fails as at a peer: by what the handler threw, and where none may take it', async () => {
+    const messenger = setUp();
+    messenger.handle(16, ['node'], () => Promise.reject(failure('KV_FULL', 'safe')));
+    messenger.handle(17, ['client'], async () => undefined);
+    expect(await rejection(messenger.request('n1', 16, bytes, {}))).toMatchObject({
+      code: 'TRANSPORT_REMOTE_ERROR',
+      remoteCode: 'KV_FULL',
+    });
+    expect(await rejection(messenger.request('n1', 17, bytes, {}))).toMatchObject({
+      remoteCode: 'HANDLER_FAILED',
+    });
+    // Who only wants it to arrive hears nothing of that.
+    await messenger.deliver('n1', 16, bytes, {});
+  });
+
+  it('ends with its time, or when it is given up, and tells the handler so', async () => {
+    const messenger = setUp();
+    const ended: string[] = [];
+    messenger.handle(
+      16,
+      ['node'],
+      (_bytes, { signal }) =>
+        new Promise(() => {
+          signal.addEventListener('abort', () => ended.push((signal.reason as Error).message));
+        }),
+    );
+    const late = rejection(messenger.request('n1', 16, bytes, { timeoutMs: 100 }));
+    await clock.advance(100);
+    expect(await late).toMatchObject({ code: 'TRANSPORT_TIMEOUT', retry: 'unsafe' });
+    const abort = new AbortController();
+    const aborted = rejection(messenger.request('n1', 16, bytes, { signal: abort.signal }));
+    await settle();
+    abort.abort();
+    expect(await aborted).toMatchObject({ code: 'TRANSPORT_ABORTED', fault: 'caller' });
+    expect(ended).toHaveLength(2);
+    const before = rejection(messenger.request('n1', 16, bytes, { signal: abort.signal }));
+    expect(await before).toMatchObject({ code: 'TRANSPORT_ABORTED' });
+    expect(ended).toHaveLength(2);
+  });
+
+  it('has the deadline of a message to a peer, unless its sender names another', async () => {
+    const messenger = setUp();
+    messenger.handle(16, ['node'], () => new Promise(() => undefined));
+    const late = rejection(messenger.request('n1', 16, bytes, { timeoutMs: undefined }));
+    await clock.advance(700);
+    expect(await late).toMatchObject({
+      code: 'TRANSPORT_TIMEOUT',
+      message: 'No answer from this node within 700 ms.',
+    });
+  });
+
+  it('that only has to arrive leaves its handler as much time as it takes', async () => {
+    const messenger = setUp();
+    let signal: AbortSignal | undefined;
+    messenger.handle(16, ['node'], (_bytes, context) => {
+      signal = context.signal;
+      return new Promise(() => undefined);
+    });
+    await messenger.deliver('n1', 16, bytes, {});
+    await clock.advance(3_600_000);
+    expect(signal?.aborted).toBe(false);
+  });
+});
+
+describe('metrics of several parts', () => {
+  it('keep their series apart under one name', () => {
+    const registry = new MetricsRegistry();
+    scopedMetrics(registry, { part: 'a' }).counter('messages_sent', { help: 'h' }).add(2);
+    scopedMetrics(registry, { part: 'b' })
+      .counter('messages_sent', { help: 'h', labels: { reason: 'x' } })
+      .add();
+    expect(registry.value('messages_sent', { part: 'a' })).toBe(2);
+    expect(registry.value('messages_sent', { part: 'b', reason: 'x' })).toBe(1);
+  });
+});

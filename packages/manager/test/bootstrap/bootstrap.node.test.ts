@@ -1,0 +1,165 @@
+// How a cluster begins where nobody names voters: real nodes on loopback, each with a database.
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { formatAddress, silentLogger } from '@cluster/core';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { ClusterNetworkManager, type CreateOptions } from '../../src/node.ts';
+import { KvDatabase } from '@cluster/transactions/testing';
+
+const open: ClusterNetworkManager[] = [];
+let folder: string;
+
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'beginning-'));
+  process.env['XDG_CACHE_HOME'] = folder;
+});
+afterEach(async () => {
+  await Promise.all(open.splice(0).map((one) => one.stop()));
+  await rm(folder, { recursive: true, force: true });
+});
+
+async function start(nodeId: string, options: CreateOptions = {}): Promise<ClusterNetworkManager> {
+  const manager = await ClusterNetworkManager.create({
+    nodeId,
+    database: new KvDatabase(),
+    logger: silentLogger,
+    swim: { probePeriodMs: 200, pingTimeoutMs: 100, suspectTimeoutMs: 1000, gossipPeriodMs: 50 },
+    ...options,
+  });
+  open.push(manager);
+  await manager.start();
+  return manager;
+}
+
+const at = (manager: ClusterNetworkManager): string => formatAddress(manager.gossipAddress);
+const read = async (manager: ClusterNetworkManager, key: string): Promise<unknown> =>
+  (await manager.query(`GET ${key}`, { consistency: 'linearizable' })).rows[0]?.[0];
+const failing = async (manager: ClusterNetworkManager): Promise<Readonly<Record<string, string>>> =>
+  Object.fromEntries(
+    (await manager.healthCheck()).checks.filter(({ ok }) => !ok).map(({ name, detail }) => [name, detail]),
+  );
+
+async function until(what: string, isTrue: () => boolean | Promise<boolean>): Promise<void> {
+  for (let tries = 0; !(await isTrue()); tries++) {
+    if (tries > 600) throw new Error(`not in 30 s: ${what}`);
+    await new Promise((resolve) => setTimeout(resolve, 50));
+  }
+}
+
+it('three nodes that join one another share one log, and others can be given the data', async () => {
+  const nodes = await Promise.all(['n2', 'n1', 'n3'].map((id) => start(id)));
+  const seeds = nodes.map(at);
+  await Promise.all(nodes.map((node) => node.joinCluster(seeds)));
+  await Promise.all(nodes.map((node) => node.query(`SET ${node.nodeId} 1`)));
+  for (const node of nodes) for (const key of ['n1', 'n2', 'n3']) expect(await read(node, key)).toBe(1);
+  expect(nodes.map(({ leadership }) => leadership.isLeader)).toEqual([false, true, false]);
+  for (const node of nodes) {
+    const { copies = '' } = await failing(node);
+    expect(copies).toMatch(/ alone holds the data of 3 nodes: .*addNode\(\{ id: 'n[23]' \}\)$/);
+  }
+
+  const [n2, n1, n3] = nodes as [ClusterNetworkManager, ClusterNetworkManager, ClusterNetworkManager];
+  await n1.addNode({ id: 'n2' });
+  await n1.addNode({ id: 'n3' });
+  await until('n2 has a voter in its log', () => n2.leadership.status().voters.length === 3);
+  expect(await failing(n2)).not.toHaveProperty('copies');
+  await n1.stop();
+  await n3.query('SET after 1');
+  expect([await read(n2, 'n1'), await read(n2, 'after')]).toEqual([1, 1]);
+});
+
+it('the log in which something was written stays, whoever joins whom', async () => {
+  const [a, b] = [await start('a'), await start('b')];
+  await b.query('SET key 1');
+  await b.joinCluster(at(a));
+  // A call waits until the node has heard of the other log, has given up its own, and is connected.
+  await until('a has heard of the other log', () => !a.leadership.isLeader);
+  expect((await a.query('GET key')).rows).toEqual([[1]]);
+  expect([b.leadership.isLeader, a.leadership.isLeader]).toEqual([true, false]);
+  const c = await start('0');
+  await c.joinCluster(at(a));
+  expect(await read(c, 'key')).toBe(1);
+});
+
+it('two logs in which something was written are not put together, and both nodes say so', async () => {
+  const [a, b] = [await start('a', { voters: ['a'] }), await start('b')];
+  await Promise.all([a.query('SET key 1'), b.query('SET key 2')]);
+  await expect(b.joinCluster(at(a))).rejects.toMatchObject({
+    code: 'MANAGER_VOTERS_REQUIRED',
+    message: expect.stringContaining('a have a replicated log each') as string,
+  });
+  expect([await read(a, 'key'), await read(b, 'key')]).toEqual([1, 2]);
+  for (const [node, other] of [[a, 'b'] as const, [b, 'a'] as const]) {
+    await until(`${node.nodeId} names ${other}`, async () => 'strangers' in (await failing(node)));
+    expect((await failing(node))['strangers']).toContain(`${other} and this node have a log each`);
+  }
+});
+
+it('a node with a folder takes writes at once, and one that has joined others waits for them after a restart', async () => {
+  const of = (id: string): CreateOptions => ({ dataDir: join(folder, id) });
+  const first = await start('n1', of('n1'));
+  expect(await first.joinCluster([])).toBe(0);
+  const second = await start('n2', of('n2'));
+  await second.joinCluster(at(first));
+  await second.query('SET key 1');
+  await Promise.all([first.stop(), second.stop()]);
+
+  const again = await start('n2', of('n2'));
+  await expect(again.query('SET key 2', { timeoutMs: 300 })).rejects.toThrow();
+  expect(await failing(again)).toHaveProperty('log');
+  const holder = await start('n1', of('n1'));
+  expect(await read(holder, 'key')).toBe(1);
+  await again.joinCluster(at(holder));
+  expect(await read(again, 'key')).toBe(1);
+});
+
+it('a node that knows no log is ready where it needs none, and not with a state machine or sessions', async () => {
+  const options = { voters: [], logger: silentLogger };
+  const [cache, replica, server] = (await Promise.all(
+    [options, { ...options, stateMachine: new KvDatabase().stateMachine }, options].map((one) =>
+      ClusterNetworkManager.create(one),
+    ),
+  )) as [ClusterNetworkManager, ClusterNetworkManager, ClusterNetworkManager];
+  open.push(cache, replica, server);
+  await Promise.all(open.map((node) => node.start()));
+  server.sessions.serve(() => ({ handle: (request) => request }));
+  expect(await failing(cache)).toEqual({});
+  for (const node of [replica, server]) expect((await failing(node))['log']).toMatch(/^none, .*addNode\(\)$/);
+});
+
+it('nodes that look for one another begin a log together, whichever comes first', async () => {
+  const ports = [17_946, 17_947, 17_948].map((port) => port + Math.floor(Math.random() * 10_000));
+  const seeds = ports.map((port) => `127.0.0.1:${port}`);
+  const startAt = (place: number): Promise<ClusterNetworkManager> =>
+    start(`n${place}`, { bind: seeds[place] as string, join: ['dns:localhost:1', ...seeds] });
+  const first = await startAt(2);
+  await until('it says what it has tried', async () =>
+    /localhost:1/.test((await failing(first))['log'] ?? ''),
+  );
+  const others = [await startAt(0), await startAt(1)];
+  await first.query('SET key 1', { timeoutMs: 30_000 });
+  for (const node of [...others, first]) expect(await read(node, 'key')).toBe(1);
+});
+
+it.each(['the old node', 'the new node'])(
+  'everything moves from one node to another, removed at %s and stopped at once',
+  async (place) => {
+    const withShard = (): CreateOptions => ({
+      shards: [{ name: 'orders', group: 3, database: new KvDatabase() }],
+    });
+    const old = await start('old', withShard());
+    await old.query('SET key 1');
+    await old.transactions.run((transaction) => transaction.query('SET order 1', { participant: 'orders' }));
+    const { fence } = await old.leases.acquire('job');
+    const next = await start('next', { voters: [], ...withShard() });
+    await next.joinCluster(at(old));
+    await old.addNode({ id: 'next' });
+    await (place === 'the old node' ? old : next).removeNode('old');
+    await old.stop();
+    expect(await read(next, 'key')).toBe(1);
+    expect((await next.read('GET order', { group: 3 })).rows).toEqual([[1]]);
+    // The records have moved as well: the new fence comes after the old one.
+    expect((await next.leases.acquire('other', { timeoutMs: 20_000 })).fence).toBeGreaterThan(fence);
+  },
+);

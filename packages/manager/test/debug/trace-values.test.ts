@@ -1,0 +1,51 @@
+import { packPlain, type TraceRecord, type TraceStep, unpackPlain } from '@cluster/core';
+import { expect, it } from 'vitest';
+import { withoutValues } from '../../src/debug/trace-values.ts';
+
+const secret = Uint8Array.of(1, 2, 3);
+const zeros = new Uint8Array(3);
+const place = { seq: 1, t: 0, node: 'a', core: 'raft:0' } as const;
+
+/** Every kind of place where a log holds bytes of the application. */
+const partsWith = (bytes: Uint8Array) => [
+  { type: 'APPLIED', results: [bytes] },
+  { type: 'respond', answer: { status: 'applied', result: bytes } },
+  { type: 'send', message: { type: 'snapshot', offset: 7, bytes } },
+  { type: 'persist', entries: [{ kind: 'command', command: bytes }] },
+  { type: 'apply', entries: [{ index: 1, command: bytes }] },
+];
+const stepOf = (effects: readonly { readonly type: string }[]): TraceRecord => ({
+  kind: 'step',
+  ...place,
+  input: effects[0] ?? { type: 'TIMER' },
+  cause: null,
+  machines: [],
+  effects,
+});
+
+it('replaces commands, results and pieces of snapshots by zeros, in steps and in checkpoints', () => {
+  expect(withoutValues([stepOf(partsWith(secret))])).toEqual([stepOf(partsWith(zeros))]);
+  const state = packPlain(partsWith(secret));
+  const [blank] = withoutValues([{ kind: 'checkpoint', ...place, state, begins: false, timers: [] }]);
+  expect(blank?.kind === 'checkpoint' && unpackPlain(blank.state)).toEqual(partsWith(zeros));
+});
+
+it('keeps the entries that a replay has to read', () => {
+  const persist = {
+    type: 'persist',
+    entries: ['configuration', 'noop'].map((kind) => ({ kind, command: secret })),
+  };
+  expect(withoutValues([stepOf([persist])])).toEqual([stepOf([persist])]);
+});
+
+it('replaces the statements that the balancer has seen by numbers', () => {
+  const traceOf = (known: string, other: string): TraceRecord[] => {
+    const state = packPlain({ statements: [{ text: known }] });
+    const picks = [other, known].map((statement) => ({ type: 'PICK', statement }));
+    return [
+      { kind: 'checkpoint', ...place, core: 'balancer', state, begins: false, timers: [] },
+      { ...(stepOf(picks) as TraceStep), core: 'balancer' },
+    ];
+  };
+  expect(withoutValues(traceOf("GET 'a'", 'GET b'))).toEqual(traceOf('#1     ', '#2   '));
+});

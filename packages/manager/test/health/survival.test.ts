@@ -1,0 +1,52 @@
+import { describe, expect, it } from 'vitest';
+import { survivalOf } from '../../src/health/survival.ts';
+
+/** Voters by their datacenter, like `east east west`; a `!` marks one that is dead. */
+const of = (places: string) =>
+  survivalOf(
+    places.split(' ').map((place, i) => ({
+      id: `n${i + 1}`,
+      datacenter: place.replace('!', '').replace('-', ''),
+      state: place.endsWith('!') ? 'Dead' : 'Alive',
+    })),
+  );
+const without = (places: string): string =>
+  of(places)
+    .datacenters.flatMap(({ name, isSpare }) => (isSpare ? [name] : []))
+    .join(' ');
+
+describe('the voters survive', () => {
+  it.each([
+    ['-', 0, ''],
+    ['- - -', 1, ''],
+    ['- -! -', 0, ''],
+    ['-! -! -', -1, ''],
+    ['east east west', 1, 'west'],
+    ['east east west west', 1, ''],
+    ['east east west west north', 2, 'east north west'],
+    ['east east west west! north', 1, 'north west'],
+  ])('%s: %d more losses, and those of the datacenters "%s"', (places, nodes, datacenters) => {
+    expect([of(places).nodes, without(places)]).toEqual([nodes, datacenters]);
+  });
+
+  it.each([
+    ['-', 'Add voters: three of them survive the loss of one.'],
+    ['- - -', null],
+    ['- -! -', 'Start n2 again, or remove what never returns.'],
+    ['-! -! -', 'Start n1, n2 again. If a majority never returns: cluster recover.'],
+    ['east east west', 'Nothing is written without east. Add 2 more voters in a third datacenter.'],
+    [
+      'east east west west',
+      'Nothing is written without east or west. Add a fifth voter in a third datacenter.',
+    ],
+    ['east east west west north', null],
+    ['a a a b c', 'Nothing is written without a. Add 2 more voters in the other datacenters.'],
+  ])('%s: the advice is %s', (places, advice) => {
+    expect(of(places).advice).toBe(advice);
+  });
+
+  it('what the advice says helps', () => {
+    expect(of('east east west north north').advice).toBeNull();
+    expect(of('a a a b b c c').advice).toBeNull();
+  });
+});

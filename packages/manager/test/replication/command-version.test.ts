@@ -1,0 +1,121 @@
+import { encode, failure, ManualClock } from '@cluster/sim/testing';
+import type { Database, DatabaseRules } from '@cluster/transactions';
+import { expect, it } from 'vitest';
+import { CommandRules } from '../../src/replication/command-version.ts';
+import { FakeDatabase, FakeLog, FakeMessenger } from '../fakes.ts';
+
+class Rules implements DatabaseRules {
+  readonly newest = 2;
+  now = 0;
+  current(): number {
+    return this.now;
+  }
+  raise(rules: number): void {
+    this.now = rules;
+  }
+}
+
+/** A node with a log of n1, n2 and n3, where the others answer as the table says. */
+function node(answers: Readonly<Record<string, () => Promise<Uint8Array>>>) {
+  const [clock, messenger, log, rules] = [new ManualClock(), new FakeMessenger(), new FakeLog(), new Rules()];
+  const asked: string[] = [];
+  messenger.requestPlan = (to) => {
+    asked.push(to);
+    return answers[to]?.() ?? Promise.reject(failure('TRANSPORT_UNKNOWN_TYPE', 'useless'));
+  };
+  let hasApplied: (index: number) => Promise<boolean> = () => Promise.resolve(false);
+  const watchCopies = (given: typeof hasApplied): void => void (hasApplied = given);
+  const database: Database = Object.assign(new FakeDatabase(), { rules, watchCopies });
+  const logOf = (): FakeLog | null => log;
+  const made = new CommandRules({
+    nodeId: 'n1',
+    clock,
+    messenger,
+    databases: [{ group: 7, database }],
+    logOf,
+  });
+  return { clock, messenger, log, rules, asked, hasApplied, stop: () => made.stop() };
+}
+const knows =
+  (rules: number, appliedIndex = 0) =>
+  async () =>
+    encode(JSON.stringify({ rules, appliedIndex, more: 'of a later release' }));
+
+it('a node that is the only member raises the rules before its first write', () => {
+  const { log, rules, clock, messenger } = node({});
+  log.state = { ...log.state, voters: ['n1'] };
+  expect(rules.now).toBe(0);
+  const database: Database = Object.assign(new FakeDatabase(), { rules });
+  new CommandRules({
+    nodeId: 'n1',
+    clock,
+    messenger,
+    databases: [{ group: 0, database }],
+    logOf: () => log,
+  }).stop();
+  expect(rules.now).toBe(2);
+});
+
+it('the rules stay while one member is of an older release, is down or is no member yet, and then go as far as all can', async () => {
+  const answers: Record<string, () => Promise<Uint8Array>> = { n2: knows(9) };
+  const { clock, log, rules, asked } = node(answers);
+  await clock.advance(5000);
+  expect(rules.now).toBe(0);
+  answers['n3'] = () => Promise.reject(failure('TRANSPORT_CONNECT_TIMEOUT', 'safe'));
+  await clock.advance(5000);
+  expect(rules.now).toBe(0);
+  answers['n3'] = knows(1);
+  // A learner applies the log, too.
+  log.state = { ...log.state, learners: ['n4'] };
+  await clock.advance(5000);
+  expect(rules.now).toBe(0);
+  answers['n4'] = knows(2);
+  // The members are not agreed on.
+  log.state = { ...log.state, membersIndex: 9 };
+  await clock.advance(5000);
+  expect(rules.now).toBe(0);
+  log.state = { ...log.state, commitIndex: 9 };
+  await clock.advance(1000);
+  expect(rules.now).toBe(1);
+  answers['n3'] = knows(2);
+  await clock.advance(1000);
+  expect(rules.now).toBe(2);
+  const before = asked.length;
+  await clock.advance(5000);
+  expect(asked).toHaveLength(before);
+});
+
+it('a member that connects is asked at once, and none after the stop', async () => {
+  const answers: Record<string, () => Promise<Uint8Array>> = { n2: knows(2) };
+  const { clock, messenger, rules, stop } = node(answers);
+  await clock.advance(0);
+  answers['n3'] = knows(2);
+  messenger.tell(true, 'n3');
+  await clock.advance(0);
+  expect(rules.now).toBe(2);
+  rules.now = 0;
+  stop();
+  messenger.tell(true, 'n3');
+  await clock.advance(5000);
+  expect(rules.now).toBe(0);
+});
+
+it('answers for each log, and with 0 for one that it does not have', async () => {
+  const { messenger } = node({});
+  const [handler] = messenger.handlers.values();
+  const ask = async (group: number): Promise<string> => {
+    const context = { from: 'n2', role: 'node', signal: new AbortController().signal } as const;
+    const answer = await handler?.(encode(JSON.stringify({ group })), context);
+    return new TextDecoder().decode(answer);
+  };
+  expect([await ask(7), await ask(8)]).toEqual([
+    '{"rules":2,"appliedIndex":1}',
+    '{"rules":0,"appliedIndex":1}',
+  ]);
+  await expect(ask(-1)).rejects.toMatchObject({ code: 'MANAGER_MESSAGE_REFUSED' });
+});
+
+it('knows whether another member has applied an entry', async () => {
+  const { hasApplied } = node({ n2: knows(1, 7), n3: () => Promise.reject(failure('DOWN', 'safe')) });
+  expect([await hasApplied(7), await hasApplied(8)]).toEqual([true, false]);
+});

@@ -1,0 +1,67 @@
+import { failure, ManualClock } from '@cluster/sim/testing';
+import { describe, expect, it } from 'vitest';
+import { followMembers, nextChange } from '../../src/replication/follow-members.ts';
+import type { MemberChange } from '../../src/replication/ports.ts';
+import { FakeLog } from '../fakes.ts';
+
+const members = (voters: readonly string[], learners: readonly string[] = []) => ({
+  ...new FakeLog().state,
+  voters,
+  learners,
+});
+
+describe('a log that follows the members of another', () => {
+  it.each([
+    [['a', 'b', 'd'], ['a', 'b', 'c'], { nodeId: 'd', becomes: 'staged' }],
+    [['a', 'b'], ['a', 'b', 'c'], { nodeId: 'c', becomes: 'removed' }],
+    [['a', 'b'], ['a', 'b'], null],
+  ])('of %j, itself %j', (data, own, change) => {
+    expect(nextChange(members(data), members(own))).toEqual(change);
+  });
+
+  it('keeps learners as they are there', () => {
+    expect(nextChange(members(['a'], ['b']), members(['a']))).toEqual({ nodeId: 'b', becomes: 'learner' });
+    expect(nextChange(members(['a', 'b']), members(['a'], ['b']))).toEqual({
+      nodeId: 'b',
+      becomes: 'staged',
+    });
+  });
+
+  it('changes one at a time while its leader is here, and only by what is agreed on', async () => {
+    const [clock, data, own] = [new ManualClock(), new FakeLog(), new FakeLog()];
+    const changes: MemberChange[] = [];
+    own.changePlan = async ([change]) => {
+      if (change === undefined) return;
+      changes.push(change);
+      if (changes.length === 1) throw failure('RAFT_CHANGE_UNDER_WAY', 'safe');
+      own.state = { ...own.state, voters: [...own.state.voters, change.nodeId] };
+    };
+    const following = followMembers(data, own, clock);
+    data.state = { ...data.state, voters: [...data.state.voters, 'n4'], membersIndex: 9, commitIndex: 8 };
+    await clock.advance(1500);
+    expect(changes).toEqual([]);
+    data.state = { ...data.state, commitIndex: 9 };
+    own.state = { ...own.state, role: 'follower' };
+    await clock.advance(1000);
+    expect(changes).toEqual([]);
+    own.state = { ...own.state, role: 'leader' };
+    await clock.advance(5000);
+    expect(changes).toHaveLength(2);
+    following.cancel();
+    own.state = { ...own.state, voters: [] };
+    await clock.advance(5000);
+    expect(changes).toHaveLength(2);
+  });
+
+  it('is handed to a member of the data by a leader that is none any more', async () => {
+    const [clock, data, own] = [new ManualClock(), new FakeLog(), new FakeLog()];
+    const asked: string[] = [];
+    own.transferPlan = async (to) => void asked.push(to);
+    own.state = { ...own.state, role: 'leader', leaderId: 'n1', voters: ['n1', 'n2', 'n3'] };
+    data.state = { ...data.state, standing: 'none', voters: ['n3'] };
+    const following = followMembers(data, own, clock);
+    await clock.advance(1010);
+    following.cancel();
+    expect(asked).toEqual(['n3']);
+  });
+});

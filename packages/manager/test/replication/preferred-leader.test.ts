@@ -1,0 +1,66 @@
+import { silentLogger } from '@cluster/core';
+import { VirtualClock } from '@cluster/sim';
+import { expect, it } from 'vitest';
+import { PreferredLeader } from '../../src/replication/preferred-leader.ts';
+import { FakeLog, member } from '../fakes.ts';
+
+/** n1 leads in the west; n2 and n3 are in the east, which is preferred. */
+function setUp() {
+  const clock = new VirtualClock();
+  const log = new FakeLog();
+  const asked: string[] = [];
+  const connected = new Set(['n2', 'n3']);
+  const endpoints = [{ nodeId: 'n2', state: 'healthy', inFlight: 0 }];
+  log.transferPlan = async (to) => void asked.push(to);
+  const leader = new PreferredLeader({
+    nodeId: 'n1',
+    prefer: 'east',
+    clock,
+    logger: silentLogger,
+    membership: {
+      members: () =>
+        ['n1', 'n2', 'n3', 'n4'].map((id) => member(id, { tags: { dc: id === 'n1' ? 'west' : 'east' } })),
+    },
+    messenger: { isConnected: (id) => connected.has(id) },
+    balancer: { endpoints: () => endpoints },
+    logs: () => [log, null],
+  });
+  const pass = async (seconds: number): Promise<void> => {
+    for (let second = 0; second < seconds; second++) {
+      clock.advance(1000);
+      for (let step = 0; step < 5; step++) await Promise.resolve();
+    }
+  };
+  return { asked, connected, endpoints, leader, log, pass };
+}
+
+it('a leader elsewhere hands over to a voter of the preferred datacenter that has been there for a while', async () => {
+  const { asked, connected, leader, log, pass } = setUp();
+  connected.delete('n3');
+  await pass(6);
+  expect(asked).toEqual([]);
+  await pass(5);
+  expect(asked).toEqual(['n2']);
+  log.state = { ...log.state, role: 'follower' };
+  await pass(60);
+  expect(asked).toHaveLength(1);
+  leader.stop();
+});
+
+it('asks nobody whom a rolling restart takes down, and waits longer after each failure', async () => {
+  const { asked, connected, endpoints, leader, log, pass } = setUp();
+  endpoints.splice(0, 1, { nodeId: 'n2', state: 'draining', inFlight: 0 });
+  log.transferPlan = async (to) => {
+    asked.push(to);
+    throw new Error('it is behind');
+  };
+  await pass(100);
+  expect(new Set(asked)).toEqual(new Set(['n3']));
+  expect(asked.length).toBeLessThan(6);
+  connected.clear();
+  const before = asked.length;
+  await pass(400);
+  expect(asked).toHaveLength(before);
+  leader.stop();
+  await pass(400);
+});
