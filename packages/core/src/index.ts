@@ -135,6 +135,7 @@ export {
   decodeTrace,
   decodeTraceHeader,
   decodeTraceRecord,
+  decodeTraceStart,
   encodeTrace,
   encodeTraceRecord,
   type MessageFate,
@@ -148,6 +149,7 @@ export {
   type TraceEvent,
   type TraceFate,
   traceFormat,
+  traceHeader,
   type TraceHeader,
   type TraceMessage,
   type TraceRecord,
@@ -158,6 +160,12 @@ export {
   type TraceView,
 } from './trace.ts';
 export { Tracer, type TracerOptions, type WatchedCore } from './tracer.ts';
+export {
+  type DumpTraceOptions,
+  noRecording,
+  type Recording,
+  type TraceOptions,
+} from './tracing/recording.ts';
 export { emptyView, OwnValues } from './view-difference.ts';
 export { closestName } from './suggestion.ts';
 export { Workers, type WorkersOptions } from './workers.ts';

@@ -13,6 +13,7 @@ export {
 } from './node/logger.ts';
 export { markShared } from './node/mark-shared.ts';
 export { systemRandom } from './node/random.ts';
+export { createRecording, recordingChannel, type RecordingSource, withRecording } from './node/recording.ts';
 export { resolveAddress } from './node/resolve.ts';
 export { tcpStreams } from './node/streams.ts';
 export { fromDiskFailure, fromNetworkFailure } from './node/system-error.ts';

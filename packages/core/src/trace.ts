@@ -190,6 +190,13 @@ export type PackStep<I = never, E = never> = (
   keep: (bytes: Uint8Array) => Uint8Array,
 ) => PackedStep | null;
 
+/** A header of the current format version. */
+export function traceHeader(
+  fields: Partial<Omit<TraceHeader, 'kind' | 'format' | 'version'>> = {},
+): TraceHeader {
+  return { kind: 'header', format: traceFormat, version: traceVersion, versions: {}, config: {}, ...fields };
+}
+
 /** One line of the file, with its line break; for writing a long trace piece by piece. */
 export function encodeTraceRecord(record: TraceRecord): string {
   return `${stringifyPlain(record)}\n`;
@@ -205,7 +212,7 @@ const broken = (line: number, why: string, cause?: unknown): ClusterError =>
     code: 'TRACE_UNREADABLE',
     fault: 'caller',
     message: `The trace cannot be read at line ${line}: ${why}.`,
-    advice: 'Give a file written by this version (its first line is a header), whole and unedited.',
+    advice: 'Pass a complete, unedited trace file written by this version or an earlier one.',
     cause,
   });
 
@@ -372,16 +379,30 @@ function read<S extends z.ZodType>(schema: S, value: unknown, line: number): z.o
   );
 }
 
-/** Reads the first line of a trace. @throws ClusterError `TRACE_UNREADABLE` naming the line. */
+/** Reads the header line of a trace. @throws ClusterError `TRACE_UNREADABLE` naming the line. */
 export function decodeTraceHeader(text: string): TraceHeader {
   const value = parse(text, 1);
   const { format, version } = (value ?? {}) as Partial<TraceHeader>;
   if (format === traceFormat && Number(version) > traceVersion)
     throw broken(
       1,
-      `a newer version has written it, in format ${version}, and this one reads up to ${traceVersion}`,
+      `a newer version wrote it in format ${version}, and this version reads up to ${traceVersion}`,
     );
   return read(header, value, 1) as TraceHeader;
+}
+
+/**
+ * Reads the first line of a trace. The records of a `ListRecorder` have no header: then the line is the first `event`, and the header
+ * is empty. @throws ClusterError `TRACE_UNREADABLE` naming the line.
+ */
+export function decodeTraceStart(text: string): {
+  readonly header: TraceHeader;
+  readonly event: TraceEvent | null;
+} {
+  const value = parse(text, 1);
+  return record.safeParse(value).success
+    ? { header: traceHeader(), event: decodeTraceRecord(text, 1) }
+    : { header: decodeTraceHeader(text), event: null };
 }
 
 /** Reads another one. @param line its number, for the error. @throws ClusterError `TRACE_UNREADABLE` naming the line. */
@@ -401,10 +422,11 @@ export function decodeTrace(text: string): {
   readonly records: readonly TraceRecord[];
 } {
   const [first = '', ...lines] = text.split('\n');
-  const head = decodeTraceHeader(first);
+  const { header: head, event } = decodeTraceStart(first);
   const records = lines
     .map((line, index) => (line === '' ? null : decodeTraceRecord(line, index + 2)))
     .filter((entry) => entry !== null);
+  if (event !== null) records.unshift(event);
   // Stable: a checkpoint stays behind its step.
   return { header: head, records: records.sort((a, b) => a.seq - b.seq) };
 }

@@ -190,6 +190,13 @@ describe('a trace', () => {
     expect(() => replay(stepsOf(recorded()), 'n1', 'lamp', makeLamp(1))).toThrow(noCheckpoint);
   });
 
+  it('is readable without a header, as a recorder leaves it', () => {
+    const [, ...events] = recorded();
+    const { header: head, records } = decodeTrace(encodeTrace(events));
+    expect(head).toMatchObject({ kind: 'header', version: 2 });
+    expect(records).toEqual(decodeTrace(encodeTrace(recorded())).records);
+  });
+
   const good = encodeTrace(recorded());
   const lines = good.split('\n');
   const damage: readonly (readonly [string, string, string])[] = [

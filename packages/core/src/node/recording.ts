@@ -1,0 +1,117 @@
+/** Implements `trace`, `inspect` and `dumpTrace()` on Node: a ring of recent steps, a trace file and the inspection server. */
+import { channel } from 'node:diagnostics_channel';
+import { writeFile } from 'node:fs/promises';
+import * as z from 'zod';
+import { argumentCheck, argumentError } from '../arguments.ts';
+import { type Logger, silentLogger } from '../ports.ts';
+import { RingRecorder } from '../recorder.ts';
+import { encodeTrace, traceHeader } from '../trace.ts';
+import { Tracer } from '../tracer.ts';
+import { noRecording, type Recording, type TraceOptions } from '../tracing/recording.ts';
+import { redactValues } from '../tracing/redact-values.ts';
+import { systemClock, systemWallClock } from './clock.ts';
+import type { InspectServer } from './inspect-server.ts';
+import { fromDiskFailure } from './system-error.ts';
+
+/** The node that is recorded. */
+export interface RecordingSource {
+  readonly nodeId: string | undefined;
+  /** The package's error code for an invalid option, e.g. `RAFT_CONFIG_INVALID`. */
+  readonly code: string;
+  readonly logger?: Logger | undefined;
+  /** A tracer that the caller supplied. It is passed through, and cannot be combined with `trace` or `inspect`. */
+  readonly tracer?: Tracer | undefined;
+  /** For the trace header, in addition to the Node version. */
+  readonly versions?: Readonly<Record<string, string>>;
+  /** For the header of a trace file. Must not contain secrets. */
+  readonly config?: Readonly<Record<string, unknown>>;
+}
+
+/**
+ * The `node:diagnostics_channel` on which each new {@link Recording} is published. While it has a subscriber, `trace` defaults to true.
+ * `@cluster/lab/vitest` subscribes to it.
+ */
+export const recordingChannel = 'cluster:recording';
+
+const defaultSteps = 4096;
+// A larger checkpoint takes more than a few milliseconds, and would delay heartbeats.
+const checkpointBytesMax = 256 * 1024;
+
+const checkArgument = argumentCheck('CORE_ARGUMENT_INVALID');
+const wallMs = (): number => systemWallClock.nowMs();
+
+/** How many steps to keep; 0 disables tracing. */
+function stepsOf({ trace, inspect }: TraceOptions, { code, tracer }: RecordingSource): number {
+  const check = argumentCheck(code);
+  if (inspect !== undefined) check(z.boolean(), inspect, 'inspect');
+  if (trace === undefined && inspect !== true)
+    return tracer === undefined && channel(recordingChannel).hasSubscribers ? defaultSteps : 0;
+  const { steps = defaultSteps } =
+    typeof trace === 'boolean' || trace === undefined
+      ? { steps: trace === false ? 0 : defaultSteps }
+      : check(z.strictObject({ steps: z.int().min(0).max(1_000_000).optional() }), trace, 'trace');
+  if (steps === 0 && inspect === true)
+    throw argumentError(code, 'inspect requires tracing, but trace disables it');
+  if (steps > 0 && tracer !== undefined)
+    throw argumentError(code, 'trace and inspect cannot be combined with a custom tracer');
+  return steps;
+}
+
+/** Creates the recording that the options ask for. The caller calls `open()` on start and `close()` on stop. */
+export function createRecording(options: TraceOptions, source: RecordingSource): Recording {
+  const steps = stepsOf(options, source);
+  if (steps === 0) return { ...noRecording, tracer: source.tracer };
+  const { nodeId = 'local', logger = silentLogger, config = {} } = source;
+  const versions = { node: process.version, ...source.versions };
+  const ring = new RingRecorder(steps);
+  const tracer = new Tracer({ sink: ring, checkpointBytesMax, sharedMs: wallMs });
+  let server: InspectServer | undefined;
+  const recording: Recording = {
+    tracer,
+    get inspectUrl() {
+      return server?.url ?? null;
+    },
+    async dump(path, dumpOptions) {
+      checkArgument(z.string().min(1).optional(), path, 'dumpTrace(path)');
+      const schema = z.strictObject({ values: z.boolean().optional() }).optional();
+      const { values = false } = checkArgument(schema, dumpOptions, 'dumpTrace(options)') ?? {};
+      const note = `live node ${nodeId}; ${ring.dropped} older records were dropped`;
+      const records = [...ring.dump(traceHeader({ versions, config, note }))];
+      const text = encodeTrace(values ? records : redactValues(records));
+      if (path === undefined) return text;
+      await writeFile(path, text, { mode: 0o600 }).catch((error: unknown) => {
+        throw fromDiskFailure(error, `Cannot write the trace to ${path}`);
+      });
+      return path;
+    },
+    async open() {
+      if (options.inspect !== true) return;
+      // Loaded on demand, so that programs without `inspect` do not pay for node:http.
+      const { InspectServer } = await import('./inspect-server.ts');
+      server = new InspectServer({ ring, tracer, wallMs, nodeId, versions, clock: systemClock, logger });
+      await server.open();
+    },
+    close: async () => server?.close(),
+  };
+  channel(recordingChannel).publish(recording);
+  return recording;
+}
+
+/**
+ * Starts a node with the recording that the options ask for. If `start` fails, the recording is closed. Otherwise the node closes it
+ * when it stops.
+ */
+export async function withRecording<T>(
+  options: TraceOptions,
+  source: RecordingSource,
+  start: (recording: Recording) => T | Promise<T>,
+): Promise<T> {
+  const recording = createRecording(options, source);
+  await recording.open();
+  try {
+    return await start(recording);
+  } catch (error) {
+    await recording.close();
+    throw error;
+  }
+}

@@ -1,0 +1,57 @@
+/** The portable half of `trace`, `inspect` and `dumpTrace()`, which are the same in every package. */
+import { ClusterError } from '../errors.ts';
+import type { Tracer } from '../tracer.ts';
+
+/** How a running node records its steps for `cluster-lab`. */
+export interface TraceOptions {
+  /**
+   * Keeps the most recent steps in memory for `dumpTrace()`. `true` keeps 4,096, which takes about 12 MB. `{ steps: 0 }` is the same as
+   * `false`. Default: off, unless `inspect` is set or `@cluster/lab/vitest` is loaded.
+   */
+  readonly trace?: boolean | { readonly steps?: number | undefined } | undefined;
+  /**
+   * Streams the steps at `inspectUrl`, for `cluster-lab --live`. The server listens on 127.0.0.1 and requires the token in the URL.
+   * Payloads and keys are redacted. Default: false.
+   */
+  readonly inspect?: boolean | undefined;
+}
+
+/** What `dumpTrace()` includes. */
+export interface DumpTraceOptions {
+  /** Includes application data: Raft commands, results, snapshot chunks and SQL statements. Default: they are redacted. */
+  readonly values?: boolean | undefined;
+}
+
+/** The recent steps of one running node. `withRecording` of `@cluster/core/node` creates it. */
+export interface Recording {
+  /** The tracer for the node's drivers; undefined if nothing is recorded. */
+  readonly tracer: Tracer | undefined;
+  /** The URL for `cluster-lab --live`; null unless `inspect` is set and the node is running. */
+  readonly inspectUrl: string | null;
+  /**
+   * Writes the recorded steps to a file and returns its path. Without a path, returns the trace as text. Also works after `close()`.
+   * @throws ClusterError `TRACE_DISABLED`, `CORE_ARGUMENT_INVALID` or a `DISK_*` code.
+   */
+  dump(path?: string, options?: DumpTraceOptions): Promise<string>;
+  /** Starts the inspection server, if `inspect` is set. */
+  open(): Promise<void>;
+  /** Stops the inspection server. Idempotent. */
+  close(): Promise<void>;
+}
+
+/** The recording of a node that was started without `trace`. */
+export const noRecording: Recording = {
+  tracer: undefined,
+  inspectUrl: null,
+  dump: () =>
+    Promise.reject(
+      new ClusterError({
+        code: 'TRACE_DISABLED',
+        fault: 'caller',
+        message: 'Cannot dump a trace: tracing is disabled.',
+        advice: 'Pass `trace: true` to the start function of the `/node` entry point.',
+      }),
+    ),
+  open: () => Promise.resolve(),
+  close: () => Promise.resolve(),
+};

@@ -1,0 +1,82 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { decodeTrace, ListRecorder, type Recording, type TraceOptions, Tracer } from '../src/index.ts';
+import { createRecording, recordingChannel, withRecording } from '../src/node.ts';
+
+const source = { nodeId: 'a', code: 'RAFT_CONFIG_INVALID' };
+
+function propose({ tracer }: Recording): void {
+  const input = { type: 'PROPOSE', command: Uint8Array.of(7, 7) };
+  const place = { seq: tracer?.begin() ?? 0, t: 1, node: 'a', core: 'raft:0' };
+  tracer?.step(
+    { kind: 'step', ...place, input, cause: null, machines: [], effects: [] },
+    { message: null, view: null },
+  );
+}
+
+it('dumps the most recent steps to a file, redacted unless values are requested', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'recording-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const recording = createRecording({ trace: { steps: 2 } }, source);
+  for (let count = 0; count < 3; count++) propose(recording);
+  const { records } = decodeTrace(readFileSync(await recording.dump(join(directory, 'a.cltrace')), 'utf8'));
+  expect(records).toMatchObject([2, 3].map((seq) => ({ seq, input: { command: Uint8Array.of(0, 0) } })));
+  const whole = decodeTrace(await recording.dump(undefined, { values: true }));
+  expect(whole.records[0]).toMatchObject({ input: { command: Uint8Array.of(7, 7) } });
+  await expect(recording.dump(join(directory, 'missing', 'a'))).rejects.toMatchObject({
+    code: 'DISK_NOT_FOUND',
+  });
+});
+
+it.each<TraceOptions>([{}, { trace: false }, { trace: { steps: 0 } }])(
+  'records nothing with %j',
+  async (options) => {
+    const recording = createRecording(options, source);
+    expect(recording.tracer).toBeUndefined();
+    await expect(recording.dump()).rejects.toMatchObject({ code: 'TRACE_DISABLED' });
+  },
+);
+
+it.each([
+  { trace: 'yes' },
+  { trace: { steps: -1 } },
+  { trace: { step: 1 } },
+  { inspect: 1 },
+  { trace: false, inspect: true },
+])('rejects %j with the code of the package', (options) => {
+  expect(() => createRecording(options as TraceOptions, source)).toThrow(
+    expect.objectContaining({ code: source.code }),
+  );
+});
+
+it('passes a custom tracer through, and rejects it together with trace', () => {
+  const tracer = new Tracer({ sink: new ListRecorder() });
+  expect(createRecording({}, { ...source, tracer }).tracer).toBe(tracer);
+  expect(() => createRecording({ trace: true }, { ...source, tracer })).toThrow('custom tracer');
+});
+
+it('records by default while the diagnostics channel has a subscriber', () => {
+  const seen: unknown[] = [];
+  const listener = (recording: unknown): void => void seen.push(recording);
+  subscribe(recordingChannel, listener);
+  onTestFinished(() => void unsubscribe(recordingChannel, listener));
+  const recording = createRecording({}, source);
+  createRecording({ trace: false }, source);
+  expect(recording.tracer).toBeDefined();
+  expect(seen).toEqual([recording]);
+});
+
+it('serves the steps with inspect, and closes the server when the start fails', async () => {
+  let opened: Recording | undefined;
+  const start = withRecording({ inspect: true }, source, async (recording) => {
+    opened = recording;
+    const response = await fetch(recording.inspectUrl ?? '');
+    await response.body?.cancel();
+    throw new Error(`status ${response.status}`);
+  });
+  await expect(start).rejects.toThrow('status 200');
+  expect(opened?.inspectUrl).toBeNull();
+});
