@@ -1,4 +1,4 @@
-/** @packageDocumentation Who may act for a cluster: leases of nodes, and the records that decide. It runs without Node.js, on ports. */
+/** @packageDocumentation Node leases, distributed locks and the control store. Portable: all I/O goes through ports. */
 export {
   type CoordinationConfig,
   coordinationConfigSchema,
@@ -24,10 +24,11 @@ export {
   type LeaseControllerInput,
 } from './controller/lease-controller-core.ts';
 export { type LeasesErrorCode, leasesErrors } from './errors.ts';
+export type { EtcdConfigInput } from './generated/options.ts';
 export { localCoordination } from './local-coordination.ts';
 export { type Claim, type ClaimListener, Claims, type ClaimsOptions } from './named/claims.ts';
 export { ClaimsCore, type ClaimsEffect, type ClaimsInput } from './named/claims-core.ts';
-export { type HeldLease, type LeaseHolder, Leases, type NamedLeases } from './named/leases.ts';
+export { type HeldLease, leaseCalls, type LeaseHolder, Leases, type NamedLeases } from './named/leases.ts';
 export type { Line, Place } from './named/lines.ts';
 export type { NodeLease, NodeLeaseChange, LeaseNeed } from './node-lease/node-lease.ts';
 export { LeaseKeeper, type LeaseKeeperOptions } from './node-lease/lease-keeper.ts';
@@ -71,4 +72,5 @@ export type { OwnedCommit, OwnedCommitOptions, OwnedResult } from './store/own-r
 export { Records, type RecordsImage, type Verdict } from './store/records.ts';
 export { decodeAnswer, encodeCommand, RecordsReplica } from './store/records-replica.ts';
 export { type Held, RecordsView, type RecordsViewOptions } from './store/records-view.ts';
+export { coordinationCodecHash } from './store/wire.ts';
 export { type LeaseTimings, leaseTimings } from './timings.ts';

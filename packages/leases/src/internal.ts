@@ -1,4 +1,4 @@
-/** @packageDocumentation What this package is made of, for the packages that stand on it. It may change with every release. */
+/** @packageDocumentation Internals, for tests and tools. They may change in any release. */
 export { leaseCalls } from './named/leases.ts';
 export { readLine } from './named/lines.ts';
 export { serveRecords } from './store/member-store.ts';

@@ -1,4 +1,4 @@
-/** @packageDocumentation What this package is made of, for the packages that stand on it. It may change with every release. */
+/** @packageDocumentation Deprecated: the main entry point exports all of these names. */
 export { randomCaller } from './calls/call-numbers.ts';
 export { EventStreams } from './calls/event-stream.ts';
 export { type SendSessionRequest, SessionCalls } from './calls/session-calls.ts';
