@@ -7,7 +7,7 @@
  * - `ReadBuffer` copies payloads that are needed longer than the read that brought them.
  */
 import type { TransportPorts } from './ports.ts';
-import { wideZero } from './wide-zero.ts';
+import { floatZero } from './float-zero.ts';
 import { chunkBytes, headerBytes, wholeBytesMax } from './wire/frame.ts';
 
 /** Allocates a buffer, which need not be zeroed: every byte is written before it is read. */
@@ -41,7 +41,7 @@ export class Block {
   heldBytes = 0;
   /** The connection that reads from the block, and how many bytes it had been given in total after the last part. */
   #target: number | null = null;
-  #givenBytes = wideZero;
+  #givenBytes = floatZero;
   /** An earlier connection may still read parts of the block, and nobody knows until when. So it is never cleared. */
   #hasFormerReader = false;
 

@@ -15,16 +15,16 @@ const mebi = 1024 * kibi;
 /** Empty, except while a schema is made. */
 const inRange = new Map<string, z.ZodInt>();
 /** A whole number with its default and range. Settings of the same range share a schema, which takes some kilobytes. */
-function whole(fallback: number, min: number, max = Number.MAX_SAFE_INTEGER): z.ZodDefault<z.ZodInt> {
+function integer(fallback: number, min: number, max = Number.MAX_SAFE_INTEGER): z.ZodDefault<z.ZodInt> {
   const range = `${min} ${max}`;
   const number = inRange.get(range) ?? z.int().min(min).max(max);
   inRange.set(range, number);
   return number.default(fallback);
 }
 const bytes = (fallback: number, min: number, max?: number): z.ZodDefault<z.ZodInt> =>
-  whole(fallback, min, max).meta({ unit: 'bytes' });
+  integer(fallback, min, max).meta({ unit: 'bytes' });
 const ms = (fallback: number, min: number, max: number): z.ZodDefault<z.ZodInt> =>
-  whole(fallback, min, max).meta({ unit: 'ms' });
+  integer(fallback, min, max).meta({ unit: 'ms' });
 
 /** Settings of which the first must not be over the second. */
 const ordered = [
@@ -105,13 +105,13 @@ const defineSchema = () =>
         .meta({
           advice: 'At level 1, 1 MiB takes about 10 ms, in which nothing else happens.',
         }),
-      compressionLevel: whole(1, 1, 9)
+      compressionLevel: integer(1, 1, 9)
         .describe('1: fast; 9: small.')
         .meta({ advice: 'Above 1 the network has to be slow for it to pay.' }),
-      streamsMax: whole(256, 0, 65_535).describe(
+      streamsMax: integer(256, 0, 65_535).describe(
         'Streams that a peer may have open at once; more are reset. Streams that nobody has read to the end count, and so do those whose handler still works.',
       ),
-      controlFramesMax: whole(4096, 64, 1_048_576)
+      controlFramesMax: integer(4096, 64, 1_048_576)
         .describe(
           'Control frames that may wait for one peer or its acknowledgement, besides seven for each of streamsMax. Beyond it the connection and its session end with TRANSPORT_CONTROL_FLOOD.',
         )
@@ -143,7 +143,7 @@ const defineSchema = () =>
           'Bytes written to all streams to a peer that may wait to be sent. One stream alone may have four fifths of them. Default: 40 MiB.',
         )
         .meta({ unit: 'bytes', advice: 'Only writers that do not wait for room come near it.' }),
-      queueMessagesMax: whole(65_536, 16, 1_048_576).describe(
+      queueMessagesMax: integer(65_536, 16, 1_048_576).describe(
         'Messages waiting for one peer, unacknowledged ones included; beyond it posts are dropped, calls rejected.',
       ),
       queueBytesMax: bytes(17 * mebi, 65_536)
@@ -181,8 +181,8 @@ const defineSchema = () =>
         .refine((value) => (value & (value - 1)) === 0, 'must be a power of two')
         .default(32_768)
         .describe('Messages written and not yet acknowledged, per peer.'),
-      callsMax: whole(65_536, 1).describe('Requests waiting for an answer, per peer.'),
-      inboundCallsMax: whole(4096, 1).describe(
+      callsMax: integer(65_536, 1).describe('Requests waiting for an answer, per peer.'),
+      inboundCallsMax: integer(4096, 1).describe(
         'Requests of one peer being handled; more are answered with TRANSPORT_OVERLOADED.',
       ),
       requestTimeoutMs: ms(5000, 1, 3_600_000).describe('Deadline of a call that names none.'),
@@ -190,13 +190,13 @@ const defineSchema = () =>
       handshakeTimeoutMs: ms(3000, 10, 120_000)
         .describe('TLS on the listening side, and HELLO on both.')
         .meta({ advice: 'Longer lets silent strangers hold a place longer.' }),
-      handshakesMax: whole(128, 1).describe(
+      handshakesMax: integer(128, 1).describe(
         'Accepted connections whose handshake is not finished. With one more, the oldest from the address that has the most is closed.',
       ),
-      connectionsMax: whole(2048, 1).describe(
+      connectionsMax: integer(2048, 1).describe(
         'Connections altogether: more that come in are closed at once, and no more are dialled.',
       ),
-      peersMax: whole(1024, 1).describe('Nodes and clients known at once.'),
+      peersMax: integer(1024, 1).describe('Nodes and clients known at once.'),
       keepaliveIdleMs: ms(3000, 10, 3_600_000)
         .describe('A connection that was silent for so long is pinged.')
         .meta({
@@ -217,7 +217,7 @@ const defineSchema = () =>
           'A connection between nodes that nobody has used for so long is closed. The next message makes another. 0: never.',
         )
         .meta({ advice: 'Calls of ping() count as use.' }),
-      renewAfterRecords: whole(8_388_608, 16, 16_777_216)
+      renewAfterRecords: integer(8_388_608, 16, 16_777_216)
         .describe(
           'After so many TLS records with one key, another connection takes over. Where none can be made, it ends a quarter later (TRANSPORT_KEYS_EXHAUSTED).',
         )
@@ -227,14 +227,14 @@ const defineSchema = () =>
         }),
       backoffMinMs: ms(50, 1, 60_000).describe('First bound of the jittered wait between dials.'),
       backoffMaxMs: ms(10_000, 1, 3_600_000).describe('Last bound.'),
-      dialAttemptsMax: whole(4, 1).describe(
+      dialAttemptsMax: integer(4, 1).describe(
         'After so many failed dials in a row, callers get an error at once. The session stays for resumeTimeoutMs, because the peer can dial in.',
       ),
-      retriesMax: whole(3, 0).describe(
+      retriesMax: integer(3, 0).describe(
         'How many times a message is sent again, each time over a new connection. Then it fails.',
       ),
       resumeTimeoutMs: ms(30_000, 10, 3_600_000).describe('How long a session lives without a connection.'),
-      pastSessionsMax: whole(4096, 16, 1_048_576)
+      pastSessionsMax: integer(4096, 16, 1_048_576)
         .describe(
           'Ended sessions and boots that are remembered, so that nobody can replay them; also the rate limits of peers that have left. The oldest is forgotten first.',
         )
@@ -255,10 +255,7 @@ const defineSchema = () =>
       youngCollections: z
         .boolean()
         .optional()
-        .describe(
-          'Asks V8 to collect young garbage early, once messages cause one full collection after the other. False turns that off for all transports of the thread.',
-        )
-        .meta({ leftOut: 'true' }),
+        .describe('Deprecated and ignored. The transport does not change garbage collection.'),
       drainTimeoutMs: ms(2000, 0, 600_000).describe(
         'How long close() waits for handlers and acknowledgements.',
       ),

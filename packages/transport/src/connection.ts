@@ -10,7 +10,7 @@ import { empty, type OutgoingFrame } from './peer/outgoing.ts';
 import type { PeerSession } from './peer/session.ts';
 import type { Place, SecureStream } from './ports.ts';
 import { TrafficCounters } from './traffic.ts';
-import { wideZero } from './wide-zero.ts';
+import { floatZero } from './float-zero.ts';
 import {
   encodeFrame,
   frameTypes,
@@ -132,10 +132,10 @@ export class Connection implements FrameSink {
   /** A frame that was taken from the queue but did not fit into the last write. */
   #postponed: OutgoingFrame | null = null;
   /** Bytes given to the stream, now and when `releaseUnused` was called last. */
-  #written = wideZero;
-  #writtenBefore = wideZero;
+  #written = floatZero;
+  #writtenBefore = floatZero;
   /** Bytes in both directions at that time. */
-  #trafficBefore = wideZero;
+  #trafficBefore = floatZero;
   readonly #pool: BlockPool;
   /** The block in which small frames are copied together. */
   #gathering: Block | null = null;

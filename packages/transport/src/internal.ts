@@ -1,5 +1,5 @@
 /** @packageDocumentation What this package is made of, for tests and tools. It may change with every release. */
-export { type Attempt, dialPlace } from './attempts.ts';
+export { type Attempt, dialPlace } from './staggered-dial.ts';
 export { type Check, compileCheck } from './codec/check.ts';
 export type { TransportCoreConfig } from './peer/lifecycle/state.ts';
 export type { Hello } from './wire/messages.ts';
@@ -8,7 +8,7 @@ export type { TransportEffect, TransportInput } from './peer/lifecycle/protocol.
 export { TransportCore } from './peer/lifecycle/transport-core.ts';
 export type { ByteStream, StreamHandlers } from './peer/byte-stream.ts';
 export type { Call } from './peer/calls.ts';
-export { TransportEngine } from './endpoint.ts';
+export { TransportEngine } from './transport-engine.ts';
 export { handlerError } from './errors.ts';
 export type { EngineContext, EngineHandler, InboundRequest } from './handlers.ts';
 export type { StreamAcceptor } from './peer/streams.ts';

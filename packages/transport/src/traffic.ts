@@ -1,4 +1,4 @@
-import { wideZero } from './wide-zero.ts';
+import { floatZero } from './float-zero.ts';
 
 /**
  * How much was sent and received over a connection, or to and from a peer. Counted once for each read and write, and
@@ -18,8 +18,8 @@ export interface Counts {
 export class TrafficCounters implements Counts {
   framesSent = 0;
   framesReceived = 0;
-  bytesSent = wideZero;
-  bytesReceived = wideZero;
+  bytesSent = floatZero;
+  bytesReceived = floatZero;
   lastSentMs: number | null = null;
   lastReceivedMs: number | null = null;
 

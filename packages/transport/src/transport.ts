@@ -13,7 +13,7 @@ import {
 } from '@cluster/core';
 import { calls } from './arguments.ts';
 import type { TransportConfigInput } from './generated/options.ts';
-import { type Cancellable, TransportEngine } from './endpoint.ts';
+import { type Cancellable, TransportEngine } from './transport-engine.ts';
 import type { EngineHandler, HandlerOptions, MessageContext } from './handlers.ts';
 import type { ByteStream, StreamHandlers } from './peer/byte-stream.ts';
 import type { ChannelStatus, PeerEvent, PeerStatus } from './status.ts';

@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { ClusterError } from '@cluster/core';
 import { checkCredentials, startTransport, type TlsCredentials } from '@cluster/transport/node';
 import { readTls } from '../src/node/credentials.ts';
-import { isOrdinary } from '../src/node/ordinary-certificate.ts';
+import { isStandardCertificate } from '../src/node/standard-certificate.ts';
 import { secureSetupWithServer } from '../src/node/secure-context.ts';
 import { TestAuthority } from './certificates.ts';
 
@@ -125,7 +125,7 @@ describe('a handshake with itself finds what no check names', () => {
 
 it('only certificates of the most common form need no handshake with itself', async () => {
   const issued = async (from: TestAuthority, ...extensions: x509.Extension[]): Promise<boolean> =>
-    isOrdinary(readTls(await from.issue('n1', 'prod', { extensions })));
+    isStandardCertificate(readTls(await from.issue('n1', 'prod', { extensions })));
   const mayOnly = (usage: x509.KeyUsageFlags): x509.Extension => new x509.KeyUsagesExtension(usage, true);
   const maySign = mayOnly(x509.KeyUsageFlags.digitalSignature);
   expect(await issued(authority)).toBe(true);
@@ -136,11 +136,11 @@ it('only certificates of the most common form need no handshake with itself', as
   expect(await issued(authority, new x509.BasicConstraintsExtension(true))).toBe(false);
   expect(await issued(await authority.intermediate('between'))).toBe(false);
   const { ca, ...own } = await authority.issue('n1');
-  expect(isOrdinary(readTls({ ...own, ca: [ca, (await TestAuthority.create('other')).ca].flat() }))).toBe(
-    false,
-  );
+  expect(
+    isStandardCertificate(readTls({ ...own, ca: [ca, (await TestAuthority.create('other')).ca].flat() })),
+  ).toBe(false);
   const [cert = '', key = ''] = certificatesOf(onKoblitzCurve);
-  expect(isOrdinary(readTls({ ca: cert, cert, key }))).toBe(false);
+  expect(isStandardCertificate(readTls({ ca: cert, cert, key }))).toBe(false);
 });
 
 describe('what TLS needs of the certificates', () => {

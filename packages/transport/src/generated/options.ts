@@ -109,7 +109,7 @@ export type TransportConfigInput = {
   certificateWarnMs?: TransportConfigInputValues['certificateWarnMs'];
   /** How long an acknowledgement may wait for other data to travel with. In a manager: 1500, or 100 where a window or the bound of a queue is set. A message that needs the whole window may wait so long for the one before it. Default `20` ms, 0 to 2000. */
   ackDelayMs?: TransportConfigInputValues['ackDelayMs'];
-  /** Asks V8 to collect young garbage early, once messages cause one full collection after the other. False turns that off for all transports of the thread. */
+  /** Deprecated and ignored. The transport does not change garbage collection. */
   youngCollections?: TransportConfigInputValues['youngCollections'];
   /** How long close() waits for handlers and acknowledgements. Default `2000` ms, 0 to 600000. */
   drainTimeoutMs?: TransportConfigInputValues['drainTimeoutMs'];

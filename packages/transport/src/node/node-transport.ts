@@ -11,7 +11,7 @@ import {
   readTls,
   type TlsCredentials,
 } from './credentials.ts';
-import { rehearseHandshake } from './rehearsal.ts';
+import { selfTestHandshake } from './tls-self-test.ts';
 import { secureSetupWithServer } from './secure-context.ts';
 import type { TlsStreams } from './tls-streams.ts';
 
@@ -69,7 +69,7 @@ export class NodeTransport extends Transport {
   async rehearseAndRotate(tls: TlsCredentials): Promise<void> {
     const { chain } = inspectCredentials(tls, this.#expected, this.#wallClock);
     const { server, context } = secureSetupWithServer(tls, chain, this.#handshakeTimeoutMs);
-    await rehearseHandshake(server, context, this.#expected.listens);
+    await selfTestHandshake(server, context, this.#expected.listens);
     this.rotate(tls);
   }
 

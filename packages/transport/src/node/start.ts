@@ -15,12 +15,11 @@ import type { PeerDirectory, TransportPorts } from '../ports.ts';
 import { nodeDeflate } from './deflate.ts';
 import { inspectCredentials, type TlsCredentials } from './credentials.ts';
 import { NodeTransport } from './node-transport.ts';
-import { isOrdinary } from './ordinary-certificate.ts';
-import { rehearseHandshake } from './rehearsal.ts';
+import { isStandardCertificate } from './standard-certificate.ts';
+import { selfTestHandshake } from './tls-self-test.ts';
 import { openRelayed, serveRelays } from './relay.ts';
 import { secureSetupWithServer } from './secure-context.ts';
 import { TlsStreams } from './tls-streams.ts';
-import { youngCollections } from './young-collections.ts';
 
 /** Faster than queueMicrotask, which makes an AsyncResource for each call. */
 const soon = (run: () => void): void => void Promise.resolve().then(run);
@@ -60,8 +59,7 @@ export async function startTransport(options: StartOptions, ports: StartPorts): 
   const wallClock = ports.wallClock ?? systemWallClock;
   const read = inspectCredentials(tls, { nodeId, clusterName, listens: bind !== null }, wallClock);
   const setup = secureSetupWithServer(tls, read.chain, handshakeTimeoutMs);
-  if (!isOrdinary(read)) await rehearseHandshake(setup.server, setup.context, bind !== null);
-  if (config.youngCollections === false) youngCollections.isAllowed = false;
+  if (!isStandardCertificate(read)) await selfTestHandshake(setup.server, setup.context, bind !== null);
   const streams = new TlsStreams(setup, { handshakeTimeoutMs, handshakesMax });
   const core = {
     clock: ports.clock ?? systemClock,

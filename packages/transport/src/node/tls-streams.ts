@@ -20,19 +20,17 @@ import {
   type DuplexListener,
 } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
-import { type Attempt, dialPlace, type Stop } from '../attempts.ts';
+import { type Attempt, dialPlace, type Stop } from '../staggered-dial.ts';
 import { identityOf, isRefusal } from '../peer/lifecycle/identity.ts';
 import type { Certified } from '../peer/lifecycle/protocol.ts';
 import type { Refusal } from '../peer/lifecycle/refusal.ts';
 import type { Place, Relay, SecureStream, SecureStreamPort } from '../ports.ts';
 import { Handshakes } from '../handshakes.ts';
-import { connectFirst } from './connect-first.ts';
-import { countMoved } from './freed-memory.ts';
-import { lendReads } from './borrowed-reads.ts';
+import { connectFirst } from './happy-eyeballs.ts';
+import { reuseReadBuffer } from './read-buffer.ts';
 import { isCertified, readAuthorities, readChain, sansOf, type TlsCredentials } from './credentials.ts';
-import { inTurns } from './reading-in-turns.ts';
+import { withTimeSlices } from './fair-reads.ts';
 import { connectSecurely, type SecureSetup, secureServer, secureSetupWithServer } from './secure-context.ts';
-import { youngCollections } from './young-collections.ts';
 
 /** How TLS connections are made. */
 export interface TlsStreamOptions {
@@ -148,7 +146,8 @@ export class TlsStreams implements SecureStreamPort {
     server.once('error', failed);
     this.#servers.add(server);
     server.once('close', () => this.#servers.delete(server));
-    server.listen({ host: local.host, port: local.port }, () => {
+    // Under node:cluster, a listener that is not exclusive would be shared with the other workers.
+    server.listen({ host: local.host, port: local.port, exclusive: true }, () => {
       server.off('error', failed);
       // When an accept fails (e.g. no descriptors are left), only that connection is lost, and the server goes on.
       server.on('error', (error) => reject({ code: 'TRANSPORT_TLS_FAILED', reason: describeError(error) }));
@@ -270,11 +269,6 @@ interface DialPlan {
   readonly relay: string | undefined;
 }
 
-function moved({ length }: Uint8Array): void {
-  countMoved(length);
-  youngCollections.moved(length);
-}
-
 const remoteOf = (socket: Socket): string => `${socket.remoteAddress ?? ''} ${socket.remotePort ?? 0}`;
 
 const noHandlers: DuplexHandlers = {
@@ -310,18 +304,14 @@ class TlsStream implements SecureStream {
     this.relay = relay;
     this.remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
     let failure: ClusterError | null = null;
-    const handle = inTurns(socket, (bytes) => this.handlers.onData(bytes));
+    const handle = withTimeSlices(socket, (bytes) => this.handlers.onData(bytes));
     socket.on('data', (chunk: Uint8Array) => {
       // As a plain array: methods of Buffer differ from it in what they copy.
       handle(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
       // Only a TCP socket can read into a given buffer, and not a stream through a relay.
       if (this.#readsLeft === 0 || relay !== undefined || socket.readableLength > 0) return;
       this.#readsLeft = chunk.length >= lendAfter.bytes ? 0 : this.#readsLeft - 1;
-      if (this.#readsLeft === 0)
-        this.#lendsReads = lendReads(socket, (bytes) => {
-          moved(bytes);
-          handle(bytes);
-        });
+      if (this.#readsLeft === 0) this.#lendsReads = reuseReadBuffer(socket, handle);
     });
     socket.on('end', () => this.handlers.onEnd());
     socket.on('drain', () => this.handlers.onDrain?.());
@@ -356,7 +346,6 @@ class TlsStream implements SecureStream {
   }
 
   write(bytes: Uint8Array): boolean {
-    moved(bytes);
     // Node returns false from 16 KiB on, which would cause a pause after every block.
     return this.#socket.write(bytes) || this.#socket.writableLength < pauseBytes;
   }

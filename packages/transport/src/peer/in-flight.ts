@@ -20,7 +20,7 @@
  * Rejected alternatives: windows that only grow (as at QUIC's receivers), because after one good moment they allow a
  * long queue for ever; and measuring round trips with pings alone, because those are sent only while nothing else is.
  */
-import { wideZero } from '../wide-zero.ts';
+import { floatZero } from '../float-zero.ts';
 import { ahead } from '../wire/sequence.ts';
 
 export interface InFlightLimits {
@@ -45,24 +45,24 @@ export class InFlight {
   /** What may be in flight while all frames have one priority, if it is more than `boundBytes`. */
   wideBytes = 0;
   /** Bytes a millisecond: the highest rate of these rounds, and of the `roundsRemembered` before them. */
-  #rate = wideZero;
-  #rateBefore = wideZero;
+  #rate = floatZero;
+  #rateBefore = floatZero;
   #rounds = 0;
   /** The floor of `wideBytes`, and when it was worked out. */
-  #floorBytes = wideZero;
-  #floorAtMs = wideZero;
+  #floorBytes = floatZero;
+  #floorAtMs = floatZero;
   #roundTripMs = Infinity;
-  #roundTripAtMs = wideZero;
+  #roundTripAtMs = floatZero;
   /** The shortest round trip is too old: the bound is at its minimum until a new one has been measured. */
   #isStale = false;
   /** The bound has held something back since the frame was marked. */
   #hasHeldBack = false;
-  #acknowledgedMs = wideZero;
+  #acknowledgedMs = floatZero;
   #isMarked = false;
   #marked = 0;
-  #markedMs = wideZero;
-  #acknowledgedAtMark = wideZero;
-  #acknowledgedAtMarkMs = wideZero;
+  #markedMs = floatZero;
+  #acknowledgedAtMark = floatZero;
+  #acknowledgedAtMarkMs = floatZero;
 
   constructor(limits: InFlightLimits) {
     this.#limits = limits;

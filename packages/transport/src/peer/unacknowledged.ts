@@ -7,7 +7,7 @@
  * again (`backoffMinMs`, `backoffMaxMs`).
  */
 import { Fifo } from '@cluster/core';
-import { wideZero } from '../wide-zero.ts';
+import { floatZero } from '../float-zero.ts';
 import { frameTypes, headerBytes } from '../wire/frame.ts';
 import { after, ahead } from '../wire/sequence.ts';
 import { type OutgoingFrame, postsIn } from './outgoing.ts';
@@ -27,7 +27,7 @@ export class UnacknowledgedFrames {
   /** How many messages the frames hold. */
   messages = 0;
   /** Since the session began. */
-  acknowledgedBytes = wideZero;
+  acknowledgedBytes = floatZero;
   /** How many one-way messages were given up since the session last set this to 0. */
   givenUpPosts = 0;
   readonly #limits: ResendLimits;

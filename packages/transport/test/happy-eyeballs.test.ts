@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { Clock } from '@cluster/core';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { alternate, connectFirst } from '../src/node/connect-first.ts';
+import { alternate, connectFirst } from '../src/node/happy-eyeballs.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -16,7 +16,7 @@ const dateFaults: ReadonlySet<string> = new Set(['CERT_HAS_EXPIRED', 'CERT_NOT_Y
  * @param listens the node accepts connections, so that its certificate has to be good for both sides of a handshake.
  * @throws ClusterError `TRANSPORT_CERTIFICATE_UNSUITABLE` with the fault that peers would find.
  */
-export async function rehearseHandshake(
+export async function selfTestHandshake(
   server: Server,
   context: SecureContext,
   listens: boolean,

@@ -7,7 +7,7 @@ import type { X509Certificate } from 'node:crypto';
 import type { ReadTls } from './credentials.ts';
 
 /** @param read certificates in which `inspectCredentials` has found no fault. False also for whatever cannot be read here. */
-export function isOrdinary({ chain, authorities }: ReadTls): boolean {
+export function isStandardCertificate({ chain, authorities }: ReadTls): boolean {
   const [[leaf, ...between], [root, ...others]] = [chain, authorities];
   return (
     leaf !== undefined &&

@@ -19,7 +19,7 @@ type Internals = Record<symbol, unknown> & {
  * @param onBytes called with what was read; the bytes are valid until it returns.
  * @returns true when `onBytes` is called from now on; false when the socket still emits 'data'.
  */
-export function lendReads(socket: TLSSocket, onBytes: (bytes: Uint8Array) => void): boolean {
+export function reuseReadBuffer(socket: TLSSocket, onBytes: (bytes: Uint8Array) => void): boolean {
   const internals = socket as unknown as Internals;
   const symbols = Object.getOwnPropertySymbols(socket);
   const find = (name: string): symbol | undefined => symbols.find(({ description }) => description === name);

@@ -3,7 +3,7 @@ import { Socket } from 'node:net';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Address, Prng } from '@cluster/core';
 import { type NodeTransport, startTransport } from '@cluster/transport/node';
-import { lendReads } from '../src/node/borrowed-reads.ts';
+import { reuseReadBuffer } from '../src/node/read-buffer.ts';
 import { TestAuthority } from './certificates.ts';
 
 let authority: TestAuthority;
@@ -136,11 +136,11 @@ describe('what was read over TLS', () => {
       const other = new TLSSocket(new Socket());
       const symbol = Object.getOwnPropertySymbols(other).find(({ description }) => description === name);
       Reflect.deleteProperty(other, symbol as symbol);
-      expect(lendReads(other, () => undefined)).toBe(false);
+      expect(reuseReadBuffer(other, () => undefined)).toBe(false);
       other.destroy();
     }
     socket.push('already here');
-    expect(lendReads(socket, () => undefined)).toBe(false);
+    expect(reuseReadBuffer(socket, () => undefined)).toBe(false);
     socket.destroy();
   });
 });

@@ -4,4 +4,4 @@
  *
  * It is -0, which counts as 0. Add 0 to such a field before it is shown.
  */
-export const wideZero = -0;
+export const floatZero = -0;

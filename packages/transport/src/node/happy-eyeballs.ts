@@ -7,7 +7,7 @@
 import { isIP, isIPv6, type Socket } from 'node:net';
 import { type Clock, describeError, type Done } from '@cluster/core';
 import { resolveAddress, systemClock } from '@cluster/core/node';
-import { type Attempt, type Attempted, firstSuccess, type Stop } from '../attempts.ts';
+import { type Attempt, type Attempted, firstSuccess, type Stop } from '../staggered-dial.ts';
 
 /** How long one address has before the next is tried as well: the value that RFC 8305, section 5, recommends. */
 const attemptDelayMs = 250;

@@ -12,7 +12,10 @@ const turnMs = 20;
  * @param handle handles bytes that were read.
  * @returns does the same, and pauses the socket when that has taken long.
  */
-export function inTurns(socket: Socket, handle: (bytes: Uint8Array) => void): (bytes: Uint8Array) => void {
+export function withTimeSlices(
+  socket: Socket,
+  handle: (bytes: Uint8Array) => void,
+): (bytes: Uint8Array) => void {
   // It is added up over turns, too: a needless pause now and then costs less than to watch for the end of each turn.
   let usedMs = 0;
   return (bytes) => {

@@ -1,7 +1,7 @@
 import { Duplex } from 'node:stream';
 import type { Socket } from 'node:net';
 import { expect, it } from 'vitest';
-import { inTurns } from '../src/node/reading-in-turns.ts';
+import { withTimeSlices } from '../src/node/fair-reads.ts';
 
 const spin = (ms: number): void => {
   const untilMs = performance.now() + ms;
@@ -11,7 +11,7 @@ const spin = (ms: number): void => {
 it('a socket whose bytes take long to handle lets others go first, and loses none', async () => {
   const handled: number[] = [];
   const socket = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
-  const handle = inTurns(socket as Socket, ([first = 0]) => {
+  const handle = withTimeSlices(socket as Socket, ([first = 0]) => {
     handled.push(first);
     spin(21);
   });
