@@ -18,19 +18,19 @@ export {
   type FloodPool,
   /** @deprecated Import it from `@cluster/swim/internal`. */
   isMetadata,
-  /** @deprecated Import it from `@cluster/swim/internal`. */
+  /** @deprecated Import it from `@cluster/swim/quorum-lease`. */
   type LeaseAnswer,
   /** @deprecated Import it from `@cluster/swim/internal`. */
   LeaseLedger,
   /** @deprecated Import it from `@cluster/swim/internal`. */
   type LeaseLedgerState,
-  /** @deprecated Import it from `@cluster/swim/internal`. */
+  /** @deprecated Import it from `@cluster/swim/quorum-lease`. */
   LeaseReplica,
-  /** @deprecated Import it from `@cluster/swim/internal`. */
+  /** @deprecated Import it from `@cluster/swim/quorum-lease`. */
   type LeaseRequest,
-  /** @deprecated Import it from `@cluster/swim/internal`. */
+  /** @deprecated Import it from `@cluster/swim/quorum-lease`. */
   LoggedLease,
-  /** @deprecated Import it from `@cluster/swim/internal`. */
+  /** @deprecated Import it from `@cluster/swim/quorum-lease`. */
   type LoggedLeaseOptions,
   /** @deprecated Import it from `@cluster/swim/internal`. */
   type MemberRecord,
