@@ -105,7 +105,7 @@ async function stagePackages(root: string, work: string): Promise<Map<string, st
   const { packageManager } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
     packageManager: string;
   };
-  const pnpm = ['--yes', packageManager, '-r', '--filter', './packages/*'];
+  const pnpm = ['--yes', '--prefer-offline', packageManager, '-r', '--filter', './packages/*'];
   await run('npx', [...pnpm, 'pack', '--pack-destination', packed], root);
   const staged = new Map<string, string>();
   for (const file of readdirSync(packed)) {

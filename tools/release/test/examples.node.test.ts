@@ -1,0 +1,64 @@
+/**
+ * Runs the programs of `docs/examples`, and the first example of each protocol package's README, against the packed packages.
+ * Each gets an empty project with only the packages that its `npm install` line names, and must print what its `// →` comments say.
+ */
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { run } from '../src/run.ts';
+import { installPacked, packedRelease, packTimeoutMs, type Project, root } from './testing.ts';
+
+const examples = join(root, 'docs/examples');
+
+beforeAll(async () => void (await packedRelease()), packTimeoutMs);
+
+/** Installs what the first `npm install …/cluster-{a,b}-*.tgz other` in the text names. */
+async function installAsTold(text: string): Promise<Project> {
+  const [, ours, others = ''] = /npm install \S*cluster-\{([\w,]+)\}-\*\.tgz(.*)$/m.exec(text) ?? [];
+  if (ours === undefined) throw new Error('The example has no line `npm install …/cluster-{…}-*.tgz`.');
+  const project = await installPacked(ours.split(','), [...(others.match(/\S+/g) ?? []), '@types/node']);
+  onTestFinished(project.remove);
+  return project;
+}
+
+/** A pattern for each `// →` comment, in which `…` stands for any text. */
+const expectedLines = (code: string): readonly unknown[] =>
+  [...code.matchAll(/\/\/ → (.*)$/gm)].map(([, text = '']): unknown => {
+    const parts = text.split('…').map((part) => part.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&'));
+    return expect.stringMatching(new RegExp(`^${parts.join('.*')}$`));
+  });
+
+async function expectToCompileAndPrint(project: Project, file: string, code: string): Promise<void> {
+  const options = '--noEmit --strict --skipLibCheck --module nodenext --target esnext --types node';
+  const compiler = join(root, 'node_modules/.bin/tsc');
+  await run(compiler, [...options.split(' '), '--allowImportingTsExtensions', file], project.directory);
+  const lines = (await project.run(file)).split('\n').slice(0, -1);
+  const expected = expectedLines(code);
+  if (expected.length > 0) expect(lines).toEqual(expected);
+}
+
+describe('docs/examples', () => {
+  const programs = readdirSync(examples)
+    .filter((name) => name.endsWith('.ts'))
+    .map((name) => [name, readFileSync(join(examples, name), 'utf8')] as const);
+
+  it.each(programs)('%s', { timeout: 120_000 }, async (name, code) => {
+    expect(expectedLines(code), 'says what it prints').not.toEqual([]);
+    expect(readFileSync(join(examples, 'README.md'), 'utf8')).toContain(`(${name})`);
+    const project = await installAsTold(code);
+    cpSync(join(examples, name), join(project.directory, name));
+    await expectToCompileAndPrint(project, name, code);
+  });
+});
+
+describe('the first example of the README', () => {
+  it.each(['swim'])('of %s', { timeout: 120_000 }, async (name) => {
+    const readme = readFileSync(join(root, 'packages', name, 'README.md'), 'utf8');
+    const [, code = ''] = /```ts\n(.*?)```/s.exec(readme) ?? [];
+    expect(code.trimEnd().split('\n').length).toBeLessThanOrEqual(15);
+    expect(code).toContain(`from '@cluster/${name}`);
+    const project = await installAsTold(readme);
+    writeFileSync(join(project.directory, 'first.ts'), code);
+    await expectToCompileAndPrint(project, 'first.ts', code);
+  });
+});
