@@ -5,5 +5,5 @@ test('the example of the README runs', () =>
   runReadmeExample(import.meta.dirname, (example, printed) => {
     expect(example.trim().split('\n').length).toBeLessThanOrEqual(12);
     // Our own arrival was before anybody could listen; the next is bob's.
-    expect(printed.map(([line]) => line)).toEqual([['bob {}', 'ann {"dc":"eu"}'], 'Joined']);
+    expect(printed.map(([line]) => line)).toEqual([['bob', 'ann'], 'Joined']);
   }));

@@ -17,7 +17,7 @@ async function installAsTold(text: string): Promise<Project> {
   const [, ours, others = ''] = /npm install \S*cluster-\{([\w,]+)\}-\*\.tgz(.*)$/m.exec(text) ?? [];
   if (ours === undefined) throw new Error('The example has no line `npm install …/cluster-{…}-*.tgz`.');
   const project = await installPacked(ours.split(','), [...(others.match(/\S+/g) ?? []), '@types/node']);
-  onTestFinished(project.remove);
+  onTestFinished(() => project.remove());
   return project;
 }
 
@@ -33,8 +33,7 @@ async function expectToCompileAndPrint(project: Project, file: string, code: str
   const compiler = join(root, 'node_modules/.bin/tsc');
   await run(compiler, [...options.split(' '), '--allowImportingTsExtensions', file], project.directory);
   const lines = (await project.run(file)).split('\n').slice(0, -1);
-  const expected = expectedLines(code);
-  if (expected.length > 0) expect(lines).toEqual(expected);
+  expect(lines).toEqual(expectedLines(code));
 }
 
 describe('docs/examples', () => {
