@@ -174,6 +174,7 @@ export class DemoCluster {
   /** Stops a node in order, and starts it again where it was, as a supervisor of services does. Resolves when it runs. */
   async cycle(nodeId: string): Promise<void> {
     const process = this.#nodes.get(nodeId)?.process;
+    process?.expectExit();
     process?.send({ kind: 'stop' });
     await this.until(`${nodeId} stops`, () => process?.running !== true, bounds.stop);
     this.state.lose(nodeId);

@@ -59,6 +59,7 @@ export class Load {
   async stop(): Promise<void> {
     const client = this.#client;
     if (client === null || !client.running) return;
+    client.expectExit();
     client.send({ kind: 'stop' });
     await this.#cluster.until('the client finishes what it has begun', () => !client.running, bounds.stop);
   }

@@ -8,9 +8,9 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from '@cluster/manager/certificates';
+import type { Child, Supervisor } from '@cluster/programs';
 import { agreement } from './agreement.ts';
 import type { Network } from './network.ts';
-import type { Process, Processes } from './processes.ts';
 import { type RunningNode, RunningNodes } from './running-nodes.ts';
 import type {
   ClientConfig,
@@ -29,7 +29,7 @@ export interface ClusterOptions {
   /** For certificates and logs. */
   readonly folder: string;
   readonly programs: Programs;
-  readonly processes: Processes;
+  readonly processes: Supervisor;
   /** Null: everything is on loopback. */
   readonly network: Network | null;
   /** Whether leaders may answer from a lease, and half of the clients ask them to. */
@@ -59,7 +59,7 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
   readonly nodeIds: readonly string[];
   readonly #options: ClusterOptions;
   #authority: CertificateAndKey | null = null;
-  #client: Process<ToClient, FromClient> | null = null;
+  #client: Child<ToClient, FromClient> | null = null;
   #acknowledged = 0;
   #leaseReads = 0;
   #finished = false;
@@ -119,19 +119,14 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
     const config: ClientConfig = { ...load, leaseReads, clusterName, nodeIds: this.nodeIds, tls };
     const file = join(folder, 'client.json');
     await writeFile(file, JSON.stringify(config), { mode: 0o600 });
-    const client = processes.start<ToClient, FromClient>(
-      'the client process',
-      [programs.client, file],
-      (line) => this.fail(line),
-      network?.prefix(clientName),
-    );
+    const client = processes.startNode<ToClient, FromClient>('the client process', [programs.client, file], { onFailure: (line) => this.fail(line), prefix: network?.prefix(clientName) });
     this.#client = client;
     let ready = false;
     client.onMessage((message) => {
       if (message.kind === 'ready') ready = true;
       if (message.kind === 'progress') this.#acknowledged = message.acknowledgedWrites;
       if (message.kind === 'finished') {
-        client.letGo();
+        client.expectExit();
         this.#finished = true;
       }
       if (message.kind === 'failed') this.fail(`the client process: ${message.line}`);
@@ -160,12 +155,7 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
   /** Starts a node, and leaves it to itself. */
   launch(nodeId: string): void {
     const { processes, programs, network } = this.#options;
-    const process = processes.start<ToNode, FromNode>(
-      nodeId,
-      [programs.node, this.#configFile(nodeId)],
-      (line) => this.fail(line),
-      network?.prefix(nodeId),
-    );
+    const process = processes.startNode<ToNode, FromNode>(nodeId, [programs.node, this.#configFile(nodeId)], { onFailure: (line) => this.fail(line), prefix: network?.prefix(nodeId) });
     const node: StoreNode = {
       process,
       address: null,
@@ -250,7 +240,7 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
   async stop(): Promise<void> {
     const running = [...this.nodes.values()].filter(({ process }) => process.running);
     for (const { process } of running) {
-      process.letGo();
+      process.expectExit();
       process.send({ kind: 'stop' });
     }
     await this.until('the nodes stop', () => running.every((one) => !one.process.running), boundsMs.start);

@@ -4,10 +4,10 @@ import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { ClusterError, describeError, printable, printableText } from '@cluster/core';
+import { Supervisor } from '@cluster/programs';
 import { type HistoryReport, objectionsTo } from './history/report.ts';
 import { whyNoNamespaces } from './namespaces.ts';
 import { type Network, sweepNetworks } from './network.ts';
-import { Processes } from './processes.ts';
 import { bundlePrograms } from './programs.ts';
 import { runCheck } from './run-check.ts';
 import { runScenario, type ScenarioResult } from './run-scenario.ts';
@@ -50,11 +50,11 @@ export async function runNemesis(options: NemesisOptions): Promise<number> {
   const write = (text: string): void =>
     void (json ? process.stderr : process.stdout).write(printableText(text));
   const folder = await mkdtemp(join(tmpdir(), 'cluster-nemesis-'));
-  const processes = new Processes();
+  const processes = new Supervisor();
   const abort = new AbortController();
   let network: Network | null = null;
   const cleanUp = (): void => {
-    processes.killAll();
+    void processes.killAll();
     network?.remove();
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   };

@@ -3,13 +3,13 @@ import { existsSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClusterError, describeError, Prng } from '@cluster/core';
+import type { Supervisor } from '@cluster/programs';
 import { Cluster } from './cluster.ts';
 import { objectionTo } from './managers/greed.ts';
 import { ManagerCluster } from './managers/manager-cluster.ts';
 import type { GreedReport } from './managers/protocol.ts';
 import { type HistoryReport, objectionsTo } from './history/report.ts';
 import { makeNetwork, type Network } from './network.ts';
-import type { Processes } from './processes.ts';
 import type { PlantedBug } from './programs/protocol.ts';
 import type { Programs } from './programs.ts';
 import { runCheck } from './run-check.ts';
@@ -24,7 +24,7 @@ export interface ScenarioOptions {
   /** For histories. */
   readonly out: string;
   readonly programs: Programs;
-  readonly processes: Processes;
+  readonly processes: Supervisor;
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
   /** Whether a greedy client stands beside an ordinary one, in a cluster of managers. Default: no. */
@@ -138,7 +138,7 @@ export async function runScenario(
     signal.throwIfAborted();
     failures.push(ClusterError.is(error) ? error.message : describeError(error));
   } finally {
-    processes.killAll();
+    void processes.killAll();
     network?.remove();
     await rm(folder, { recursive: true, force: true, maxRetries: 3 });
   }

@@ -1,9 +1,9 @@
 /** The nodes of a cluster as processes: what every fault can do to them, and how whoever waits for something learns that it will not come. */
 import { ClusterError } from '@cluster/core';
-import type { Process } from './processes.ts';
+import type { Child } from '@cluster/programs';
 
 export interface RunningNode<In, Out> {
-  readonly process: Process<In, Out>;
+  readonly process: Child<In, Out>;
   paused: boolean;
 }
 

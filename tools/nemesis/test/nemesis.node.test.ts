@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { Supervisor } from '@cluster/programs';
 import { whyNoNamespaces } from '../src/namespaces.ts';
 import { makeNetwork } from '../src/network.ts';
-import { Processes } from '../src/processes.ts';
 import { bundlePrograms } from '../src/programs.ts';
 import type { PlantedBug } from '../src/programs/protocol.ts';
 import { runScenario, type ScenarioOptions, type ScenarioResult } from '../src/run-scenario.ts';
@@ -88,7 +88,7 @@ function judge(
   return runScenario(scenario, {
     ...options,
     seed: 1,
-    processes: new Processes(),
+    processes: new Supervisor(),
     folder,
     out: `${folder}-out`,
     say: () => undefined,

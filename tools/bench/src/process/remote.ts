@@ -1,6 +1,12 @@
 /** Calls to a process that this one has started, over its IPC channel. */
-import type { ChildProcess } from 'node:child_process';
+import type { Child } from '@cluster/programs';
 import { startProfile, stopProfile } from './profile.ts';
+
+interface Call {
+  readonly id: number;
+  readonly method: string;
+  readonly argument: unknown;
+}
 
 interface Reply {
   readonly id: number;
@@ -11,30 +17,23 @@ interface Reply {
 /** The parent's side. */
 export class Remote {
   readonly name: string;
-  readonly #child: ChildProcess;
+  readonly #child: Child<Call, Reply>;
   readonly #waiting = new Map<number, { resolve(value: unknown): void; reject(error: Error): void }>();
   readonly #gone: Promise<void>;
   #calls = 0;
   #dead: Error | null = null;
 
-  constructor(name: string, child: ChildProcess, lastWords: () => string) {
+  constructor(child: Child<Call, Reply>) {
+    const { name } = child;
     this.name = name;
     this.#child = child;
-    child.on('message', (reply: Reply) => {
+    child.onMessage((reply) => {
       const waiting = this.#waiting.get(reply.id);
       this.#waiting.delete(reply.id);
       if (reply.error === undefined) waiting?.resolve(reply.value);
       else waiting?.reject(new Error(`${name}: ${reply.error}`));
     });
-    child.on('error', (error) => this.#died(error));
-    this.#gone = new Promise((resolve) => {
-      child.once('exit', (code, signal) => {
-        const words = lastWords();
-        const how = signal ?? `exit code ${String(code)}`;
-        this.#died(new Error(`${name} has ended (${how}).${words === '' ? '' : ` It said: ${words}`}`));
-        resolve();
-      });
-    });
+    this.#gone = child.exited.then((description) => this.#died(new Error(description)));
   }
 
   call<T>(method: string, argument: unknown = null): Promise<T> {
@@ -56,10 +55,10 @@ export class Remote {
   }
 
   get pid(): number {
-    return this.#child.pid ?? 0;
+    return this.#child.pid;
   }
 
-  /** Stops it where it is, or lets it go on. */
+  /** Suspends or resumes the process. */
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
     this.#child.kill(signal);
   }

@@ -1,10 +1,10 @@
-/** Where a benchmark runs its processes: a temporary folder and what was started in it, both gone at the end, at Ctrl-C too. */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+/** A benchmark's temporary directory and child processes. Both are removed at the end, also after Ctrl-C. */
+import { spawnSync } from 'node:child_process';
 import { mkdtemp } from 'node:fs/promises';
 import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
+import { Supervisor } from '@cluster/programs';
 import { Remote } from './remote.ts';
 
 export interface StartOptions {
@@ -30,13 +30,10 @@ export interface Foreign {
   kill(signal: 'SIGKILL' | 'SIGTERM' | 'SIGINT'): Promise<void>;
 }
 
-const wordsKept = 2000;
-
 export class Workplace {
   readonly folder: string;
-  readonly #children = new Set<ChildProcess>();
+  readonly #supervisor = new Supervisor();
   readonly #canPin: boolean;
-  #ending = false;
 
   private constructor(folder: string, canPin: boolean) {
     this.folder = folder;
@@ -65,26 +62,19 @@ export class Workplace {
     return this.#canPin;
   }
 
-  /** A program of ours, that answers calls. */
+  /** Starts one of our programs, which serves calls over IPC. */
   start(name: string, program: string, args: readonly string[], options: StartOptions): Remote {
-    const [command, ...rest] = this.#pin(options.core, [
-      ...(options.prefix ?? []),
-      process.execPath,
-      ...(options.nodeFlags ?? []),
-      program,
-      ...args,
-    ]);
-    const child = this.#keep(
-      spawn(command as string, rest, {
-        stdio: ['ignore', 'inherit', 'pipe', 'ipc'],
-        serialization: 'advanced',
-        env: { ...process.env, ...options.env },
+    const { core, nodeFlags = [], env, prefix = [] } = options;
+    return new Remote(
+      this.#supervisor.startNode(name, [...nodeFlags, program, ...args], {
+        prefix: this.#pin(core, prefix),
+        env,
+        onLine: (line) => console.log(line),
       }),
     );
-    return new Remote(name, child, lastWords(child));
   }
 
-  /** Somebody else's program; what it says on standard error is kept for the error that its unexpected end becomes. */
+  /** Starts a third-party program. @param onDeath called when it exits unexpectedly. */
   startForeign(
     name: string,
     command: string,
@@ -92,55 +82,28 @@ export class Workplace {
     onDeath: (error: Error) => void,
     { prefix = [], core = null, onLine }: ForeignOptions = {},
   ): Foreign {
-    const [file = '', ...rest] = this.#pin(core, [...prefix, command, ...args]);
-    const child = this.#keep(
-      spawn(file, rest, {
-        stdio: ['ignore', onLine === undefined ? 'ignore' : 'pipe', 'pipe'],
-        cwd: this.folder,
-      }),
-    );
-    if (onLine !== undefined && child.stdout !== null)
-      createInterface({ input: child.stdout }).on('line', onLine);
-    const words = lastWords(child);
-    let expected = false;
-    const gone = new Promise<void>((resolve) => {
-      child.once('error', (error) => {
-        onDeath(error);
-        resolve();
-      });
-      child.once('exit', () => {
-        if (!expected && !this.#ending) onDeath(new Error(`${name} ended by itself. It said: ${words()}`));
-        resolve();
-      });
+    const child = this.#supervisor.start(name, [command, ...args], {
+      prefix: this.#pin(core, prefix),
+      cwd: this.folder,
+      onLine,
+      onFailure: (description) => onDeath(new Error(description)),
     });
     return {
-      pid: child.pid ?? 0,
-      kill: (signal) => {
-        expected = true;
+      pid: child.pid,
+      kill: async (signal) => {
         child.kill(signal);
-        return gone;
+        await child.exited;
       },
     };
   }
 
-  #pin(core: number | null, command: readonly string[]): readonly string[] {
-    return core === null || !this.#canPin ? command : ['taskset', '-c', String(core), ...command];
+  #pin(core: number | null, prefix: readonly string[]): readonly string[] {
+    return core === null || !this.#canPin ? prefix : ['taskset', '-c', String(core), ...prefix];
   }
 
-  #keep(child: ChildProcess): ChildProcess {
-    this.#children.add(child);
-    child.once('exit', () => this.#children.delete(child));
-    return child;
-  }
-
-  /** Kills what was started; resolves when all of it is gone. The folder stays. */
-  async killAll(): Promise<void> {
-    this.#ending = true;
-    const gone = [...this.#children].map(
-      (child) => new Promise((resolve) => void child.once('exit', resolve).once('error', resolve)),
-    );
-    for (const child of this.#children) child.kill('SIGKILL');
-    await Promise.all(gone);
+  /** Resolves when all child processes have exited. The directory stays. */
+  killAll(): Promise<void> {
+    return this.#supervisor.killAll();
   }
 
   async #end(): Promise<void> {
@@ -149,18 +112,9 @@ export class Workplace {
   }
 
   #clear(): void {
-    this.#ending = true;
-    for (const child of this.#children) child.kill('SIGKILL');
+    void this.killAll();
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 });
   }
-}
-
-function lastWords(child: ChildProcess): () => string {
-  let words = '';
-  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-    words = (words + text).slice(-wordsKept);
-  });
-  return () => words.trim();
 }
 
 /** Whether processes can be kept on one core each: two cores, and a system that has taskset. */

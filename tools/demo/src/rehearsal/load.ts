@@ -48,6 +48,7 @@ export class Load {
   /** Ends the load. @returns what did not hold. */
   async stop(nodes: ClientConfig['nodes'], say: (line: string) => void): Promise<readonly string[]> {
     const client = this.#client as FleetProcess<ToClient, FromClient>;
+    client.expectExit();
     client.send({ kind: 'stop' });
     await this.#until('the client ends', () => !client.running);
     const { failed = 0, lastError = null, reads = 0, longestMs = 0 } = this.#last ?? {};

@@ -1,13 +1,13 @@
 /** An ordinary client beside a greedy one, which comes and goes. What the ordinary one waits shows whether one client can stop the others. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Process, Processes } from '../processes.ts';
+import type { Child, Supervisor } from '@cluster/programs';
 import type { FromSqlClient, GreedReport, SqlClientConfig, SqlClientHabit, ToSqlClient } from './protocol.ts';
 
 export interface GreedOptions {
   readonly folder: string;
   readonly program: string;
-  readonly processes: Processes;
+  readonly processes: Supervisor;
   readonly prefix: readonly string[] | undefined;
   readonly configOf: (habit: SqlClientHabit) => Promise<SqlClientConfig>;
   readonly onFailed: (line: string) => void;
@@ -20,12 +20,12 @@ const timesMax = 5;
 const noticedMs = 10;
 
 export class Greed {
-  readonly #clients: readonly Process<ToSqlClient, FromSqlClient>[];
+  readonly #clients: readonly Child<ToSqlClient, FromSqlClient>[];
   readonly #timer: NodeJS.Timeout;
   report: GreedReport | null = null;
 
   private constructor(
-    clients: readonly Process<ToSqlClient, FromSqlClient>[],
+    clients: readonly Child<ToSqlClient, FromSqlClient>[],
     onFailed: GreedOptions['onFailed'],
   ) {
     this.#clients = clients;
@@ -49,10 +49,10 @@ export class Greed {
     configOf,
     onFailed,
   }: GreedOptions): Promise<Greed> {
-    const start = async (habit: SqlClientHabit): Promise<Process<ToSqlClient, FromSqlClient>> => {
+    const start = async (habit: SqlClientHabit): Promise<Child<ToSqlClient, FromSqlClient>> => {
       const file = join(folder, `${habit}.json`);
       await writeFile(file, JSON.stringify(await configOf(habit)), { mode: 0o600 });
-      return processes.start(`the ${habit} client`, [program, file], onFailed, prefix);
+      return processes.startNode(`the ${habit} client`, [program, file], { onFailure: onFailed, prefix });
     };
     return new Greed([await start('ordinary'), await start('greedy')], onFailed);
   }
@@ -61,7 +61,7 @@ export class Greed {
   finish(): void {
     clearInterval(this.#timer);
     for (const client of this.#clients) {
-      client.letGo();
+      client.expectExit();
       client.send({ kind: 'finish' });
     }
   }

@@ -9,9 +9,9 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from '@cluster/manager/certificates';
+import type { Child, Supervisor } from '@cluster/programs';
 import { formatEvidence } from '../history/evidence.ts';
 import type { Network } from '../network.ts';
-import type { Process, Processes } from '../processes.ts';
 import type { Programs } from '../programs.ts';
 import { type RunningNode, RunningNodes } from '../running-nodes.ts';
 import { branches, total } from './bank.ts';
@@ -33,7 +33,7 @@ export interface ManagerClusterOptions {
   /** For certificates and logs. */
   readonly folder: string;
   readonly programs: Programs;
-  readonly processes: Processes;
+  readonly processes: Supervisor;
   /** Null: everything is on loopback. */
   readonly network: Network | null;
   /** The file for what the nodes and the clients see beside the history. */
@@ -74,7 +74,7 @@ export class ManagerCluster extends RunningNodes<ToManager, FromManager, Manager
   /** A node that was killed comes back to where it was. */
   readonly #addresses = new Map<string, Addresses>();
   #authority: CertificateAndKey | null = null;
-  #client: Process<ToSessionClients, FromSessionClients> | null = null;
+  #client: Child<ToSessionClients, FromSessionClients> | null = null;
   #answers = 0;
   #owner: string | null = null;
   /** Of processes that have ended. */
@@ -128,17 +128,12 @@ export class ManagerCluster extends RunningNodes<ToManager, FromManager, Manager
     const config: SessionLoad = { ...load, evidence, ...(await reachAs('nemesis')) };
     const file = join(folder, 'client.json');
     await writeFile(file, JSON.stringify(config), { mode: 0o600 });
-    const client = processes.start<ToSessionClients, FromSessionClients>(
-      'the client process',
-      [programs.sessionClients, file],
-      (line) => this.fail(line),
-      network?.prefix(clientName),
-    );
+    const client = processes.startNode<ToSessionClients, FromSessionClients>('the client process', [programs.sessionClients, file], { onFailure: (line) => this.fail(line), prefix: network?.prefix(clientName) });
     this.#client = client;
     client.onMessage((message) => {
       if (message.kind === 'progress') [this.#answers, this.#owner] = [message.answers, message.owner];
       if (message.kind === 'finished') {
-        client.letGo();
+        client.expectExit();
         this.#isFinished = true;
       }
       if (message.kind === 'failed') this.fail(`the client process: ${message.line}`);
@@ -167,12 +162,7 @@ export class ManagerCluster extends RunningNodes<ToManager, FromManager, Manager
     const { folder, processes, programs, network } = this.#options;
     const file = join(folder, `${nodeId}.json`);
     await writeFile(file, JSON.stringify(await this.#configOf(nodeId)), { mode: 0o600 });
-    const process = processes.start<ToManager, FromManager>(
-      nodeId,
-      [programs.manager, file],
-      (line) => this.fail(line),
-      network?.prefix(nodeId),
-    );
+    const process = processes.startNode<ToManager, FromManager>(nodeId, [programs.manager, file], { onFailure: (line) => this.fail(line), prefix: network?.prefix(nodeId) });
     const node: ManagerNode = {
       process,
       paused: false,
@@ -230,7 +220,7 @@ export class ManagerCluster extends RunningNodes<ToManager, FromManager, Manager
   async killDeciding(nodeId: string): Promise<void> {
     const node = this.nodes.get(nodeId);
     if (node === undefined) return;
-    node.process.letGo();
+    node.process.expectExit();
     node.process.send({ kind: 'dieDeciding' });
     await this.until(`${nodeId} dies while it decides`, () => !node.process.running, boundsMs.work);
     this.countKill(1);
@@ -329,7 +319,7 @@ export class ManagerCluster extends RunningNodes<ToManager, FromManager, Manager
   async stop(): Promise<void> {
     const running = [...this.nodes.values()].filter(({ process }) => process.running);
     for (const { process } of running) {
-      process.letGo();
+      process.expectExit();
       process.send({ kind: 'stop' });
     }
     await this.until('the nodes stop', () => running.every((one) => !one.process.running), boundsMs.start);

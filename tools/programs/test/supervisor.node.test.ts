@@ -1,0 +1,44 @@
+import { afterEach, expect, it } from 'vitest';
+import { Supervisor } from '../src/index.ts';
+
+const supervisor = new Supervisor();
+const idle = ['-e', 'setInterval(() => {}, 1000)'];
+afterEach(() => supervisor.killAll());
+
+it('reports an unexpected exit with its code and standard error', async () => {
+  const failures: string[] = [];
+  const script = 'console.error("disk full"); setTimeout(() => process.exit(3), 200)';
+  const child = supervisor.startNode('n1', ['-e', script], { onFailure: (text) => failures.push(text) });
+  await child.exited;
+  expect(failures).toEqual(['n1 exited with code 3. disk full']);
+  expect(child.running).toBe(false);
+});
+
+it('reports a program that cannot be started', async () => {
+  const failures: string[] = [];
+  await supervisor.start('etcd', ['/no/such/program'], { onFailure: (text) => failures.push(text) }).exited;
+  expect(failures).toEqual(['etcd could not be started: spawn /no/such/program ENOENT.']);
+});
+
+it('exchanges messages and passes on lines of output', async () => {
+  const script = 'process.on("message", (bytes) => { console.log(process.env.WORD); process.send(bytes); })';
+  const lines: string[] = [];
+  const child = supervisor.startNode<Uint8Array, Uint8Array>('echo', ['-e', script], {
+    env: { WORD: 'received' },
+    onLine: (line) => lines.push(line),
+  });
+  child.send(Uint8Array.of(1, 2));
+  expect([...(await new Promise<Uint8Array>((resolve) => child.onMessage(resolve)))]).toEqual([1, 2]);
+  await expect.poll(() => lines, { timeout: 30_000 }).toEqual(['received']);
+});
+
+it('kills running and suspended children, and reports neither as a failure', async () => {
+  const failures: string[] = [];
+  const children = ['a', 'b'].map((name) =>
+    supervisor.startNode(name, idle, { onFailure: (text) => failures.push(text) }),
+  );
+  children[1]?.kill('SIGSTOP');
+  expect(supervisor.pids).toEqual(children.map(({ pid }) => pid));
+  await supervisor.killAll();
+  expect([supervisor.pids, failures, children.map(({ running }) => running)]).toEqual([[], [], [false, false]]);
+});
