@@ -27,7 +27,8 @@ export function writeBenchPage(
   mkdirSync(dirname(file), { recursive: true });
   const page = existsSync(file) ? readFileSync(file, 'utf8') : `# ${basename(file, '.md')}\n`;
   const plot = plotBench(result);
-  const picture = `${command.replaceAll(/^pnpm bench | --rounds \d+| <checkout>/g, '').replaceAll(/\W+/g, '-')}.svg`;
+  // One plot for the plain command, and one for the latest run with other cases.
+  const picture = `${result.name}${/--(cases|beside)/.test(command) ? '-selected' : ''}.svg`;
   if (plot !== null) writeFileSync(join(dirname(file), picture), plot);
   const table = benchTable(result) + (plot === null ? '' : `\n\n![The rates as bars](${picture})`);
   writeFileSync(file, withTable(page, command, `${day}, ${commit}, ${machine}`, table));

@@ -34,8 +34,8 @@ export function plotBench({ name, rows, limitName = 'baseline' }: BenchResult): 
   return svg(width, y + 12, parts);
 }
 
-const barsOf = ({ ours, standIn, limit, peers }: BenchRow, limitName: string) => [
-  { label: standIn ?? 'ours', value: ours, color: standIn === undefined ? colors.ours : colors.limit },
+const barsOf = ({ ours, limit, peers }: BenchRow, limitName: string) => [
+  { label: 'ours', value: ours, color: colors.ours },
   ...(limit === null ? [] : [{ label: limitName, value: limit, color: colors.limit }]),
   ...Object.entries(peers).map(([label, value]) => ({ label, value, color: colors.peer })),
 ];

@@ -6,8 +6,6 @@ export interface BenchRow {
   readonly unit: string;
   readonly higherIsBetter: boolean;
   readonly ours: number;
-  /** What was measured in place of ours. */
-  readonly standIn?: string;
   /** What the bare means would give: the least work that does the job. Null where nothing bare could be measured. */
   readonly limit: number | null;
   readonly peers: Readonly<Record<string, number>>;

@@ -1,11 +1,11 @@
-/** What a node of three takes while nothing happens: with all defaults, and with a log that does not rest. */
+/** CPU and memory of an idle node in a cluster of three: with the defaults, and with quiescence disabled. */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bundle, freePorts } from '@cluster/programs';
 import type { Remote } from '../process/remote.ts';
 import { hasCommand, Workplace } from '../process/workplace.ts';
-import { issueServers, serverNames } from '../raft/clusters.ts';
+import { serverNames } from '../raft/clusters.ts';
 import { type BenchRow, pairedRow } from '../result.ts';
 import { type Usage, usageOf } from '../swim/pool.ts';
 import { type SessionsBenchOptions, startManagers } from './sessions.ts';
@@ -38,14 +38,9 @@ export function idleRows(
   return Workplace.use(async (place) => {
     const source = (name: string): string => join(import.meta.dirname, name);
     const outdir = (name: string): string => join(place.folder, name);
-    // Apart, so that the limit loads nothing of ours.
     const { node } = await bundle({
       programs: { node: source('session-program.ts'), ...packageEntries },
       outdir: outdir('programs'),
-    });
-    const { bare } = await bundle({
-      programs: { bare: source('heartbeat-program.ts') },
-      outdir: outdir('limit'),
     });
     const three = (program: string): Remote[] =>
       serverNames.map((id) => place.start(id, program, [], { core: null }));
@@ -53,17 +48,10 @@ export function idleRows(
       await mkdir(outdir(name));
       return startManagers(three(node), name, outdir(name), rests ? {} : { raft: { rests } });
     };
-    const identities = await issueServers();
-    const heartbeats = async (everyMs: number): Promise<readonly Remote[]> => {
-      const [first, ...others] = three(bare) as [Remote, ...Remote[]];
-      const leader = await first.call('lead', { place: identities[first.name], everyMs });
-      for (const other of others) await other.call('follow', { place: identities[other.name], leader });
-      return [first, ...others];
-    };
     const clusters = {
-      'idle node': [await managers('usual', true), await heartbeats(1000)],
-      'idle node, no rest': [await managers('awake', false), await heartbeats(50)],
-    } as const;
+      'idle node': await managers('usual', true),
+      'idle node, no quiescence': await managers('awake', false),
+    };
     const agents =
       process.platform === 'linux' && hasCommand('serf', 'version') ? await startSerf(place) : null;
     say(`idle nodes, ${((settlingRuns + rounds * roundRuns) * runMs) / 1000} s`);
@@ -82,21 +70,17 @@ export function idleRows(
     };
     const watchingSerf = agents && watch(() => usageOf(agents, agents.length));
     const rows = Object.entries(clusters).map(async ([name, nodes]) => {
-      const [ours, limit, serf] = await Promise.all([
-        watch(() => askUsage(nodes[0])),
-        watch(() => askUsage(nodes[1])),
-        watchingSerf,
-      ]);
+      const [ours, serf] = await Promise.all([watch(() => askUsage(nodes)), watchingSerf]);
       const row = (what: string, unit: string, figure: keyof typeof ours): BenchRow =>
         pairedRow({
-          case: `${name}: ${what}; limit: its heartbeats alone`,
+          case: `${name}: ${what}`,
           unit,
           higherIsBetter: false,
           ours: ours[figure],
-          limit: limit[figure],
+          limit: [],
           peers: serf === null ? {} : { Serf: serf[figure] },
         });
-      return [row('processor', '% of a core', 'shares'), row('memory', 'MiB', 'mebibytes')];
+      return [row('CPU', '% of a core', 'shares'), row('memory', 'MiB', 'mebibytes')];
     });
     return { rows: (await Promise.all(rows)).flat(), expectations: [] };
   }, folder);

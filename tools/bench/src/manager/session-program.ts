@@ -3,11 +3,10 @@ import { type Address, formatAddress, silentLogger } from '@cluster/core';
 import { ClusterNetworkManager, type CreateOptions } from '@cluster/manager/node';
 import { type NodeTransport, type StartOptions, startTransport } from '@cluster/transport/node';
 import { serveParent } from '../process/remote.ts';
-import { BareSessions } from './bare-sessions.ts';
 import { countIn, openCounter, stateBytes } from './counter-session.ts';
 
 /** What the node does again and again: calls a session, sends a message or a request over the bare transport, or writes to the log. */
-export type Work = 'session' | 'bareSession' | 'message' | 'request' | 'copiedRequest' | 'proposal';
+export type Work = 'session' | 'message' | 'request' | 'proposal';
 
 export interface ManagerOrder {
   readonly options: CreateOptions;
@@ -19,8 +18,6 @@ export interface TransportOrder {
   readonly options: StartOptions;
   /** Null: this node only answers, over the connection that the other opens. */
   readonly server: Address | null;
-  /** The name of the other node. */
-  readonly other: string;
 }
 
 export interface RunOrder {
@@ -39,13 +36,11 @@ export interface RunFigures {
 }
 
 const requestType = 64;
-const copiedType = 65;
 const timeoutMs = 30_000;
 /** All calls copy it. New memory for each would slow the fastest most, and so flatter the others. */
 const body = new Uint8Array(stateBytes);
 let manager: ClusterNetworkManager | null = null;
 let transport: NodeTransport | null = null;
-let bareSessions: BareSessions | null = null;
 /** A client calls so many sessions in turn. With one each, the clients whose session is here would make most of the calls. */
 const sessionsEach = 16;
 /** The sessions of each client, and how many calls it has made. */
@@ -60,11 +55,9 @@ async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
   return formatAddress(manager.gossipAddress);
 }
 
-async function startPlain({ options, server, other }: TransportOrder): Promise<Address> {
+async function startPlain({ options, server }: TransportOrder): Promise<Address> {
   transport = await startTransport(options, { directory: { lookup: () => server ?? undefined } });
   transport.handle(requestType, (bytes) => bytes);
-  transport.handle(copiedType, (bytes) => new Uint8Array(bytes), { lent: true });
-  bareSessions = new BareSessions(transport, other);
   return transport.local;
 }
 
@@ -76,28 +69,20 @@ const running = <T>(node: T | null): T => {
 const sessionIdsOf = (client: number): string[] =>
   Array.from({ length: sessionsEach }, (_, at) => `client-${client}-${at}`);
 
-async function callNext(
-  sessions: Pick<ClusterNetworkManager['sessions'], 'call'>,
-  at: number,
-): Promise<void> {
+async function callNext(at: number): Promise<void> {
   const client = (clients[at] ??= { sessionIds: sessionIdsOf(at), called: 0 });
   const sessionId = client.sessionIds[client.called % sessionsEach] as string;
-  const answer = await sessions.call(sessionId, body, { timeoutMs });
+  const answer = await running(manager).sessions.call(sessionId, body, { timeoutMs });
   isRight &&= countIn(answer) === Math.ceil(++client.called / sessionsEach);
 }
 
 const works: Readonly<Record<Work, (client: number, to: string) => Promise<void>>> = {
-  session: (at) => callNext(running(manager).sessions, at),
-  bareSession: (at) => callNext(running(bareSessions), at),
+  session: callNext,
   message: async (_, to) => {
     await running(manager).sendMessage(to, { kind: 'Custom', topic: 'echo', body });
   },
   request: async (_, to) => {
     await running(transport).request(to, requestType, body);
-  },
-  // What `sendMessage` gives besides: a buffer of its own for each message and each answer.
-  copiedRequest: async (_, to) => {
-    (await running(transport).request(to, copiedType, body)).slice();
   },
   proposal: async () => {
     await running(manager).propose(new Uint8Array(stateBytes), { timeoutMs });

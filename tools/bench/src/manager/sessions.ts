@@ -49,7 +49,7 @@ interface Contender {
   readonly work: Work;
 }
 
-const contenderNames = ['requests', 'messages', 'calls', 'callsFromOutside', 'copied', 'bare'] as const;
+const contenderNames = ['requests', 'messages', 'calls', 'callsFromOutside'] as const;
 type ContenderName = (typeof contenderNames)[number];
 
 export function sessionRows(
@@ -68,8 +68,6 @@ export function sessionRows(
     await serveSessions(apart.slice(1));
     const contenders: Readonly<Record<ContenderName, Contender>> = {
       requests: { nodes: await startPlain(['client', 'server'].map(start)), work: 'request' },
-      copied: { nodes: await startPlain(['client', 'server'].map(start)), work: 'copiedRequest' },
-      bare: { nodes: await startPlain(['client', 'server'].map(start)), work: 'bareSession' },
       messages: {
         nodes: await startManagers(['from', 'to'].map(start), 'messages', place.folder),
         work: 'message',
@@ -97,8 +95,6 @@ export function sessionRows(
     if (profile !== undefined) await writeProfiles(profile, contenders, run);
     const samples: Readonly<Record<ContenderName, Sample[]>> = {
       requests: [],
-      copied: [],
-      bare: [],
       messages: [],
       calls: [],
       callsFromOutside: [],
@@ -113,7 +109,7 @@ export function sessionRows(
         `calls to sessions, round ${round + 1}: ${calls}/s, from outside ${outside}/s; bare requests ${requests}/s, sendMessage ${messages}/s`,
       );
     }
-    const rowsOf = (name: ContenderName, what: string, peer?: ContenderName): readonly BenchRow[] => {
+    const rowsOf = (name: ContenderName, what: string): readonly BenchRow[] => {
       const row = (
         figure: string,
         unit: string,
@@ -126,7 +122,7 @@ export function sessionRows(
           higherIsBetter,
           ours: samples[name].map(read),
           limit: samples.requests.map(read),
-          peers: peer === undefined ? {} : { [peer]: samples[peer].map(read) },
+          peers: {},
         });
       return [
         row('rate on this machine', '/s', true, ({ perSecond }) => perSecond),
@@ -134,17 +130,11 @@ export function sessionRows(
         row('CPU of all nodes for each', 'µs', false, ({ allUs }) => allUs),
       ];
     };
-    const limitOf = (standIn: ContenderName, what: string): BenchRow => ({
-      ...(rowsOf(standIn, `${what} in place of ours`)[0] as BenchRow),
-      standIn,
-    });
     return {
       rows: [
-        ...rowsOf('messages', 'sendMessage', 'copied'),
-        ...rowsOf('calls', 'calls to sessions', 'bare'),
+        ...rowsOf('messages', 'sendMessage'),
+        ...rowsOf('calls', 'calls to sessions'),
         ...rowsOf('callsFromOutside', 'calls from a node that serves none'),
-        limitOf('copied', 'copied requests'),
-        limitOf('bare', 'bare sessions'),
       ],
       expectations: [{ what: 'every session ran every request once', held: isRight }],
     };
@@ -206,9 +196,8 @@ async function startPlain(nodes: readonly Remote[]): Promise<readonly Remote[]> 
   for (const node of nodes.toReversed()) {
     const nodeId = node.name;
     const tls = await issueNodeCertificate(authority, { clusterName, nodeId });
-    const { name: other } = nodes.find((one) => one !== node) as Remote;
     const bind = { host: '127.0.0.1', port: 0 };
-    const order: TransportOrder = { options: { nodeId, clusterName, tls, bind }, server, other };
+    const order: TransportOrder = { options: { nodeId, clusterName, tls, bind }, server };
     server = await node.call<Address>('startPlain', order);
   }
   return nodes;

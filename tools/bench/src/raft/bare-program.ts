@@ -2,17 +2,13 @@
  * The limit: what any replicated store in Node has to do, and no protocol. A fixed leader passes batches of puts on to two followers
  * over the same mutual TLS. All three append them to a preallocated file, and apply them to the same state machine as ours. A
  * client is answered when two of three have its put on their disks.
- *
- * With the argument `complete` it also has checksums, snapshots, and a handler that awaits a promise for each put.
  */
 import { constants, openSync, write, writeFileSync } from 'node:fs';
 import type { Address } from '@cluster/core';
-import { crc32c } from '@cluster/raft/internal';
 import { serveParent } from '../process/remote.ts';
 import { rawTls } from '../transport/contenders/raw.ts';
 import { framesOver } from '../transport/contenders/raw-server.ts';
 import type { Link, Place } from '../transport/contender.ts';
-import { BareSnapshots } from './bare-snapshots.ts';
 import { bareHeadBytes, KeyValues } from './key-value.ts';
 
 export interface BareOptions {
@@ -22,9 +18,7 @@ export interface BareOptions {
 }
 
 const preallocatedBytes = 256 * 1024 * 1024;
-const isComplete = process.argv[2] === 'complete';
-const values = new KeyValues({ images: isComplete });
-let snapshots: BareSnapshots | undefined;
+const values = new KeyValues({ images: false });
 
 /** Appends; calls back with how many batches are on the disk. */
 class GroupFile {
@@ -34,7 +28,6 @@ class GroupFile {
   #batches = 0;
   #offset = 0;
   #busy = false;
-  #crc = 0;
 
   constructor(path: string, durable: (batches: number) => void) {
     writeFileSync(path, Buffer.alloc(preallocatedBytes), { flush: true });
@@ -55,7 +48,6 @@ class GroupFile {
     const [first] = this.#pending;
     const block = this.#pending.length === 1 ? (first as Uint8Array) : Buffer.concat(this.#pending);
     this.#pending = [];
-    if (isComplete) this.#crc = crc32c(block, this.#crc);
     const batches = this.#batches;
     if (this.#offset + block.length > preallocatedBytes) this.#offset = 0;
     const written = (error: Error | null): void => {
@@ -67,11 +59,6 @@ class GroupFile {
     write(this.#file, block, 0, block.length, this.#offset, written);
     this.#offset += block.length;
   }
-}
-
-function openLog(path: string, durable: (batches: number) => void): GroupFile {
-  snapshots = values.images && new BareSnapshots(values.images, `${path}.snapshot`);
-  return new GroupFile(path, durable);
 }
 
 /** @returns the numbers of the puts in a batch, which are their answers. */
@@ -86,14 +73,13 @@ function apply({ buffer, byteOffset, length }: Uint8Array): readonly Uint8Array[
     answers.push(batch.subarray(at, at + 4));
     at = end;
   }
-  void snapshots?.applied(answers.length, length);
   return answers;
 }
 
 serveParent({
   follow: async ({ place, file }: BareOptions): Promise<Address> => {
     const frames = await framesOver(place);
-    const log = openLog(file, (batches) => frames.broadcast(count(batches)));
+    const log = new GroupFile(file, (batches) => frames.broadcast(count(batches)));
     frames.receive = (batch) => {
       log.append(batch);
       apply(batch);
@@ -106,16 +92,11 @@ serveParent({
     const puts: Uint8Array[] = [];
     let answered = 0;
     const frames = await framesOver(place);
-    const send = (answer: Uint8Array): void => frames.broadcast(answer);
-    /** What resolves the promises of the puts, in their order. */
-    const waiting: ((answer: Uint8Array) => void)[] = [];
     const advance = (server: number, batches: number): void => {
       durable[server] = batches;
       const committed = durable.toSorted((a, b) => a - b)[1] ?? 0;
       for (; answered < committed; answered++) {
-        const answers = apply(uncommitted.shift() as Uint8Array);
-        const resolvers = waiting.splice(0, answers.length);
-        answers.forEach((answer, at) => (resolvers[at] ?? send)(answer));
+        for (const answer of apply(uncommitted.shift() as Uint8Array)) frames.broadcast(answer);
       }
     };
     const links: Link[] = await Promise.all(
@@ -123,21 +104,16 @@ serveParent({
         rawTls.connect(place, address, (bytes) => advance(i + 1, Buffer.from(bytes).readUInt32LE())),
       ),
     );
-    const log = openLog(file, (batches) => advance(0, batches));
+    const log = new GroupFile(file, (batches) => advance(0, batches));
     const replicate = (): void => {
       const batch = Buffer.concat(puts.splice(0));
       uncommitted.push(batch);
       for (const link of links) link.ask(batch);
       log.append(batch);
     };
-    const take = (put: Uint8Array): void => {
+    frames.receive = (put) => {
       if (puts.push(put) === 1) setImmediate(replicate);
     };
-    const handle = async (put: Uint8Array): Promise<Uint8Array> => {
-      take(put);
-      return await new Promise((resolve) => void waiting.push(resolve));
-    };
-    frames.receive = isComplete ? (put) => void handle(put).then(send) : take;
     return frames.address;
   },
 });

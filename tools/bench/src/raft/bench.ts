@@ -54,7 +54,7 @@ const warmUpClients = { many: 32, few: 4 } as const;
 const takesReads = (name: StoreName): boolean => ['ours', 'beside', 'etcd'].includes(name);
 
 /** Whether its servers are slow until they have compiled their code. */
-const compiles = (name: StoreName): boolean => !['etcd', 'libraft', 'Tarantool'].includes(name);
+const compiles = (name: StoreName): boolean => !['etcd', 'libraft'].includes(name);
 
 const source = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 
@@ -151,16 +151,12 @@ class RaftBench {
     const clusters = new Map<StoreName, Cluster>([
       ['ours', await this.#ours()],
       beside === null
-        ? ['bare', await this.#bare('bare')]
+        ? ['bare', await this.#bare()]
         : ['beside', await this.#ours({ program: beside })],
     ]);
     if (this.#hasEtcd) clusters.set('etcd', await this.#etcd());
     for (const name of this.#putPeers)
       clusters.set(name, await startPeer(this.#place, putPeers[name], await this.#folder(name)));
-    if (clusters.has('libraft')) {
-      clusters.set('slots', await this.#ours({ hasSlots: true }));
-      clusters.set('complete', await this.#bare('complete'));
-    }
     const client = await this.#client(clusters);
     for (const [name, cluster] of clusters) await this.#warmUp(client, name, cluster);
     for (const kind of ['put', 'read'] as const) {
@@ -375,7 +371,7 @@ class RaftBench {
   async #open(client: Remote, clusters: ReadonlyMap<StoreName, Cluster>): Promise<void> {
     for (const [name, cluster] of clusters) {
       const { servers } = cluster;
-      const kind = name === 'beside' || name === 'slots' ? 'ours' : name;
+      const kind = name === 'beside' ? 'ours' : name;
       await client.call('open', { name, kind, place: this.#identities['client'], servers });
       await cluster.leader();
     }
@@ -402,10 +398,10 @@ class RaftBench {
     return await startEtcd({ place: this.#place, surroundings: inside(network), ask, folder, timings });
   }
 
-  async #bare(kind: 'bare' | 'complete'): Promise<Cluster> {
-    const folder = await this.#folder(kind);
+  async #bare(): Promise<Cluster> {
+    const folder = await this.#folder('bare');
     const { bare: program } = this.#programs;
-    return await startBare({ place: this.#place, program, identities: this.#identities, folder }, kind);
+    return await startBare({ place: this.#place, program, identities: this.#identities, folder });
   }
 
   async #folder(name: string): Promise<string> {

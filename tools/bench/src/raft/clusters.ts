@@ -82,8 +82,6 @@ export interface OurOptions {
   readonly folder: string;
   /** What differs from the defaults. */
   readonly settings: Readonly<Record<string, number>>;
-  /** With the state machine of libraft's server. */
-  readonly hasSlots?: boolean;
 }
 
 /** Each server in a process of its own, over mutual TLS, with every default but `settings`. */
@@ -94,7 +92,6 @@ export async function startOurs({
   identities,
   folder,
   settings,
-  hasSlots,
 }: OurOptions): Promise<OurCluster> {
   const remotes = new Map<string, Remote>();
   const servers: Record<string, Address> = {};
@@ -107,7 +104,7 @@ export async function startOurs({
   };
   const remoteOf = (name: string): Remote => remotes.get(name) as Remote;
   const enter = (name: string): Promise<void> =>
-    remoteOf(name).call('join', { addresses: servers, dataDir: join(folder, name), settings, hasSlots });
+    remoteOf(name).call('join', { addresses: servers, dataDir: join(folder, name), settings });
   await Promise.all(serverNames.map(listen));
   await Promise.all(serverNames.map(enter));
   const askAll = (): Promise<RaftStatus[]> =>
@@ -275,9 +272,8 @@ export interface BareOptions {
 /** The first leads, for good. */
 export async function startBare(
   { place, program, identities, folder }: BareOptions,
-  kind: 'bare' | 'complete' = 'bare',
 ): Promise<Cluster> {
-  const remotes = serverNames.map((name) => place.start(`${kind} ${name}`, program, [kind], { core: null }));
+  const remotes = serverNames.map((name) => place.start(`bare ${name}`, program, [], { core: null }));
   const options = (name: string, followers: readonly Address[]): unknown => ({
     place: identities[name],
     file: join(folder, `${name}.log`),

@@ -8,11 +8,8 @@ export interface RaftRunResult extends RaftLoadResult {
   readonly cpuUs: number;
 }
 
-/**
- * `complete`: the bare loop with checksums, snapshots and promises. `beside`: ours of another checkout. `slots`: ours with the state
- * machine of libraft's server.
- */
-export type StoreName = 'ours' | 'bare' | 'complete' | 'etcd' | 'beside' | 'slots' | PutPeerName;
+/** `beside`: our servers from another checkout. */
+export type StoreName = 'ours' | 'bare' | 'etcd' | 'beside' | PutPeerName;
 
 /** By `store kind clients`, or `store first` for new servers: the results of the rounds. */
 export type RaftSamples = Map<string, RaftRunResult[]>;
@@ -26,12 +23,6 @@ interface Figure {
   readonly unit: string;
   readonly higherIsBetter: boolean;
   readonly read: (result: RaftRunResult) => number;
-}
-
-interface Contenders {
-  readonly ours: StoreName;
-  readonly limit: StoreName | null;
-  readonly peers: readonly StoreName[];
 }
 
 const clientsOf = (count: number): string => `${count} ${count === 1 ? 'client' : 'clients'}`;
@@ -53,17 +44,16 @@ export function loadRows(
   firstCase: string,
   limitName: StoreName,
 ): BenchRow[] {
-  const usual: Contenders = { ours: 'ours', limit: limitName, peers: ['etcd', ...putPeerNames] };
-  const row = (what: string, key: string, figure: Figure, who = usual): BenchRow => {
+  const row = (what: string, key: string, figure: Figure): BenchRow => {
     const { name, unit, higherIsBetter, read } = figure;
     const of = (store: StoreName): number[] => (samples.get(`${store} ${key}`) ?? []).map(read);
-    const peers = who.peers.filter((peer) => of(peer).length > 0);
+    const peers = (['etcd', ...putPeerNames] as const).filter((peer) => of(peer).length > 0);
     return pairedRow({
       case: what + name,
       unit,
       higherIsBetter,
-      ours: of(who.ours),
-      limit: who.limit === null ? [] : of(who.limit),
+      ours: of('ours'),
+      limit: of(limitName),
       peers: Object.fromEntries(peers.map((peer) => [peer, of(peer)])),
       interval: limitName === 'beside' ? medianInterval : quartiles,
     });
@@ -73,25 +63,16 @@ export function loadRows(
       figures(`${kind}s`).map((figure) => row(`${what}, ${clientsOf(count)}`, `${kind} ${count}`, figure)),
     );
   const rate = figures('puts')[0] as Figure;
-  const besideLibraft = (ours: StoreName, what: string): BenchRow[] =>
-    (samples.has(`${ours} first`) ? clients : []).map((count) =>
-      row(`${what}, ${clientsOf(count)}`, `put ${count}`, rate, { ours, limit: null, peers: ['libraft'] }),
-    );
   return [
     ...rowsOf('put', 'puts'),
     row(firstCase, 'first', rate),
-    ...besideLibraft('slots', 'puts into slots'),
-    ...besideLibraft('complete', 'the complete baseline in place of ours').map((one) => ({
-      ...one,
-      standIn: 'complete baseline',
-    })),
     ...rowsOf('read', 'linearizable reads'),
   ];
 }
 
 /** Of the others it is not asked. */
 export function loadExpectations(samples: RaftSamples): Expectation[] {
-  const ours = [...samples].filter(([key]) => /^(ours|slots) /.test(key)).flatMap(([, results]) => results);
+  const ours = [...samples].filter(([key]) => key.startsWith('ours ')).flatMap(([, results]) => results);
   return [{ what: 'ours accepted every put and every read', held: ours.every(({ failed }) => failed === 0) }];
 }
 

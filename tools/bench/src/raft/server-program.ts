@@ -8,7 +8,6 @@ import { serveParent } from '../process/remote.ts';
 import type { Place } from '../transport/contender.ts';
 import { KeyValues } from './key-value.ts';
 import { requestTypes } from './request-types.ts';
-import { Slots } from './slots.ts';
 
 export interface ListenOptions {
   readonly place: Place;
@@ -20,8 +19,6 @@ export interface JoinOptions {
   readonly dataDir: string;
   /** What differs from the defaults. */
   readonly settings: Readonly<Record<string, number>>;
-  /** Puts go to the state machine of libraft's server, and cannot be read. */
-  readonly hasSlots?: boolean | undefined;
 }
 
 export interface ProposeOrder {
@@ -55,13 +52,13 @@ serveParent({
     );
     return transport.local;
   },
-  join: async ({ addresses: all, dataDir, settings, hasSlots }: JoinOptions): Promise<void> => {
+  join: async ({ addresses: all, dataDir, settings }: JoinOptions): Promise<void> => {
     addresses = all;
     const values = new KeyValues();
     const nodeId = process.argv[2] ?? '';
     raft = await startRaft(
       { nodeId, voters: Object.keys(all), dataDir, ...settings },
-      { channel: channel(), stateMachine: hasSlots === true ? new Slots() : values },
+      { channel: channel(), stateMachine: values },
     );
     const put = async (bytes: Uint8Array): Promise<Uint8Array> => (await raft.propose(bytes)).result;
     const read = async (bytes: Uint8Array): Promise<Uint8Array> => {

@@ -16,7 +16,7 @@ export interface Store {
 }
 
 export interface StoreOptions {
-  readonly kind: 'ours' | 'etcd' | 'bare' | 'complete' | PutPeerName;
+  readonly kind: 'ours' | 'etcd' | 'bare' | PutPeerName;
   readonly place: Place;
   readonly servers: Readonly<Record<string, Address>>;
 }
@@ -24,7 +24,7 @@ export interface StoreOptions {
 export async function openStore(options: StoreOptions): Promise<Store> {
   const { kind, servers } = options;
   if (!isPutPeer(kind))
-    return { ours: openOurs, etcd: openEtcd, bare: openBare, complete: openBare }[kind](options);
+    return { ours: openOurs, etcd: openEtcd, bare: openBare }[kind](options);
   const put = await putPeers[kind].connect(Object.values(servers)[0] as Address);
   return {
     put: (_server, key, value, done) => put(key, value, done),
