@@ -29,6 +29,7 @@ describe('a night', () => {
       'nemesis --seconds 60 --out o --json',
       'nemesis --greedy --seconds 60 --out o --json',
       'nemesis kill-random --kills 251 --out o --json',
+      'mutate --json',
     ]);
   });
 
