@@ -1,16 +1,5 @@
-/** The `cluster` command: one file per sub-command, each of which loads what it needs when it runs. */
-import {
-  backupCommand,
-  certsCommand,
-  type Context,
-  type MakeCommand,
-  nodeCommand,
-  pathsCommand,
-  recoverCommand,
-  restoreCommand,
-  runCommands,
-  walCommand,
-} from '@cluster/cli/internal';
+/** The `cluster` command of a checkout: the published commands, plus those for contributors. Each loads its code when it runs. */
+import { type Context, type MakeCommand, operatorCommands, runCommands } from '@cluster/cli/internal';
 import { benchCommand } from './commands/bench.ts';
 import { checkCommand } from './commands/check.ts';
 import { demoCommand } from './commands/demo.ts';
@@ -26,16 +15,13 @@ import { rehearseCommand } from './commands/rehearse.ts';
 import { releaseCommand } from './commands/release.ts';
 import { simCommand } from './commands/sim.ts';
 import { soakCommand } from './commands/soak.ts';
-import { sqlCommand } from './commands/sql.ts';
 import { stepCommand } from './commands/step.ts';
 import { testCommand } from './commands/test.ts';
 
 const commands: readonly MakeCommand[] = [
   demoCommand,
-  sqlCommand,
-  nodeCommand,
-  pathsCommand,
-  certsCommand,
+  // `pnpm node` was released without a database and without a data directory.
+  ...operatorCommands({ database: false }),
   testCommand,
   checkCommand,
   diagramsCommand,
@@ -50,17 +36,13 @@ const commands: readonly MakeCommand[] = [
   fuzzCommand,
   interopCommand,
   soakCommand,
-  walCommand,
-  backupCommand,
-  restoreCommand,
-  recoverCommand,
   rehearseCommand,
   releaseCommand,
 ];
 
 const program = {
   description:
-    'Membership, transport, consensus and routing of a database cluster: the demo, the simulator, the tools.',
+    'Runs and administers a cluster, and provides the demo, the simulator, the tests and the benchmarks.',
   commands,
 };
 
@@ -68,7 +50,7 @@ const program = {
  * Runs one command line.
  *
  * @param args without node and the script.
- * @returns the exit code: 0 = every expectation held, 1 = some did not, 2 = wrong usage.
+ * @returns the exit code: 0 = success, 1 = failure, 2 = usage error.
  */
 export const runCli = (args: readonly string[], context: Context): Promise<number> =>
   runCommands(program, args, context);

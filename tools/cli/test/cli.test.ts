@@ -41,7 +41,7 @@ describe('the command', () => {
     ['a number that is none', ['demo', '--nodes', '3x'], '3 to 9'],
     ['an argument too many', ['demo', 'twice'], 'argument'],
     ['a missing argument', ['step'], 'trace'],
-    ['a missing option', ['sql', 'SELECT 1'], '--cluster'],
+    ['a missing option', ['restart'], '--run'],
     ['no command at all', [], 'demo'],
     ['a node without an address', ['paths', 'n1', ...'--ca a --cert b --key c'.split(' ')], 'n1'],
     ['an unknown benchmark', ['bench', 'abacus'], 'abacus'],
@@ -90,6 +90,8 @@ describe('the command', () => {
     const names = [
       'demo',
       'sql',
+      'status',
+      'import',
       'test',
       'check',
       'diagrams',

@@ -119,7 +119,10 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
     const config: ClientConfig = { ...load, leaseReads, clusterName, nodeIds: this.nodeIds, tls };
     const file = join(folder, 'client.json');
     await writeFile(file, JSON.stringify(config), { mode: 0o600 });
-    const client = processes.startNode<ToClient, FromClient>('the client process', [programs.client, file], { onFailure: (line) => this.fail(line), prefix: network?.prefix(clientName) });
+    const client = processes.startNode<ToClient, FromClient>('the client process', [programs.client, file], {
+      onFailure: (line) => this.fail(line),
+      prefix: network?.prefix(clientName),
+    });
     this.#client = client;
     let ready = false;
     client.onMessage((message) => {
@@ -155,7 +158,10 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
   /** Starts a node, and leaves it to itself. */
   launch(nodeId: string): void {
     const { processes, programs, network } = this.#options;
-    const process = processes.startNode<ToNode, FromNode>(nodeId, [programs.node, this.#configFile(nodeId)], { onFailure: (line) => this.fail(line), prefix: network?.prefix(nodeId) });
+    const process = processes.startNode<ToNode, FromNode>(nodeId, [programs.node, this.#configFile(nodeId)], {
+      onFailure: (line) => this.fail(line),
+      prefix: network?.prefix(nodeId),
+    });
     const node: StoreNode = {
       process,
       address: null,

@@ -113,7 +113,12 @@ export class Supervisor {
     const { prefix = [], env, cwd, onLine } = options;
     const [file = '', ...args] = [...prefix, ...command];
     const stdio: StdioOptions = ['ignore', onLine === undefined ? 'ignore' : 'pipe', 'pipe', ...channel];
-    const spawned = spawn(file, args, { stdio, cwd, env: { ...process.env, ...env }, serialization: 'advanced' });
+    const spawned = spawn(file, args, {
+      stdio,
+      cwd,
+      env: { ...process.env, ...env },
+      serialization: 'advanced',
+    });
     const child = new Child<In, Out>(name, spawned, options);
     this.#children.add(child);
     void child.exited.then(() => this.#children.delete(child));

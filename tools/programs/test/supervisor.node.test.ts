@@ -40,5 +40,9 @@ it('kills running and suspended children, and reports neither as a failure', asy
   children[1]?.kill('SIGSTOP');
   expect(supervisor.pids).toEqual(children.map(({ pid }) => pid));
   await supervisor.killAll();
-  expect([supervisor.pids, failures, children.map(({ running }) => running)]).toEqual([[], [], [false, false]]);
+  expect([supervisor.pids, failures, children.map(({ running }) => running)]).toEqual([
+    [],
+    [],
+    [false, false],
+  ]);
 });

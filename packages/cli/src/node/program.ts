@@ -1,9 +1,9 @@
-/** The commands with which people run a cluster. */
+/** The `cluster` program. */
 import { backupCommand } from './commands/backup.ts';
 import { certsCommand } from './commands/certs.ts';
 import { configCommand } from './commands/config.ts';
 import { importCommand } from './commands/import.ts';
-import { databaseNodeCommand } from './commands/node.ts';
+import { nodeCommand } from './commands/node.ts';
 import {
   addCommand,
   readmitCommand,
@@ -17,31 +17,34 @@ import { restartCommand } from './commands/restart.ts';
 import { restoreCommand } from './commands/restore.ts';
 import { sqlCommand } from './commands/sql.ts';
 import { walCommand } from './commands/wal.ts';
-import type { Context } from './context.ts';
+import type { Context, MakeCommand } from './context.ts';
 import { runCommands } from './run-commands.ts';
 
+/** The commands of the published `cluster` program. A checkout adds its own to this list. */
+export const operatorCommands = (nodeDefaults: { readonly database: boolean }): readonly MakeCommand[] => [
+  nodeCommand(nodeDefaults),
+  statusCommand,
+  sqlCommand,
+  importCommand,
+  addCommand,
+  removeCommand,
+  revokeCommand,
+  readmitCommand,
+  restartCommand,
+  configCommand,
+  pathsCommand,
+  certsCommand,
+  backupCommand,
+  restoreCommand,
+  recoverCommand,
+  walCommand,
+];
+
 const program = {
-  description: 'Runs a node with a replicated SQL database, and looks after a cluster of such nodes.',
-  commands: [
-    databaseNodeCommand,
-    statusCommand,
-    sqlCommand,
-    importCommand,
-    addCommand,
-    removeCommand,
-    revokeCommand,
-    readmitCommand,
-    restartCommand,
-    configCommand,
-    pathsCommand,
-    certsCommand,
-    backupCommand,
-    restoreCommand,
-    recoverCommand,
-    walCommand,
-  ],
+  description: 'Runs and administers a cluster of nodes with a replicated SQL database.',
+  commands: operatorCommands({ database: true }),
 };
 
-/** Runs one command line. @returns the exit code: 0 = it went as it should, 1 = something did not, 2 = wrong usage. */
+/** Runs one command line. @returns the exit code: 0 = success, 1 = failure, 2 = usage error. */
 export const runCli = (args: readonly string[], context: Context): Promise<number> =>
   runCommands(program, args, context);

@@ -150,9 +150,7 @@ class RaftBench {
     const { beside } = this.#programs;
     const clusters = new Map<StoreName, Cluster>([
       ['ours', await this.#ours()],
-      beside === null
-        ? ['bare', await this.#bare()]
-        : ['beside', await this.#ours({ program: beside })],
+      beside === null ? ['bare', await this.#bare()] : ['beside', await this.#ours({ program: beside })],
     ]);
     if (this.#hasEtcd) clusters.set('etcd', await this.#etcd());
     for (const name of this.#putPeers)

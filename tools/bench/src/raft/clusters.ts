@@ -270,9 +270,7 @@ export interface BareOptions {
 }
 
 /** The first leads, for good. */
-export async function startBare(
-  { place, program, identities, folder }: BareOptions,
-): Promise<Cluster> {
+export async function startBare({ place, program, identities, folder }: BareOptions): Promise<Cluster> {
   const remotes = serverNames.map((name) => place.start(`bare ${name}`, program, [], { core: null }));
   const options = (name: string, followers: readonly Address[]): unknown => ({
     place: identities[name],

@@ -63,11 +63,7 @@ export function loadRows(
       figures(`${kind}s`).map((figure) => row(`${what}, ${clientsOf(count)}`, `${kind} ${count}`, figure)),
     );
   const rate = figures('puts')[0] as Figure;
-  return [
-    ...rowsOf('put', 'puts'),
-    row(firstCase, 'first', rate),
-    ...rowsOf('read', 'linearizable reads'),
-  ];
+  return [...rowsOf('put', 'puts'), row(firstCase, 'first', rate), ...rowsOf('read', 'linearizable reads')];
 }
 
 /** Of the others it is not asked. */

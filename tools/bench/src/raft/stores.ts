@@ -23,8 +23,7 @@ export interface StoreOptions {
 
 export async function openStore(options: StoreOptions): Promise<Store> {
   const { kind, servers } = options;
-  if (!isPutPeer(kind))
-    return { ours: openOurs, etcd: openEtcd, bare: openBare }[kind](options);
+  if (!isPutPeer(kind)) return { ours: openOurs, etcd: openEtcd, bare: openBare }[kind](options);
   const put = await putPeers[kind].connect(Object.values(servers)[0] as Address);
   return {
     put: (_server, key, value, done) => put(key, value, done),

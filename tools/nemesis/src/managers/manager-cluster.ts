@@ -128,7 +128,11 @@ export class ManagerCluster extends RunningNodes<ToManager, FromManager, Manager
     const config: SessionLoad = { ...load, evidence, ...(await reachAs('nemesis')) };
     const file = join(folder, 'client.json');
     await writeFile(file, JSON.stringify(config), { mode: 0o600 });
-    const client = processes.startNode<ToSessionClients, FromSessionClients>('the client process', [programs.sessionClients, file], { onFailure: (line) => this.fail(line), prefix: network?.prefix(clientName) });
+    const client = processes.startNode<ToSessionClients, FromSessionClients>(
+      'the client process',
+      [programs.sessionClients, file],
+      { onFailure: (line) => this.fail(line), prefix: network?.prefix(clientName) },
+    );
     this.#client = client;
     client.onMessage((message) => {
       if (message.kind === 'progress') [this.#answers, this.#owner] = [message.answers, message.owner];
@@ -162,7 +166,10 @@ export class ManagerCluster extends RunningNodes<ToManager, FromManager, Manager
     const { folder, processes, programs, network } = this.#options;
     const file = join(folder, `${nodeId}.json`);
     await writeFile(file, JSON.stringify(await this.#configOf(nodeId)), { mode: 0o600 });
-    const process = processes.startNode<ToManager, FromManager>(nodeId, [programs.manager, file], { onFailure: (line) => this.fail(line), prefix: network?.prefix(nodeId) });
+    const process = processes.startNode<ToManager, FromManager>(nodeId, [programs.manager, file], {
+      onFailure: (line) => this.fail(line),
+      prefix: network?.prefix(nodeId),
+    });
     const node: ManagerNode = {
       process,
       paused: false,

@@ -8,89 +8,87 @@ import { nodeConfiguration, type NodeOptions } from '../node-configuration.ts';
 import { line } from '../safe-output.ts';
 
 interface Options extends NodeOptions {
+  readonly database: boolean;
   readonly trace?: string;
   readonly json?: boolean;
 }
 
-/** What a kind of node starts with, and the addresses that it joins once it runs. */
-type Prepare = (
+/** Adds a SQL database, or else separates the seeds that the node joins once it runs. */
+async function prepare(
   settings: CreateOptions,
-) => Promise<{ readonly settings: CreateOptions; readonly seeds: readonly string[] }>;
+  hasDatabase: boolean,
+): Promise<{ readonly settings: CreateOptions; readonly seeds: readonly string[] }> {
+  if (hasDatabase) return { settings: await withDatabase(settings), seeds: [] };
+  const { join: seeds = [], ...others } = settings;
+  // Without `voters`, the node must find the others before it bootstraps. With them, a failed join ends the command.
+  return settings.voters === undefined ? { settings, seeds: [] } : { settings: others, seeds };
+}
 
-/** Runs one node that routes and agrees, and has no database. */
-export const nodeCommand: MakeCommand = (context, done) =>
-  nodeOptions(context, done, async (settings) => {
-    const { join: seeds = [], ...others } = settings;
-    // Without `voters`, the node looks for the others before it begins a log. Else a failed join ends the command.
-    return settings.voters === undefined ? { settings, seeds: [] } : { settings: others, seeds };
-  }).description('run one node until Ctrl-C; without options on loopback, with certificates that it makes');
-
-/** Runs one node with a database. */
-export const databaseNodeCommand: MakeCommand = (context, done) =>
-  nodeOptions(context, done, async (settings) => ({
-    settings: await withDatabase(settings),
-    seeds: [],
-  })).description(
-    'run a node with a replicated SQL database until Ctrl-C; every setting is also a variable, such as CLUSTER_DATA_DIR',
-  );
-
-const nodeOptions = (context: Context, done: (exitCode: number) => void, prepare: Prepare): Command =>
-  new Command('node')
-    .option(
-      '--config <file>',
-      "JSON file with the manager's settings, and `join`; the options below override it",
-    )
-    .option('--id <name>', 'node id')
-    .option('--cluster <name>', 'cluster name')
-    .option(
-      '--bind <address>',
-      'gossip address, host:port; `:port` means all addresses of this machine, and a host alone port 7946',
-    )
-    .option(
-      '--advertise <host:port>',
-      'address that other nodes dial instead (default: the address of this machine, if it has only one)',
-    )
-    .option(
-      '--join <addresses>',
-      'gossip addresses of members, separated by commas; without --voters, the node looks for them until one answers',
-    )
-    .option(
-      '--transport <address>',
-      'address for messages, host:port, or :port at the host of --bind (default: a free port; name one behind a firewall)',
-    )
-    .option('--transport-advertise <host:port>', 'address that other nodes dial instead')
-    .option(
-      '--admin <address>',
-      'address for probes and metrics by HTTP, host:port; `:port` means all addresses',
-    )
-    .option('--datacenter <name>', 'datacenter of the node, so that queries stay near')
-    .option('--rack <name>', 'rack of the node')
-    .option('--ca <file>', 'certificate of the authority (PEM)')
-    .option('--cert <file>', "this node's certificate (PEM)")
-    .option('--key <file>', "this node's private key (PEM)")
-    .option('--gossip-key <file>', 'file with the gossip key in base64')
-    .option('--data <folder>', 'folder for everything that the node keeps over a restart')
-    .option(
-      '--voters <ids>',
-      'ids of the nodes that vote, separated by commas, the same on every node; empty: a node that waits to be added',
-    )
-    .option(
-      '--trace <file>',
-      'write a trace of the last steps to this file, at the end and at each SIGUSR2; read it with `step`',
-    )
-    .option(
-      '--inspect',
-      'let the lab on this machine watch the steps of the node, and print the address for it',
-    )
-    .option('--json', 'print each event as one line of JSON')
-    .action(async (options: Options) => {
-      const { ClusterNetworkManager } = await import('@cluster/manager/node');
-      const { settings, seeds } = await prepare(await nodeConfiguration(options));
-      // The command only prints its events, so its log may rest all the same.
-      const raft = { rests: true, ...settings.raft };
-      const manager = await ClusterNetworkManager.create({ ...settings, raft });
-      done(await run(manager, seeds, options, context));
-    });
+/** Runs one node. `defaults.database` applies unless `--database` or `--no-database` is given. */
+export const nodeCommand =
+  (defaults: { readonly database: boolean }): MakeCommand =>
+  (context, done) =>
+    new Command('node')
+      .description(
+        'run a node until Ctrl-C; every setting is also an environment variable, such as CLUSTER_DATA_DIR',
+      )
+      .option('--database', 'run a replicated SQL database on the node', defaults.database)
+      .option('--no-database', 'run only membership, messaging, Raft and routing')
+      .option(
+        '--config <file>',
+        "JSON file with the manager's settings, and `join`; the options below override it",
+      )
+      .option('--id <name>', 'node id')
+      .option('--cluster <name>', 'cluster name')
+      .option(
+        '--bind <address>',
+        'gossip address, host:port; `:port` means all addresses of this machine, and a host alone port 7946',
+      )
+      .option(
+        '--advertise <host:port>',
+        'address that other nodes dial instead (default: the address of this machine, if it has only one)',
+      )
+      .option(
+        '--join <addresses>',
+        'gossip addresses of members, separated by commas; without --voters, the node looks for them until one answers',
+      )
+      .option(
+        '--transport <address>',
+        'address for messages, host:port, or :port at the host of --bind (default: a free port; name one behind a firewall)',
+      )
+      .option('--transport-advertise <host:port>', 'address that other nodes dial instead')
+      .option(
+        '--admin <address>',
+        'address for probes and metrics by HTTP, host:port; `:port` means all addresses',
+      )
+      .option('--datacenter <name>', 'datacenter of the node, so that queries stay near')
+      .option('--rack <name>', 'rack of the node')
+      .option('--ca <file>', 'certificate of the authority (PEM)')
+      .option('--cert <file>', "this node's certificate (PEM)")
+      .option('--key <file>', "this node's private key (PEM)")
+      .option('--gossip-key <file>', 'file with the gossip key in base64')
+      .option('--data <folder>', 'folder for everything that the node keeps over a restart')
+      .option(
+        '--voters <ids>',
+        'ids of the nodes that vote, separated by commas, the same on every node; empty: a node that waits to be added',
+      )
+      .option(
+        '--trace <file>',
+        'write a trace of the last steps to this file, at the end and at each SIGUSR2; read it with `step`',
+      )
+      .option(
+        '--inspect',
+        'let the lab on this machine watch the steps of the node, and print the address for it',
+      )
+      .option('--json', 'print each event as one line of JSON')
+      .action(async (options: Options) => {
+        const { ClusterNetworkManager } = await import('@cluster/manager/node');
+        const { settings, seeds } = await prepare(await nodeConfiguration(options), options.database);
+        // The command only prints its events, so its log may rest all the same.
+        const raft = { rests: true, ...settings.raft };
+        const manager = await ClusterNetworkManager.create({ ...settings, raft });
+        done(await run(manager, seeds, options, context));
+      });
 
 /** Another process has taken the name of this node. Whoever starts it again would only take the name back. */
 const nameLostCode = 3;

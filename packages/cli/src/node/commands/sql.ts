@@ -1,7 +1,7 @@
 import type { Querying } from '@cluster/sql';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
-import { connect, type RemoteOptions } from '../remote.ts';
+import { connect, connectByFile, isConnectionFile, type RemoteOptions } from '../remote.ts';
 import { renderJson, renderTable } from '../table.ts';
 import { usageError, words } from '../usage.ts';
 import { onNode } from './operate.ts';
@@ -20,7 +20,10 @@ export const atCluster = (command: Command): Command =>
     .option('--ca <file>', 'certificate of the authority (PEM), with --nodes')
     .option('--cert <file>', 'certificate of a client (PEM)')
     .option('--key <file>', 'private key of the client (PEM)')
-    .option('--cluster <name>', 'cluster name', 'cluster');
+    .option(
+      '--cluster <name>',
+      'cluster name, with --nodes; or a JSON connection file in place of --nodes and the certificates',
+    );
 
 /** Runs one statement. */
 export const sqlCommand: MakeCommand = ({ out }, done) =>
@@ -38,15 +41,19 @@ export const sqlCommand: MakeCommand = ({ out }, done) =>
 
 /** Runs the work with a way to query the cluster. */
 export async function withCluster<T>(
-  { data, nodes, cluster = 'cluster', ca, cert, key }: ClusterOptions,
+  { data, nodes, cluster, ca, cert, key }: ClusterOptions,
   work: (cluster: Querying) => Promise<T>,
 ): Promise<T> {
+  if (nodes === undefined && cluster !== undefined && isConnectionFile(cluster)) {
+    await using client = await connectByFile(cluster);
+    return await work(client);
+  }
   if (nodes === undefined) {
     const { queryRunning } = await import('@cluster/manager/node');
     return work({ query: (sql, { params = [] } = {}) => queryRunning(data, sql, { params }) });
   }
   if (ca === undefined || cert === undefined || key === undefined)
     throw usageError('With --nodes, give --ca, --cert and --key', 'sql');
-  await using client = await connect(nodes, { cluster, ca, cert, key });
+  await using client = await connect(nodes, { cluster: cluster ?? 'cluster', ca, cert, key });
   return await work({ query: (sql, options) => client.query(sql, options) });
 }
