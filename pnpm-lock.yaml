@@ -255,12 +255,6 @@ importers:
       '@cluster/transport':
         specifier: workspace:^
         version: link:../transport
-      '@peculiar/x509':
-        specifier: 'catalog:'
-        version: 2.2.0
-      reflect-metadata:
-        specifier: 'catalog:'
-        version: 0.2.2
       xstate:
         specifier: 'catalog:'
         version: 5.33.3
@@ -277,9 +271,15 @@ importers:
       '@opentelemetry/sdk-trace-node':
         specifier: ^2.12.0
         version: 2.12.2(@opentelemetry/api@1.9.1)
+      '@peculiar/x509':
+        specifier: 'catalog:'
+        version: 2.2.0
       msgpackr:
         specifier: 'catalog:'
         version: 2.1.3
+      reflect-metadata:
+        specifier: 'catalog:'
+        version: 0.2.2
 
   packages/raft:
     dependencies:
@@ -408,6 +408,15 @@ importers:
       '@cluster/core':
         specifier: workspace:^
         version: link:../core
+      '@peculiar/x509':
+        specifier: 'catalog:'
+        version: 2.2.0
+      msgpackr:
+        specifier: 'catalog:'
+        version: 2.1.3
+      reflect-metadata:
+        specifier: 'catalog:'
+        version: 0.2.2
       xstate:
         specifier: 'catalog:'
         version: 5.33.3
@@ -418,15 +427,6 @@ importers:
       '@cluster/sim':
         specifier: workspace:^
         version: link:../sim
-      '@peculiar/x509':
-        specifier: 'catalog:'
-        version: 2.2.0
-      msgpackr:
-        specifier: 'catalog:'
-        version: 2.1.3
-      reflect-metadata:
-        specifier: 'catalog:'
-        version: 0.2.2
 
   tools/bench:
     dependencies:

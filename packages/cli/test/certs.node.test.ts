@@ -62,7 +62,7 @@ it('never replaces an authority, whatever lies in the folder and whatever a node
   // The key of another one.
   const { createAuthority } = await import('@cluster/manager/certificates');
   writeFileSync(join(folder, 'authority.key'), (await createAuthority()).key);
-  expect(await certs('--nodes', 'b')).toMatch(/^2 MANAGER_AUTHORITY_UNSUITABLE: The authority's key is not/);
+  expect(await certs('--nodes', 'b')).toMatch(/^2 MANAGER_AUTHORITY_UNSUITABLE: The CA key does not match/);
   expect([read('authority.crt'), read('gossip.key')]).toEqual([authority, gossip]);
   expect(readdirSync(folder).toSorted()).toEqual(['authority.crt', 'authority.key', 'gossip.key', 'offline']);
 });

@@ -126,7 +126,7 @@ export {
   throwIfAborted,
 } from './shared-errors.ts';
 export { type StartSignal, startWithSignal } from './start-signal.ts';
-export { callUser } from './user-callback.ts';
+export { askUser, callUser } from './user-callback.ts';
 export { Shares } from './shares.ts';
 export { StatementTimes } from './statement-times.ts';
 export { runTask, type Task, toPromise, wait } from './task.ts';

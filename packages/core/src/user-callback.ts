@@ -22,6 +22,24 @@ export function callUser<Args extends readonly unknown[]>(
   }
 }
 
+/** Like {@link callUser}, for a callback that must answer synchronously. Returns undefined if it throws or returns a promise. */
+export function askUser<Args extends readonly unknown[], Result>(
+  logger: Logger | undefined,
+  name: string,
+  callback: (...args: Args) => Result,
+  ...args: Args
+): Result | undefined {
+  try {
+    const result = callback(...args);
+    if (!isPromise(result)) return result;
+    result.then(undefined, (error: unknown) => logFailure(logger, name, error));
+    logFailure(logger, name, 'it returned a promise, but must be synchronous');
+  } catch (error) {
+    logFailure(logger, name, error);
+  }
+  return undefined;
+}
+
 function logFailure(logger: Logger | undefined, name: string, error: unknown): void {
   try {
     logger?.log('error', `${name} threw`, { error: describeError(error) });

@@ -105,11 +105,11 @@ export class Connections {
 
   /** The connection carries the session of its peer from now on. */
   admitted(connection: Connection, peer: ConnectedPeer): void {
-    const { ports, clock, config, log, metrics } = this.#local;
+    const { clock, config, log, metrics } = this.#local;
     if (connection.dialled === null) this.#handshakes.delete(hostOf(connection), connection);
     metrics.connectionsOpen(++this.#admitted);
     // While a connection uses a relay, the direct path is tried again regularly.
-    const { relay } = ports.directory.lookup(peer.session.peer) ?? {};
+    const { relay } = this.#local.directory.lookup(peer.session.peer) ?? {};
     if (connection.stream?.relay !== undefined && relay?.isPreferred !== true)
       connection.renewAtMs = clock.nowMs() + config.backoffMaxMs;
     log.peerReached(peer.key);
@@ -184,7 +184,7 @@ export class Connections {
 
   /** The address of a peer. A connection that only replaces another one does not use a relay, unless that is preferred. */
   #placeOf(peer: string): Place | undefined {
-    const place = this.#local.ports.directory.lookup(peerOf(peer));
+    const place = this.#local.directory.lookup(peerOf(peer));
     if (place?.relay === undefined || place.relay.isPreferred) return place;
     const isConnected = [...this.#open.values()].some((connection) => connection.peer?.key === peer);
     return isConnected ? { host: place.host, port: place.port } : place;
@@ -294,11 +294,11 @@ export class Connections {
     { dialled, peer, refusal }: Extract<ConnectionEffect, { type: 'handshakeFailed' }>,
     address: Place | null | undefined,
   ): void {
-    const { log, ports } = this.#local;
+    const { log } = this.#local;
     if (refusal.code === duplicateCode || refusal.code === shutDown.code) return;
     if (dialled) log.dialFailed(peer, refusal);
     else log.connectionRejected(refusal, peer);
-    if (peer !== null && address != null) ports.directory.missed?.(peerOf(peer), address);
+    if (peer !== null && address != null) this.#local.directory.missed?.(peerOf(peer), address);
   }
 
   /** Sends a control frame. Before there is a session, no scheduler writes to the connection, so it is written at once. */

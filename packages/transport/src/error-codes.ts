@@ -4,6 +4,7 @@ import { ClusterError as AnyClusterError, type ClusterErrorClass, type CoreError
 export const transportErrors = {
   TRANSPORT_ABORTED: 'The signal of the call was aborted; `retry` says whether the message had been sent.',
   TRANSPORT_ARGUMENT_INVALID: 'An argument of the call is wrong, and nothing was sent.',
+  TRANSPORT_AUTHORITY_UNREADABLE: 'The development CA cannot be read or created.',
   TRANSPORT_BACKPRESSURE: 'Too much waits for the peer; nothing was sent.',
   TRANSPORT_BIND_FAILED: 'The address cannot be listened at.',
   TRANSPORT_BOOT_ENDED: 'Another process has taken the name of this one.',

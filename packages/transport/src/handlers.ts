@@ -2,7 +2,7 @@
  * The handlers of messages and streams by type. Before a handler is called, the role of the sender and its rate limit
  * are checked.
  */
-import { type Done, type RateLimit, TokenBuckets } from '@cluster/core';
+import { askUser, type Done, type Logger, type RateLimit, TokenBuckets } from '@cluster/core';
 import type { TransportConfig } from './config.ts';
 import { reasonLabel } from './errors.ts';
 import type { Line, PeerRole } from './peer/lifecycle/identity.ts';
@@ -90,12 +90,17 @@ export const overloaded = unhandled('TRANSPORT_OVERLOADED');
 export class Handlers<H> {
   readonly #byType = new Map<number, Registration<H>>();
   readonly #bucketsMax: number;
+  readonly #logger: Logger | undefined;
 
   /**
    * Rate limits are remembered for all peers that may be known at once, and for `pastSessionsMax` peers that have left:
    * otherwise a peer could refill its bucket by leaving and coming back.
    */
-  constructor({ peersMax, pastSessionsMax }: Pick<TransportConfig, 'peersMax' | 'pastSessionsMax'>) {
+  constructor(
+    { peersMax, pastSessionsMax }: Pick<TransportConfig, 'peersMax' | 'pastSessionsMax'>,
+    logger?: Logger,
+  ) {
+    this.#logger = logger;
     this.#bucketsMax = peersMax + pastSessionsMax;
   }
 
@@ -106,7 +111,10 @@ export class Handlers<H> {
       isAllowed: { node: roles.includes('node'), client: roles.includes('client') },
       limit: limit === undefined ? null : new TokenBuckets(limit, this.#bucketsMax),
       borrows: lent,
-      compresses: typeof compress === 'function' ? compress : () => compress,
+      compresses:
+        typeof compress === 'function'
+          ? (peer) => askUser(this.#logger, 'compress callback', compress, peer) === true
+          : () => compress,
     });
   }
 

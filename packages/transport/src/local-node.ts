@@ -12,6 +12,7 @@ import {
   bulkUse,
   type Use,
 } from './config.ts';
+import { guardDirectory } from './directory.ts';
 import type { TransportConfigInput } from './generated/options.ts';
 import { type EngineHandler, Handlers } from './handlers.ts';
 import { EventLog } from './logs.ts';
@@ -22,7 +23,7 @@ import { limitsOf, type PeerLimits } from './wire/messages.ts';
 import { peerOf } from './peer/lifecycle/identity.ts';
 import type { TransportEffect, TransportInput } from './peer/lifecycle/protocol.ts';
 import { TransportCore } from './peer/lifecycle/transport-core.ts';
-import type { TransportPorts } from './ports.ts';
+import type { PeerDirectory, TransportPorts } from './ports.ts';
 
 /** How long a closing connection may take to send its last frames. */
 export const lingerMs = 1000;
@@ -32,6 +33,7 @@ export class LocalNode {
   /** What this node takes, as it tells its peers. */
   readonly limits: PeerLimits;
   readonly ports: TransportPorts;
+  readonly directory: PeerDirectory;
   readonly clock: Clock;
   readonly metrics: TransportMetrics;
   readonly log: EventLog;
@@ -66,10 +68,11 @@ export class LocalNode {
     this.config = parseTransportConfig(config);
     this.limits = limitsOf(this.config);
     this.ports = ports;
+    this.directory = guardDirectory(ports.directory, ports.logger);
     this.clock = ports.clock;
     this.metrics = new TransportMetrics(ports.metrics);
     this.log = new EventLog(ports.clock, this.metrics, ports.logger);
-    this.handlers = new Handlers(this.config);
+    this.handlers = new Handlers(this.config, ports.logger);
     this.payloads = new PayloadPool(ports.allocate);
     this.compression = new Compression(compressionUse(config), this.config, ports.compressor, this.metrics);
     this.deadlines = new CallDeadlines(ports.clock);
@@ -120,7 +123,7 @@ export class LocalNode {
 
   /** Whether the directory has an address for a peer. @param key the key of one of its connections. */
   isListed(key: string): boolean {
-    return this.ports.directory.lookup(peerOf(key)) !== undefined;
+    return this.directory.lookup(peerOf(key)) !== undefined;
   }
 
   /**

@@ -10,6 +10,7 @@ import type {
   Logger,
   MarkShared,
   Metrics,
+  Recording,
   Tracer,
 } from '@cluster/core';
 import type { Certified } from './peer/lifecycle/protocol.ts';
@@ -108,6 +109,8 @@ export interface TransportPorts {
   readonly logger?: Logger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;
+  /** Backs `dumpTrace()` and `inspectUrl`. `startTransport` provides it. */
+  readonly recording?: Recording | undefined;
   /**
    * Whether a trace has every frame that is sent, received and acknowledged, and not only those that are sent again or given up. Default: yes.
    * `startTransport` says no: a live node always records its last steps, and the usual frames would cost it time and push out everything else.

@@ -8,8 +8,8 @@
  */
 import {
   type Address,
+  callUser,
   type ClusterError,
-  describeError,
   type Done,
   type DuplexListener,
   type TraceView,
@@ -476,16 +476,12 @@ export class TransportEngine {
     // Another process of this client is still connected.
     const others = type === 'down' ? [...(this.#clients.all(peerOf(key)) ?? [])] : [];
     if (others.some((peer) => peer.key !== key && peer.connection !== null)) return;
-    for (const listener of this.#listeners) {
-      try {
-        listener({ type, peer: peerOf(key), line: lineOf(key), reason });
-      } catch (error) {
-        this.#local.log.logger.log('error', 'a peer listener threw', { error: describeError(error) });
-      }
-    }
+    const event = { type, peer: peerOf(key), line: lineOf(key), reason };
+    for (const listener of this.#listeners)
+      callUser(this.#local.log.logger, 'peer listener', listener, event);
   }
 
-  // The end.
+  // Shutdown.
 
   #stop(): void {
     this.#local.stop();
@@ -502,7 +498,7 @@ export class TransportEngine {
     this.#local.log.logger.log('error', failure.line, { error });
     this.#listener?.close();
     this.#stop();
-    this.#local.ports.onFailure?.(failure);
+    callUser(this.#local.log.logger, 'onFailure callback', this.#local.ports.onFailure, failure);
   }
 
   /** What a trace shows of these peers in addition to their machines. */

@@ -4,10 +4,13 @@ import {
   type Clock,
   ClusterError,
   type Done,
+  type DumpTraceOptions,
   EventHub,
   type EventsOverflow,
   isPromise,
+  noRecording,
   onAbort,
+  type Recording,
   toPromise,
   withReason,
 } from '@cluster/core';
@@ -41,6 +44,7 @@ export class Transport {
   readonly #engine: TransportEngine;
   readonly #clock: Clock;
   readonly #events: EventHub<PeerEvent, EventsOverflow>;
+  readonly #recording: Recording;
   #local: Address | null = null;
 
   static {
@@ -51,6 +55,7 @@ export class Transport {
   constructor(config: TransportConfigInput, ports: TransportPorts) {
     this.#engine = new TransportEngine(config, ports);
     this.#clock = ports.clock;
+    this.#recording = ports.recording ?? noRecording;
     this.#events = new EventHub({
       logger: ports.logger,
       onOverflow: (dropped) => ({ type: 'Overflow', dropped }),
@@ -284,6 +289,19 @@ export class Transport {
     this.#engine.revoke(names);
   }
 
+  /** The URL for `cluster-lab --live`; null unless the transport runs with `inspect: true`. */
+  get inspectUrl(): string | null {
+    return this.#recording.inspectUrl;
+  }
+
+  /**
+   * Writes the recent steps to a file for `cluster-lab` and returns its path. Without a path, returns the trace as text.
+   * @throws ClusterError `TRACE_DISABLED` unless the transport was started with `trace` or `inspect`.
+   */
+  dumpTrace(path?: string, options?: DumpTraceOptions): Promise<string> {
+    return this.#recording.dump(path, options);
+  }
+
   /** Tells the peers, lets handlers finish within `drainTimeoutMs`, and closes everything. You may call it more than once. */
   stop(): Promise<void> {
     // A class that extends this one may know the old name only.
@@ -296,6 +314,7 @@ export class Transport {
       this.#engine.close(resolve);
     });
     this.#events.close();
+    await this.#recording.close();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,235 +1,50 @@
 /**
- * Issues certificates: those of an authority, and those that it signs for nodes and clients. For development, demos and small clusters. A
- * larger cluster has an authority of its own, which only needs to issue the same subject alternative name:
+ * A small certificate authority (CA) for development, demos and small clusters. Any other CA works too, if it issues the SAN URI
  * `spiffe://<clusterName>/node/<nodeId>` or `spiffe://<clusterName>/client/<clientId>`.
  */
-import 'reflect-metadata';
-import { createPrivateKey, KeyObject, webcrypto, X509Certificate } from 'node:crypto';
-import * as x509 from '@peculiar/x509';
-import { managerError } from '../errors.ts';
+import * as certificates from '@cluster/transport/certificates';
+import type {
+  AuthorityOptions,
+  CertificateAndKey,
+  IssuedIdentity,
+  IssueOptions,
+} from '@cluster/transport/certificates';
+import { rethrowWithManagerCode } from './certificate-errors.ts';
 
-/** PEM text. `key` is PKCS #8 and secret. */
-export interface CertificateAndKey {
-  readonly cert: string;
-  readonly key: string;
+export type {
+  AuthorityOptions,
+  CertificateAndKey,
+  IssuedIdentity,
+  IssueOptions,
+  ValidityOptions,
+} from '@cluster/transport/certificates';
+
+/** Creates a self-signed CA (P-256). */
+export function createAuthority(options: AuthorityOptions = {}): Promise<CertificateAndKey> {
+  return certificates.createAuthority(options);
 }
 
-/** The value of `tls` in the configuration. */
-export interface IssuedIdentity extends CertificateAndKey {
-  readonly ca: string;
-}
-
-/** How long a certificate is valid. */
-export interface ValidityOptions {
-  /** Default: five minutes ago, for clocks that are a little behind. */
-  readonly notBefore?: Date;
-  /** Default: `days` after now. */
-  readonly notAfter?: Date;
-  /** Default 3,650 for an authority, 365 for what it signs. */
-  readonly days?: number;
-}
-
-/** What an authority is called, and how long it is valid. */
-export interface AuthorityOptions extends ValidityOptions {
-  /** Common name. Default `cluster authority`. */
-  readonly name?: string;
-}
-
-/** For which cluster a certificate is, and how long it is valid. */
-export interface IssueOptions extends ValidityOptions {
-  readonly clusterName: string;
-  /** Host names and addresses to add to `localhost`, `127.0.0.1` and `::1`. */
-  readonly hosts?: readonly string[];
-}
-
-const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
-const dayMs = 86_400_000;
-const skewMs = 300_000;
-const label = /^[A-Za-z0-9._-]{1,128}$/;
-
-/** A self-signed authority (P-256). */
-export async function createAuthority(options: AuthorityOptions = {}): Promise<CertificateAndKey> {
-  const keys = await generateKeys();
-  const certificate = await x509.X509CertificateGenerator.createSelfSigned(
-    {
-      serialNumber: serialNumber(),
-      name: [{ CN: [options.name ?? 'cluster authority'] }],
-      keys,
-      signingAlgorithm: algorithm,
-      ...validity(options, 3650),
-      extensions: [
-        new x509.BasicConstraintsExtension(true, 0, true),
-        new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
-        await x509.SubjectKeyIdentifierExtension.create(keys.publicKey, false, webcrypto),
-      ],
-    },
-    webcrypto,
-  );
-  return { cert: certificate.toString('pem'), key: exportKey(keys.privateKey) };
-}
-
-/** A certificate for a node: it may listen and dial. @throws ClusterError `MANAGER_CERTIFICATE_MISMATCH` for a bad id. */
+/** Issues a node certificate, valid for listening and dialling. @throws ClusterError `MANAGER_CERTIFICATE_MISMATCH` for an invalid ID. */
 export function issueNodeCertificate(
   authority: CertificateAndKey,
   options: IssueOptions & { readonly nodeId: string },
 ): Promise<IssuedIdentity> {
-  return issue(authority, options, 'node', options.nodeId, [
-    x509.ExtendedKeyUsage.serverAuth,
-    x509.ExtendedKeyUsage.clientAuth,
-  ]);
+  return certificates.issueNodeCertificate(authority, options).catch(rethrowWithManagerCode);
 }
 
-/** A certificate for a client: it may dial and send queries, nothing else. */
+/** Issues a client certificate, valid only for dialling and sending queries. */
 export function issueClientCertificate(
   authority: CertificateAndKey,
   options: IssueOptions & { readonly clientId: string },
 ): Promise<IssuedIdentity> {
-  return issue(authority, options, 'client', options.clientId, [x509.ExtendedKeyUsage.clientAuth]);
+  return certificates.issueClientCertificate(authority, options).catch(rethrowWithManagerCode);
 }
 
-async function issue(
-  authority: CertificateAndKey,
-  options: IssueOptions,
-  role: 'node' | 'client',
-  id: string,
-  usages: x509.ExtendedKeyUsageType[],
-): Promise<IssuedIdentity> {
-  // The ids become part of a URI that proves an identity.
-  for (const part of [options.clusterName, id]) {
-    if (label.test(part)) continue;
-    throw managerError(
-      'MANAGER_CERTIFICATE_MISMATCH',
-      `${JSON.stringify(part)} cannot stand in a certificate's identity.`,
-    );
-  }
-  const signer = await importSigner(authority.key);
-  const issuer = certificateOf(authority.cert, signer.secret);
-  const keys = await generateKeys();
-  const hosts = new Set(['localhost', '127.0.0.1', '::1', ...(options.hosts ?? [])]);
-  const certificate = await x509.X509CertificateGenerator.create(
-    {
-      serialNumber: serialNumber(),
-      subject: [{ O: [options.clusterName] }, { CN: [id] }],
-      issuer: issuer.subject,
-      publicKey: keys.publicKey,
-      signingKey: signer.key,
-      signingAlgorithm: signer.algorithm,
-      ...validity(options, 365),
-      extensions: [
-        new x509.BasicConstraintsExtension(false, undefined, true),
-        new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-        new x509.ExtendedKeyUsageExtension(usages),
-        new x509.SubjectAlternativeNameExtension([
-          ...[...hosts].map((host) => ({
-            type: isIp(host) ? ('ip' as const) : ('dns' as const),
-            value: host,
-          })),
-          { type: 'url', value: `spiffe://${options.clusterName}/${role}/${id}` },
-        ]),
-        await x509.AuthorityKeyIdentifierExtension.create(issuer, false, webcrypto),
-      ],
-    },
-    webcrypto,
-  );
-  return { ca: authority.cert, cert: certificate.toString('pem'), key: exportKey(keys.privateKey) };
-}
-
-function readAuthority(pem: string | ArrayBuffer): x509.X509Certificate {
-  try {
-    return new x509.X509Certificate(pem);
-  } catch (cause) {
-    throw managerError('MANAGER_CERTIFICATE_UNREADABLE', "The authority's certificate cannot be read.", {
-      cause,
-    });
-  }
-}
-
-const isIp = (host: string): boolean => /^\d+(\.\d+){3}$/.test(host) || host.includes(':');
-
-const generateKeys = (): Promise<webcrypto.CryptoKeyPair> =>
-  webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
-
-/** 128 random bits, the top one cleared: a serial number is positive. */
-function serialNumber(): string {
-  const bytes = webcrypto.getRandomValues(new Uint8Array(16));
-  bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x01;
-  return Buffer.from(bytes).toString('hex');
-}
-
-function validity(
-  options: ValidityOptions,
-  days: number,
-): { readonly notBefore: Date; readonly notAfter: Date } {
-  const now = Date.now();
-  return {
-    notBefore: options.notBefore ?? new Date(now - skewMs),
-    notAfter: options.notAfter ?? new Date(now + (options.days ?? days) * dayMs),
-  };
-}
-
-const exportKey = (key: webcrypto.CryptoKey): string =>
-  KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString();
-
-/** Finds the certificate of the authority in a file with several, e.g. with the root of an intermediate, or with its successor. */
-function certificateOf(pem: string, secret: KeyObject): x509.X509Certificate {
-  const all = x509.PemConverter.decode(pem).map((raw) => readAuthority(raw));
-  const own = all.find((one) => new X509Certificate(Buffer.from(one.rawData)).checkPrivateKey(secret));
-  if (own === undefined && all.length > 0)
-    throw managerError(
-      'MANAGER_AUTHORITY_UNSUITABLE',
-      "The authority's key is not the key of its certificate: what it signs would be refused.",
-    );
-  const certificate = own ?? readAuthority(pem);
-  if (certificate.getExtension(x509.BasicConstraintsExtension)?.ca === false)
-    throw managerError(
-      'MANAGER_AUTHORITY_UNSUITABLE',
-      `${certificate.subject} is no authority: its certificate may sign nothing (CA:FALSE).`,
-    );
-  return certificate;
-}
-
-interface Signer {
-  readonly secret: KeyObject;
-  readonly key: webcrypto.CryptoKey;
-  readonly algorithm: { readonly name: string; readonly hash: string; readonly namedCurve?: string };
-}
-
-/** Reads the keys that authorities usually have: RSA, or on the curves of TLS 1.3, as PKCS #8, SEC 1 or PKCS #1. */
-async function importSigner(pem: string): Promise<Signer> {
-  try {
-    const secret = createPrivateKey(pem);
-    const algorithm = algorithmOf(secret);
-    const der = secret.export({ type: 'pkcs8', format: 'der' });
-    return {
-      secret,
-      algorithm,
-      key: await webcrypto.subtle.importKey('pkcs8', der, algorithm, false, ['sign']),
-    };
-  } catch (cause) {
-    throw managerError(
-      'MANAGER_CERTIFICATE_UNREADABLE',
-      "The authority's key cannot be used: it must be an RSA key, or one on P-256, P-384 or P-521, as PEM without a passphrase.",
-      { cause },
-    );
-  }
-}
-
-const curves: Readonly<Record<string, { readonly namedCurve: string; readonly hash: string }>> = {
-  prime256v1: { namedCurve: 'P-256', hash: 'SHA-256' },
-  secp384r1: { namedCurve: 'P-384', hash: 'SHA-384' },
-  secp521r1: { namedCurve: 'P-521', hash: 'SHA-512' },
-};
-
-function algorithmOf({ asymmetricKeyType, asymmetricKeyDetails }: KeyObject): Signer['algorithm'] {
-  if (asymmetricKeyType === 'rsa') return { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' };
-  const curve = curves[asymmetricKeyDetails?.namedCurve ?? ''];
-  if (curve === undefined) throw new Error(`${String(asymmetricKeyType)} keys are not supported`);
-  return { name: 'ECDSA', ...curve };
-}
-
-/** Whether a certificate is valid now and for a day to come. */
+/** Whether a certificate is valid now and for at least one more day. */
 export function isCurrent(pem: string): boolean {
-  const { notBefore, notAfter } = readAuthority(pem);
-  const now = Date.now();
-  return notBefore.getTime() <= now && notAfter.getTime() > now + dayMs;
+  try {
+    return certificates.isCurrent(pem);
+  } catch (error) {
+    return rethrowWithManagerCode(error);
+  }
 }

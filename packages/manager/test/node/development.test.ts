@@ -1,10 +1,10 @@
-import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createAuthority, issueClientCertificate, issueNodeCertificate } from '../../src/node/authority.ts';
 import { ownerOfFolder, takeDataFolder } from '../../src/node/data-folder.ts';
-import { developmentSecrets } from '../../src/node/development.ts';
+import { developmentIdentity } from '../../src/node/development.ts';
 import { identityIn, loadTls } from '../../src/node/tls.ts';
 
 let folder: string;
@@ -13,32 +13,11 @@ beforeEach(async () => {
 });
 afterEach(() => rm(folder, { recursive: true, force: true }));
 
-describe('the development authority', () => {
-  it('is one for all who ask at once, and stays', async () => {
-    const at = join(folder, 'cluster');
-    const all = await Promise.all(Array.from({ length: 8 }, () => developmentSecrets(at)));
-    expect(new Set(all.map(({ gossipKey }) => gossipKey)).size).toBe(1);
-    expect(new Set(all.map(({ authority }) => authority.key)).size).toBe(1);
-    expect(await developmentSecrets(at)).toEqual(all[0]);
-    expect(await readdir(at)).toEqual(['development-authority.json']);
-  });
-
-  it('is private to the user', async () => {
-    const at = join(folder, 'cluster');
-    await developmentSecrets(at);
-    expect((await stat(at)).mode & 0o777).toBe(0o700);
-    expect((await stat(join(at, 'development-authority.json'))).mode & 0o777).toBe(0o600);
-  });
-
-  it('is not used when others could have read it, or when it is something else', async () => {
-    await developmentSecrets(folder);
-    const file = join(folder, 'development-authority.json');
-    await chmod(file, 0o644);
-    await expect(developmentSecrets(folder)).rejects.toMatchObject({ code: 'MANAGER_AUTHORITY_UNREADABLE' });
-    await chmod(file, 0o600);
-    await writeFile(file, '{}');
-    await expect(developmentSecrets(folder)).rejects.toMatchObject({ code: 'MANAGER_AUTHORITY_UNREADABLE' });
-  });
+it('reports an unusable development CA with the code of the manager', async () => {
+  await writeFile(join(folder, 'cluster'), '');
+  vi.stubEnv('XDG_CACHE_HOME', folder);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await expect(developmentIdentity('c', 'n')).rejects.toMatchObject({ code: 'MANAGER_AUTHORITY_UNREADABLE' });
 });
 
 describe("the node's own certificate", () => {

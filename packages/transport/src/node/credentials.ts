@@ -1,7 +1,8 @@
 /** Reads and checks the certificates of a node before it listens: a node that no peer would trust must not start. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import * as z from 'zod';
-import { ClusterError, parseConfig, type WallClock } from '@cluster/core';
+import { parseConfig, type WallClock } from '@cluster/core';
+import { certificateError } from './certificate-error.ts';
 import { inOrder, judgeChain, judgeUse } from './certificate-chain.ts';
 import {
   identityOf,
@@ -23,10 +24,6 @@ export interface TlsCredentials {
 
 const pem = z.string('PEM as text');
 const shape = z.object({ tls: z.object({ ca: z.union([pem, z.array(pem)]), cert: pem, key: pem }) });
-
-function problem(code: string, message: string, advice: string, cause?: unknown): ClusterError {
-  return new ClusterError({ code, fault: 'caller', message, advice, retry: 'useless', cause });
-}
 
 const newCertificate = 'Issue a new certificate for this node.';
 
@@ -64,7 +61,7 @@ export function inspectCredentials(
   const certificate = chain[0] ?? readCertificate(cert, 'tls.cert');
   const authorities = readAuthorities({ ca });
   if (authorities.length === 0) {
-    throw problem(
+    throw certificateError(
       'TRANSPORT_CERTIFICATE_UNREADABLE',
       'tls.ca holds no certificate.',
       'Give the authority as PEM.',
@@ -72,21 +69,21 @@ export function inspectCredentials(
   }
   const nowMs = wallClock.nowMs();
   if (nowMs > Date.parse(certificate.validTo)) {
-    throw problem(
+    throw certificateError(
       'TRANSPORT_CERTIFICATE_EXPIRED',
       `The certificate of ${expected.nodeId} expired on ${certificate.validTo}.`,
       newCertificate,
     );
   }
   if (nowMs < Date.parse(certificate.validFrom)) {
-    throw problem(
+    throw certificateError(
       'TRANSPORT_CERTIFICATE_NOT_YET_VALID',
       `The certificate of ${expected.nodeId} is valid from ${certificate.validFrom} on.`,
       "Check this machine's clock.",
     );
   }
   if (!certificate.checkPrivateKey(privateKey)) {
-    throw problem(
+    throw certificateError(
       'TRANSPORT_CERTIFICATE_KEY_MISMATCH',
       'tls.key is not the key of tls.cert.',
       'Give the key that was made with this certificate.',
@@ -94,7 +91,7 @@ export function inspectCredentials(
   }
   const identity = checkIdentity(certificate, expected);
   const fault = judgeUse(certificate, expected.listens) ?? judgeChain(chain, authorities, nowMs);
-  if (fault !== null) throw problem(fault.code, `${fault.reason}.`, fault.advice);
+  if (fault !== null) throw certificateError(fault.code, `${fault.reason}.`, fault.advice);
   return { identity, chain, authorities };
 }
 
@@ -108,21 +105,21 @@ function checkIdentity(
   const role: PeerRole = isRefusal(identity) || listens ? 'node' : identity.role;
   const wanted = identityUri({ clusterName, role, id: nodeId });
   if (isRefusal(identity)) {
-    throw problem(
+    throw certificateError(
       'TRANSPORT_IDENTITY_MISMATCH',
       `tls.cert cannot be used: ${identity.reason}.`,
       `It must name ${wanted}.`,
     );
   }
   if (identity.clusterName !== clusterName) {
-    throw problem(
+    throw certificateError(
       'TRANSPORT_CLUSTER_MISMATCH',
       `tls.cert is of cluster ${identity.clusterName}, not ${clusterName}.`,
       `It must name ${wanted}.`,
     );
   }
   if (identity.id !== nodeId || identity.role !== role) {
-    throw problem(
+    throw certificateError(
       'TRANSPORT_IDENTITY_MISMATCH',
       `tls.cert is of ${identity.role} ${identity.id}, not of ${role} ${nodeId}.`,
       `It must name ${wanted}.`,
@@ -169,7 +166,7 @@ function readCertificate(pem: string, name: string): X509Certificate {
   try {
     return new X509Certificate(pem);
   } catch (error) {
-    throw problem(
+    throw certificateError(
       'TRANSPORT_CERTIFICATE_UNREADABLE',
       `${name} is not a certificate in PEM.`,
       'Give the text of the file, from -----BEGIN CERTIFICATE----- on.',
@@ -182,7 +179,7 @@ function readKey(pem: string): KeyObject {
   try {
     return createPrivateKey(pem);
   } catch (error) {
-    throw problem(
+    throw certificateError(
       'TRANSPORT_CERTIFICATE_UNREADABLE',
       'tls.key is not a private key in PEM.',
       'Give the text of the file, without a passphrase.',

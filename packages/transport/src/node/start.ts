@@ -4,12 +4,15 @@ import {
   type Clock,
   type Logger,
   type Metrics,
+  type Recording,
+  startWithSignal,
   type Tracer,
   type WallClock,
 } from '@cluster/core';
-import { markShared, readTextFile, systemClock, systemWallClock } from '@cluster/core/node';
+import { markShared, readTextFile, systemClock, systemWallClock, withRecording } from '@cluster/core/node';
 import { calls } from '../arguments.ts';
-import { parseTransportConfig } from '../config.ts';
+import { parseTransportConfig, type TransportConfig } from '../config.ts';
+import { guardDirectory } from '../directory.ts';
 import type { TransportConfigInput } from '../generated/options.ts';
 import type { PeerDirectory, TransportPorts } from '../ports.ts';
 import { nodeDeflate } from './deflate.ts';
@@ -19,23 +22,24 @@ import { isStandardCertificate } from './standard-certificate.ts';
 import { selfTestHandshake } from './tls-self-test.ts';
 import { openRelayed, serveRelays } from './relay.ts';
 import { secureSetupWithServer } from './secure-context.ts';
+import { expandOptions, type TransportOptions } from './start-options.ts';
 import { TlsStreams } from './tls-streams.ts';
 
 /** Faster than queueMicrotask, which makes an AsyncResource for each call. */
 const soon = (run: () => void): void => void Promise.resolve().then(run);
 
-/** The settings of a transport on Node, including its certificates. */
+/** The long form of {@link TransportOptions}: the settings and PEM credentials. */
 export interface StartOptions extends TransportConfigInput {
   readonly tls: TlsCredentials;
 }
 
-/** What a transport on Node needs from outside. */
+/** The dependencies of a transport on Node. `startTransport` accepts any subset. */
 export interface StartPorts {
   readonly directory: PeerDirectory;
   readonly logger?: Logger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;
-  /** Whether a trace has every frame. Default: only those that are sent again or given up. */
+  /** Whether the trace includes every frame. Default: only retransmitted and dropped frames. */
   readonly tracesFrames?: boolean | undefined;
   readonly onFailure?: TransportPorts['onFailure'];
   /** For tests. */
@@ -43,18 +47,45 @@ export interface StartPorts {
   readonly wallClock?: WallClock | undefined;
 }
 
-/** How many connections a relay passes on at once by default. */
+/** The default limit on concurrently relayed connections. */
 const relaysMaxDefault = 64;
 
 /**
- * Checks the certificate, listens (unless `bind` is null), and is ready to dial.
- * @throws ClusterError: `TRANSPORT_CONFIG_INVALID`, `TRANSPORT_CERTIFICATE_*`, `TRANSPORT_IDENTITY_MISMATCH`,
- * `TRANSPORT_CLUSTER_MISMATCH`, `TRANSPORT_PORT_IN_USE`, `TRANSPORT_BIND_FAILED`.
+ * Validates the certificate and starts listening, unless `bind` is null. Peers are dialled on first use.
+ * @throws ClusterError `TRANSPORT_CONFIG_INVALID`, `TRANSPORT_CERTIFICATE_*`, `TRANSPORT_IDENTITY_MISMATCH`,
+ * `TRANSPORT_CLUSTER_MISMATCH`, `TRANSPORT_AUTHORITY_UNREADABLE`, `TRANSPORT_PORT_IN_USE`, `TRANSPORT_BIND_FAILED`, `TRANSPORT_ABORTED`.
  */
-export async function startTransport(options: StartOptions, ports: StartPorts): Promise<NodeTransport> {
-  const { tls, ...input } = options ?? {};
+export async function startTransport(
+  options: TransportOptions,
+  ports: { readonly [Port in keyof StartPorts]?: StartPorts[Port] | undefined } = {},
+): Promise<NodeTransport> {
+  const { signal, trace, inspect, ...settings } = options ?? {};
+  const { input, directory } = expandOptions(settings, ports?.directory);
   const config = parseTransportConfig(input);
-  calls.check('startTransport', { directory: ports?.directory });
+  if (ports?.directory !== undefined) calls.check('startTransport', { directory: ports.directory });
+  const { logger, tracer } = ports ?? {};
+  const source = { nodeId: config.nodeId, code: 'TRANSPORT_CONFIG_INVALID', logger, tracer };
+  const codes = { abortedCode: 'TRANSPORT_ABORTED', invalidCode: 'TRANSPORT_ARGUMENT_INVALID' };
+  return startWithSignal({ signal, logger, ...codes }, async () => {
+    const tls = settings.tls === 'development' ? await developmentCredentials(config) : settings.tls;
+    return withRecording({ trace, inspect }, source, (recording) =>
+      open(input, config, tls, { ...ports, directory, recording }),
+    );
+  });
+}
+
+async function developmentCredentials({ clusterName, nodeId }: TransportConfig): Promise<TlsCredentials> {
+  // Loaded on demand: the X.509 library is large, and production nodes do not need it.
+  const { developmentIdentity } = await import('./development-ca.ts');
+  return (await developmentIdentity(clusterName, nodeId)).tls;
+}
+
+async function open(
+  input: TransportConfigInput,
+  config: TransportConfig,
+  tls: TlsCredentials,
+  ports: StartPorts & { readonly recording: Recording },
+): Promise<NodeTransport> {
   const { nodeId, clusterName, bind, handshakeTimeoutMs, handshakesMax } = config;
   const wallClock = ports.wallClock ?? systemWallClock;
   const read = inspectCredentials(tls, { nodeId, clusterName, listens: bind !== null }, wallClock);
@@ -68,22 +99,27 @@ export async function startTransport(options: StartOptions, ports: StartPorts): 
     seed: randomBytes(4).readUInt32LE(),
     bootId: randomBytes(12).toString('hex'),
     soon,
-    // A lone message is written first, and does not wait for the call of setImmediate.
+    // A single message is written before setImmediate is even called.
     defer: (run: () => void) => soon(() => void setImmediate(run)),
-    // As a plain array: methods of Buffer differ from it in what they copy.
+    // A plain Uint8Array, because Buffer's `slice` does not copy.
     allocate: (bytes: number) => new Uint8Array(Buffer.allocUnsafeSlow(bytes).buffer),
     markShared,
     compressor: nodeDeflate(config.compressionLevel),
     logger: ports.logger,
     metrics: ports.metrics,
-    tracer: ports.tracer,
+    tracer: ports.recording.tracer,
+    recording: ports.recording,
     tracesFrames: ports.tracesFrames ?? false,
     onFailure: ports.onFailure,
   };
   const transport = new NodeTransport(input, config, read, streams, core, wallClock);
   if (config.relay === true) {
     streams.openRelayed = (relay) => openRelayed(transport, relay);
-    serveRelays(transport, ports.directory, config.relaysMax ?? relaysMaxDefault);
+    serveRelays(
+      transport,
+      guardDirectory(ports.directory, ports.logger),
+      config.relaysMax ?? relaysMaxDefault,
+    );
   }
   try {
     return await transport.start();
@@ -110,8 +146,8 @@ async function read(path: string): Promise<string> {
     throw new ClusterError({
       code: 'TRANSPORT_CERTIFICATE_UNREADABLE',
       fault: 'caller',
-      message: `The file ${path} cannot be read (${(error as NodeJS.ErrnoException).code ?? 'unknown'}).`,
-      advice: 'Check the path, and that this user may read it.',
+      message: `Cannot read ${path} (${(error as NodeJS.ErrnoException).code ?? 'unknown'}).`,
+      advice: 'Check the path and the file permissions.',
       cause: error,
     });
   }
