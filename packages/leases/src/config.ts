@@ -1,9 +1,9 @@
-/** Settings of coordination: where the records are stored, and how soon a silent node loses what it owns. */
+/** Coordination settings: the control store's backend, and the TTL of node leases. */
 import * as z from 'zod';
 
 const pem = z.string().min(1);
 
-/** The schema of the settings of etcd. */
+/** Schema of the etcd connection settings. */
 export const etcdConfigSchema = z
   .strictObject({
     endpoints: z
@@ -11,27 +11,27 @@ export const etcdConfigSchema = z
       .min(1)
       .max(16)
       .readonly()
-      .describe('Addresses of etcd, such as `https://10.0.0.1:2379`.'),
-    user: z.string().min(1).optional().describe('Needed where etcd has roles.'),
-    password: z.string().min(1).optional().describe('Of the user.'),
+      .describe('etcd client URLs, such as `https://10.0.0.1:2379`.'),
+    user: z.string().min(1).optional().describe('User name. Required if etcd authentication is enabled.'),
+    password: z.string().min(1).optional().describe('Password of that user.'),
     tls: z
       .strictObject({
-        ca: pem.optional().describe('Authority of the servers.'),
+        ca: pem.optional().describe('CA certificate that signed the server certificates.'),
         cert: pem.optional().describe('Client certificate.'),
-        key: pem.optional().describe('Its private key.'),
+        key: pem.optional().describe('Private key of the client certificate.'),
       })
       .optional()
       .describe('PEM text, or paths of PEM files.'),
   })
   .refine(
     ({ user, password }) => (user === undefined) === (password === undefined),
-    'give both user and password',
+    'user and password must be set together',
   );
 
-/** How etcd is reached. */
+/** etcd connection settings. */
 export type EtcdConfig = z.output<typeof etcdConfigSchema>;
 
-/** The schema of the settings; `false` switches coordination off. */
+/** Schema of the coordination settings. `false` disables coordination. */
 export const coordinationConfigSchema = z.union([
   z.literal(false),
   z.strictObject({
@@ -40,22 +40,24 @@ export const coordinationConfigSchema = z.union([
       .min(200)
       .max(600_000)
       .default(4000)
-      .describe('How long a silent node keeps what it owns. 300 suits local networks.')
+      .describe(
+        'TTL of a node lease: how long an unresponsive node keeps its sessions and locks. 300 suits a LAN.',
+      )
       .meta({ unit: 'ms' }),
     lives: z
       .enum(['needed', 'always'])
       .default('needed')
       .describe(
-        '`always`: every death is reported and counted as a failover, even if the node owned nothing.',
+        '`always`: every node holds a lease, so every node failure is reported as a failover, even if the node owned nothing.',
       ),
-    etcd: etcdConfigSchema.optional().describe('Keeps the records in an etcd cluster (3.4 or newer).'),
+    etcd: etcdConfigSchema.optional().describe('Uses an etcd cluster (3.4 or newer) as the control store.'),
   }),
 ]);
 
-/** The settings with their defaults. */
+/** Coordination settings with defaults applied. */
 export type CoordinationConfig = Exclude<z.output<typeof coordinationConfigSchema>, false>;
 
-/** The settings with all defaults. Null: coordination is switched off at this node. */
+/** Applies the defaults. Returns null if coordination is disabled on this node. */
 export const coordinationSettings = (
   config: z.output<typeof coordinationConfigSchema> | undefined,
 ): CoordinationConfig | null => {

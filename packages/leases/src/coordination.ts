@@ -1,6 +1,6 @@
 /**
- * All of coordination at one node: the records, the node's own lease, and the lease controller, which works only while this node is elected.
- * Everything outside is reached through ports, so the simulator runs the same code.
+ * Coordination on one node: the control store, the node's own lease, and the lease controller, which is active only
+ * while this node is elected. All I/O goes through ports, so the simulator runs the same code.
  */
 import {
   asClusterError,
@@ -16,9 +16,9 @@ import type { Reconciler } from './controller/reconciler.ts';
 import { FormatReconciler } from './controller/format-reconciler.ts';
 import type { LeaseControllerCore } from './controller/lease-controller-core.ts';
 import { LeaseController } from './controller/lease-controller.ts';
-import { ClaimReconciler } from './named/claim-reconciler.ts';
-import type { ClaimsCore } from './named/claims-core.ts';
-import { Leases } from './named/leases.ts';
+import { ClaimReconciler } from './locks/claim-reconciler.ts';
+import type { ClaimsCore } from './locks/claims-core.ts';
+import { Leases } from './locks/leases.ts';
 import { LeaseKeeper } from './node-lease/lease-keeper.ts';
 import type { ControlStore } from './store/control-store.ts';
 import { failoverRecord, nodeLeaseRecord } from './store/keys.ts';
@@ -37,7 +37,7 @@ import {
 } from './store/wire.ts';
 import type { LeaseTimings } from './timings.ts';
 
-/** What the coordination of a node is made of. */
+/** Ports and settings of {@link Coordination}. */
 export interface CoordinationOptions {
   readonly nodeId: string;
   readonly clock: Clock;
@@ -45,41 +45,41 @@ export interface CoordinationOptions {
   readonly tracer: Tracer | undefined;
   readonly logger: Logger;
   readonly timings: LeaseTimings;
-  /** 8 to 16 of the characters a-z and 0-9, never the same twice. */
+  /** Returns a unique ID of 8 to 16 characters from a-z and 0-9. */
   readonly randomId: () => string;
   readonly controlStore: ControlStore;
   readonly ask: Ask;
-  /** This node's own replica of the records. Null: this node has none, or the records are in etcd. */
+  /** This node's replica of the control store. Null if it has none, or if the store is etcd. */
   readonly replica: () => LogStore | null;
   /** Nodes that may have a replica. */
   readonly members: () => readonly string[];
   /** Other nodes that are alive. */
   readonly others: () => readonly string[];
-  /** Members of the log of the main database. Null: this node does not know them. */
+  /** Members of the main database's Raft group. Null if unknown. */
   readonly dataMembers: () => readonly string[] | null;
   /** Whether this node should be the lease controller, as far as it knows. */
   readonly mayServe: () => boolean;
-  /** Called when the lease controller has answered that it cannot confirm heartbeats, because it does not reach the store. */
+  /** Called when the lease controller reports that it cannot acknowledge heartbeats because the control store is unreachable. */
   readonly onControllerUnable?: () => void;
-  /** For tests of the checkers: a core with a injected bug. */
+  /** A core with an injected bug, for testing the invariant checkers. */
   readonly controllerCore?: LeaseControllerCore | undefined;
   readonly claimsCore?: ClaimsCore | undefined;
   readonly onBug: (error: unknown) => void;
 }
 
-/** Newest format of the records that this version understands. */
+/** The newest control store format that this version can read. */
 export const formatVersion = 1;
 
 /** The records are read every so many heartbeats, even if nothing else needs them. */
 const heartbeatsPerRead = 8;
 
-/** The records, the lease of this node, and the lease controller, put together. */
+/** Combines the control store, this node's lease and the lease controller. */
 export class Coordination {
   readonly controlStore: RestoreGuard;
   readonly records: RecordsView;
   readonly lease: LeaseKeeper;
   readonly controller: LeaseController;
-  /** Leases by name. */
+  /** Distributed locks. */
   readonly leases: Leases;
   readonly #options: CoordinationOptions;
   readonly #stopping = new AbortController();
@@ -98,6 +98,7 @@ export class Coordination {
     this.records = new RecordsView({
       controlStore,
       clock,
+      logger,
       onStart: () => this.#begin(),
       onUnreadable: (error) => logger.log('error', error.line),
     });
@@ -129,7 +130,7 @@ export class Coordination {
     );
   }
 
-  /** Whether any node needs a lease or the records, as far as this node knows. */
+  /** Whether any node uses a lease or the control store, as far as this node knows. */
   get isInUse(): boolean {
     return this.#inUse;
   }
@@ -138,17 +139,20 @@ export class Coordination {
     this.controller.addReconciler(reconciler);
   }
 
-  /** Called when another node has been connected. If coordination is in use, that node has to be told. */
+  /** Call when a peer connects, to tell it that coordination is in use. */
   met(node: string): void {
     if (this.#inUse) this.#wake(node);
   }
 
-  /** The group of the records has a new leader. That node becomes the lease controller, and until then no lease can end. */
+  /**
+   * Call when the control store's Raft group has a new leader. That node becomes the lease controller; until then no
+   * lease expires.
+   */
   leaderChanged(): void {
     if (this.#inUse) this.#updateElection();
   }
 
-  /** Answers a question of another node about the records or about a lease. */
+  /** Handles a control store or lease request from another node. */
   answer(bytes: Uint8Array, done: Done<Uint8Array>): void {
     const { clock, members, replica, timings } = this.#options;
     try {
@@ -193,7 +197,7 @@ export class Coordination {
     }
   }
 
-  /** Stops at once, as a crash would. A node that wants an orderly end calls `lease.end()` first. */
+  /** Stops immediately, like a crash. For a graceful shutdown, call `lease.end()` first. */
   stop(): void {
     this.#stopping.abort();
     this.#timer?.cancel();
@@ -208,7 +212,7 @@ export class Coordination {
   #forget(isExpected: boolean): void {
     this.#options.logger.log(
       isExpected ? 'info' : 'warn',
-      'the records of the cluster have been replaced: this node reads them anew, and takes a new lease',
+      'control store was replaced: reloading it and acquiring a new node lease',
     );
     this.controller.want(false);
     const { records } = this;

@@ -1,44 +1,47 @@
 import { type ErrorKind, errorMaker, sharedErrors } from '@cluster/core';
 
-/** Every code of this package, whose fault it is, and what to do. */
+/** The error codes of this package, each with its fault and advice. */
 export const leasesErrors = {
   ...sharedErrors,
   MANAGER_RECORDS_UNAVAILABLE: {
     fault: 'environment',
-    advice: 'Wait until a majority of the voters, or of etcd, is up and connected.',
+    advice:
+      'The control store needs a quorum: check that a majority of the voters, or of the etcd members, is up and reachable.',
   },
   MANAGER_RECORDS_LIMIT: {
     fault: 'caller',
-    advice: 'Keep what is large in a database, and its key here.',
+    advice: 'Store large values in a database, and only their keys in the control store.',
   },
   MANAGER_RECORDS_RESTORED: {
     fault: 'environment',
-    advice: 'Begin the records anew: the guide on failover says how.',
+    advice: 'Reset the control store, as the failover guide describes.',
   },
   MANAGER_RECORD_UNREADABLE: {
     fault: 'environment',
-    advice: 'A newer version wrote it, or somebody by hand: upgrade this node, or restore the record.',
+    advice:
+      'The record was written by a newer version or edited manually: upgrade this node, or restore the record.',
     retry: 'useless',
   },
   MANAGER_LIFE_LOST: {
     fault: 'environment',
-    advice: 'Another node has taken over what this one owned: repeat the call, and it goes there.',
+    advice:
+      'The node lease expired and another node took over: retry the call, which is routed to the new owner.',
     retry: 'unsafe',
   },
   MANAGER_LEASE_LOST: {
     fault: 'environment',
-    advice: 'Another node may hold the name now: stop what the lease was for, and acquire it again.',
+    advice: 'Another node may hold the lock now: stop the work that it protects, and acquire it again.',
     retry: 'unsafe',
   },
   MANAGER_LEASE_TIMEOUT: {
     fault: 'environment',
-    advice: 'Others held the name all the time; `leases.holder()` says who. Nothing has changed.',
+    advice: 'The lock was held for the whole timeout; `leases.holder()` names the holder. No state changed.',
     retry: 'safe',
   },
   MANAGER_UPGRADE_UNFINISHED: {
     fault: 'environment',
     advice:
-      'Every member of the replicated log has to answer once: start those that are missing, with this release, or remove them. Shards and participants can be used before.',
+      'Every member of the Raft group must report its version once: upgrade and start the missing nodes, or remove them. Shards and participants are usable meanwhile.',
   },
 } as const satisfies Readonly<Record<string, ErrorKind>>;
 

@@ -26,10 +26,10 @@ export {
 export { type LeasesErrorCode, leasesErrors } from './errors.ts';
 export type { EtcdConfigInput } from './generated/options.ts';
 export { localCoordination } from './local-coordination.ts';
-export { type Claim, type ClaimListener, Claims, type ClaimsOptions } from './named/claims.ts';
-export { ClaimsCore, type ClaimsEffect, type ClaimsInput } from './named/claims-core.ts';
-export { type HeldLease, leaseCalls, type LeaseHolder, Leases, type NamedLeases } from './named/leases.ts';
-export type { Line, Place } from './named/lines.ts';
+export { type Claim, type ClaimListener, Claims, type ClaimsOptions } from './locks/claims.ts';
+export { ClaimsCore, type ClaimsEffect, type ClaimsInput } from './locks/claims-core.ts';
+export { type HeldLease, leaseCalls, type LeaseHolder, Leases, type NamedLeases } from './locks/leases.ts';
+export type { Line, Place } from './locks/lock-queues.ts';
 export type { NodeLease, NodeLeaseChange, LeaseNeed } from './node-lease/node-lease.ts';
 export { LeaseKeeper, type LeaseKeeperOptions } from './node-lease/lease-keeper.ts';
 export {

@@ -1,5 +1,5 @@
 /** @packageDocumentation Internals, for tests and tools. They may change in any release. */
-export { leaseCalls } from './named/leases.ts';
-export { readLine } from './named/lines.ts';
+export { leaseCalls } from './locks/leases.ts';
+export { readQueue as readLine } from './locks/lock-queues.ts';
 export { serveRecords } from './store/member-store.ts';
 export { coordinationCodecHash, decodeQuestion, type StoreQuestion } from './store/wire.ts';

@@ -4,8 +4,8 @@ import { MemoryStore } from './store/memory-store.ts';
 import { leaseTimings } from './timings.ts';
 
 /**
- * The coordination of one node without others, with its records in memory. Use it to test what needs a lease.
- * @param options `ttlMs`: how long a lease lasts without an answer; default 400 ms.
+ * Single-node coordination with an in-memory control store, for testing code that needs a node lease.
+ * @param options `ttlMs` is the lease TTL; default 400 ms.
  */
 export const localCoordination = ({
   ttlMs = 400,

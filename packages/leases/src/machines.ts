@@ -1,6 +1,6 @@
-/** @packageDocumentation The machines of this package, for any xstate tool. */
+/** @packageDocumentation The state machines of this package, for any xstate tool. */
 export { failoverMachine } from './controller/failover.machine.ts';
 export { electionMachine } from './controller/election.machine.ts';
-export { claimMachine } from './named/claim.machine.ts';
+export { claimMachine } from './locks/claim.machine.ts';
 export { suspicionMachine } from './controller/suspicion.machine.ts';
 export { nodeLeaseMachine } from './node-lease/node-lease.machine.ts';

@@ -1,2 +1,2 @@
-/** @packageDocumentation The connections to etcd. */
+/** @packageDocumentation The HTTP(S) client for etcd. */
 export { etcdHttps, type EtcdHttps, type EtcdHttpsOptions, type EtcdTls } from './node/etcd-https.ts';

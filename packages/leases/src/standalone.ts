@@ -1,34 +1,36 @@
 /**
- * Leases by name for processes that share a control store and nothing else: no connection to one another, and no lease controller.
+ * Distributed locks for processes that share only a control store: no connections between them, and no lease
+ * controller.
  *
- * Each process renews its lease by rewriting its record. Each also watches the records of the others, and ends a lease whose record has not
- * changed for longer than any renewal is valid. That commit depends on the revision, so it cannot end a lease that was renewed meanwhile.
+ * Each process renews its lease by rewriting its record. It also watches the other records, and expires a lease whose
+ * record has not changed for longer than the TTL. That commit is conditional on the revision, so it cannot expire a
+ * lease that was renewed meanwhile.
  */
 import { type Clock, type Logger, silentLogger, type TimerHandle, type WallClock } from '@cluster/core';
 import { formatVersion } from './coordination.ts';
-import { Leases } from './named/leases.ts';
+import { Leases } from './locks/leases.ts';
 import { LeaseKeeper } from './node-lease/lease-keeper.ts';
 import type { ControlStore } from './store/control-store.ts';
 import { nodeLeaseRecord } from './store/keys.ts';
 import { RecordsView } from './store/records-view.ts';
 import { leaseTimings } from './timings.ts';
 
-/** What leases by name need where there is nothing but a control store. */
+/** Options of {@link StandaloneLeases}. */
 export interface StandaloneOptions {
-  /** Different for each process that uses the store: 1 to 128 of the characters A-Z, a-z, 0-9, `.`, `_` and `-`. */
+  /** Unique per process: 1 to 128 characters from A-Z, a-z, 0-9, `.`, `_` and `-`. */
   readonly nodeId: string;
   readonly clock: Clock;
   readonly wallClock: WallClock;
   /** Shared by all processes. */
   readonly controlStore: ControlStore;
-  /** How long a process that is silent keeps its names. The same at all of them; default 4000 ms. */
+  /** How long an unresponsive process keeps its locks. Must be equal in all processes; default 4000 ms. */
   readonly ttlMs?: number;
   readonly logger?: Logger;
 }
 
 const randomId = (): string => Math.random().toString(36).slice(2, 14).padEnd(12, '0');
 
-/** Leases by name over a store of your own. */
+/** Distributed locks on a control store that you provide. */
 export class StandaloneLeases extends Leases {
   readonly #stopParts: () => void;
 
@@ -38,10 +40,12 @@ export class StandaloneLeases extends Leases {
     const records = new RecordsView({
       controlStore,
       clock,
+      logger,
       onUnreadable: (error) => logger.log('error', error.line),
     });
     const shared = {
       ...own,
+      logger,
       tracer: undefined,
       records,
       randomId,
@@ -67,7 +71,7 @@ export class StandaloneLeases extends Leases {
         ),
     });
     super({ ...shared, controlStore, lease });
-    const others = new SilentLeases({ clock, records, controlStore, outlastMs: timings.outlastMs });
+    const others = new LeaseExpiry({ clock, records, controlStore, outlastMs: timings.outlastMs });
     this.#stopParts = () => {
       others.stop();
       lease.stop();
@@ -82,32 +86,32 @@ export class StandaloneLeases extends Leases {
   }
 }
 
-interface SilentLeasesOptions {
+interface LeaseExpiryOptions {
   readonly clock: Clock;
   readonly records: RecordsView;
   readonly controlStore: ControlStore;
   readonly outlastMs: number;
 }
 
-/** Ends leases that were not renewed, also that of an earlier process with the name of this one. */
-class SilentLeases {
-  readonly #options: SilentLeasesOptions;
+/** Expires leases that were not renewed, including that of an earlier process with the same node ID. */
+class LeaseExpiry {
+  readonly #options: LeaseExpiryOptions;
   /** The last revision of each lease, and when this process first saw it. */
   readonly #seen = new Map<string, { readonly revision: number; readonly atMs: number }>();
   #timer: TimerHandle;
 
-  constructor(options: SilentLeasesOptions) {
+  constructor(options: LeaseExpiryOptions) {
     this.#options = options;
-    this.#timer = options.clock.setTimer(options.outlastMs / 8, () => this.#look());
+    this.#timer = options.clock.setTimer(options.outlastMs / 8, () => this.#expire());
   }
 
   stop(): void {
     this.#timer.cancel();
   }
 
-  #look(): void {
+  #expire(): void {
     const { clock, records, controlStore, outlastMs } = this.#options;
-    this.#timer = clock.setTimer(outlastMs / 8, () => this.#look());
+    this.#timer = clock.setTimer(outlastMs / 8, () => this.#expire());
     const nowMs = clock.nowMs();
     for (const [node, { value, revision }] of records.all(nodeLeaseRecord)) {
       const seen = this.#seen.get(node);

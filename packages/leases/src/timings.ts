@@ -1,21 +1,21 @@
-/** The times of a lease. All follow from how long a confirmed heartbeat is valid, so their relations hold for every setting. */
+/** Timings of a node lease. All derive from the TTL, so their ratios hold for any setting. */
 export interface LeaseTimings {
-  /** How long a confirmed heartbeat is valid, by the clock of the node that sent it. */
+  /** How long an acknowledged heartbeat keeps the lease valid, by the sender's clock. */
   readonly ttlMs: number;
-  /** The lease controller ends a lease that was silent for this time, by the lease controller's clock. The rates of the two clocks may differ by a tenth. */
+  /** The controller expires a lease after this long without a heartbeat, by its own clock. Allows for 10% clock drift. */
   readonly outlastMs: number;
   readonly heartbeatMs: number;
-  /** Heartbeats that arrive within this time are answered together. */
+  /** Heartbeats that arrive within this window are acknowledged in one batch. */
   readonly collectMs: number;
-  /** After a read that took longer than this, the lease controller measures all silences from zero: the store was slow, and not the nodes. */
+  /** A control store read slower than this resets all expiry timers: the store was slow, not the nodes. */
   readonly slowReadMs: number;
-  /** How long one call to the store may take. It is long enough for an election. The caller repeats the call. */
+  /** Timeout of one control store call, long enough for a leader election. The caller retries. */
   readonly callMs: number;
-  /** How long another node waits for news of a watch before it answers that there is none. */
+  /** Long-poll timeout of a watch that another node serves. */
   readonly pollMs: number;
 }
 
-/** @param ttlMs how long a confirmed heartbeat is valid. */
+/** Derives the timings from the lease TTL. */
 export const leaseTimings = (ttlMs = 4000): LeaseTimings => ({
   ttlMs,
   outlastMs: ttlMs * 1.1,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ClaimsCore, type ClaimsEffect, type ClaimsInput } from '../src/named/claims-core.ts';
+import { ClaimsCore, type ClaimsEffect, type ClaimsInput } from '../src/locks/claims-core.ts';
 
 type Event = ClaimsInput['type'];
 

@@ -301,7 +301,7 @@ test('a refused password is told once, without the password', async () => {
   });
   for (let i = 0; i < 3; i++) await expect(commit(store)).rejects.toMatchObject({ retry: 'safe' });
   expect(told).toHaveLength(1);
-  expect(told[0]).toMatch(/refuses the user cluster.*authentication failed/);
+  expect(told[0]).toMatch(/authentication failed for user cluster.*authentication failed/);
   expect(told[0]).not.toContain('hush');
-  expect(store.problem).toContain('refuses the user cluster');
+  expect(store.problem).toContain('authentication failed for user cluster');
 });

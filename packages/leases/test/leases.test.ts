@@ -2,7 +2,7 @@ import type { ClusterError } from '@cluster/core';
 import { settle } from '@cluster/sim/testing';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Coordination } from '../src/coordination.ts';
-import type { HeldLease, Leases } from '../src/named/leases.ts';
+import type { HeldLease, Leases } from '../src/locks/leases.ts';
 import { nodeLeaseRecord } from '../src/store/keys.ts';
 import { TestCluster } from './cluster.ts';
 
@@ -129,7 +129,7 @@ describe('leases by name', () => {
     cluster.away.add('b');
     await expect(within(600, at('b').acquire('report', { timeoutMs: 500 }))).rejects.toMatchObject({
       code: 'MANAGER_LEASE_TIMEOUT',
-      message: 'report could not be asked for: no answer in 500 ms.',
+      message: 'Could not request lock report: the control store did not respond within 500 ms.',
     });
   });
 
@@ -142,7 +142,7 @@ describe('leases by name', () => {
     const next = at('c').acquire('report');
     await expect(within(600, late)).rejects.toMatchObject({
       code: 'MANAGER_LEASE_TIMEOUT',
-      message: 'report was not free for 500 ms.',
+      message: 'Timed out after 500 ms waiting for lock report.',
     });
     stop.abort();
     await expect(within(100, givenUp)).rejects.toMatchObject({ code: 'MANAGER_ABORTED' });

@@ -108,7 +108,7 @@ describe('the view', () => {
     store.tellWatchers();
     expect(changes).toEqual([['lease/', 'life/a'], ['life/a'], ['life/a'], ['lease/', 'slot/7']]);
     expect(view.get(new RecordKind('slot/', z.looseObject({})), 7)).toBeUndefined();
-    expect(unreadable).toEqual(['The record slot/7 is no JSON.']);
+    expect(unreadable).toEqual(['Record slot/7 is not valid JSON.']);
     view.stop();
     lease.take();
     await settle();

@@ -1,7 +1,7 @@
-/** Carries a value along with everything that a function does, also after it has waited. `AsyncLocalStorage` of Node is one. */
+/** Propagates a value through a function's asynchronous calls, like Node's `AsyncLocalStorage`. */
 export interface AsyncContext<V> {
   run<T>(value: V, work: () => T): T;
   getStore(): V | undefined;
-  /** Carries nothing until the next `run`. */
+  /** Stops propagating until the next `run`. */
   disable?(): void;
 }

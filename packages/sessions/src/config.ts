@@ -1,4 +1,4 @@
-/** Settings of sessions: how many a node serves, and for how long. */
+/** Session settings: capacity per node, idle timeout and placement. */
 import * as z from 'zod';
 
 /** The schema of the settings. */
@@ -9,33 +9,38 @@ export const sessionsConfigSchema = z.strictObject({
     .min(1)
     .max(10_000_000)
     .default(250_000)
-    .describe('Sessions that may be open at this node. Calls that would open more are refused.'),
+    .describe('Maximum open sessions on this node. Calls that would open more are rejected.'),
   bytesMax: z
     .number()
     .int()
     .min(1_000_000)
     .max(64 * 1024 ** 3)
     .default(512 * 1024 * 1024)
-    .describe('Bytes of all sessions and copies at this node. Beyond it, it opens no further sessions.')
+    .describe(
+      'Memory limit for sessions and backup replicas on this node. Above it, the node opens no new sessions.',
+    )
     .meta({ unit: 'bytes' }),
   idleMs: z
     .number()
     .min(60_000)
     .max(604_800_000)
     .default(3_600_000)
-    .describe('How long a session stays open without a request.')
+    .describe('Idle timeout: a session without requests for this long is closed.')
     .meta({ unit: 'ms' }),
   followCallers: z
     .boolean()
     .optional()
-    .describe('Moves sessions to the datacenter from which they are called most. Default: true.'),
+    .describe('Migrates sessions to the datacenter that calls them most. Default: true.'),
   copyAt: z
     .enum(['home', 'elsewhere'])
     .optional()
     .describe(
-      'Whether the copy of such a session is in that datacenter. Default: only if it was beside its owner before.',
+      "Where the backup replica of a migrated session goes. Default: to the same datacenter only if it shared the owner's before.",
     )
-    .meta({ advice: '`home`: calls stay in the datacenter. `elsewhere`: sessions survive its loss.' }),
+    .meta({
+      advice:
+        '`home`: calls stay within the datacenter. `elsewhere`: sessions survive the loss of the datacenter.',
+    }),
 });
 
 /** The settings with their defaults. */

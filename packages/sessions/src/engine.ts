@@ -1,8 +1,8 @@
 /**
- * Sessions at one node: the sessions that it serves, its copies of others, and the calls that it makes or passes on. The engine uses only
- * callbacks (decision 0002); `service.ts` adds promises.
+ * Sessions on one node: those it owns, its backup replicas, and the calls that it makes or forwards. The engine uses
+ * only callbacks (decision 0002); `service.ts` adds promises.
  */
-import type { Clock, ClusterError, Done, MarkShared, Tracer, WallClock } from '@cluster/core';
+import type { Clock, ClusterError, Done, Logger, MarkShared, Tracer, WallClock } from '@cluster/core';
 import {
   type Cancellable,
   type ControlStore,
@@ -38,10 +38,10 @@ import {
   type SessionRequest,
 } from './wire/call-wire.ts';
 
-/** Messages to other nodes; each gets one answer or an error. */
+/** Requests to other nodes. Each completes with one response or an error. */
 export interface SessionChannel {
   readonly call: SendMessage;
-  /** @param isUrgent callers wait for these copies. The bytes are copied before it returns. */
+  /** Replicates session state. The bytes are copied before it returns. @param isUrgent callers are waiting for this state. */
   copy(
     to: string,
     bytes: Uint8Array,
@@ -50,7 +50,7 @@ export interface SessionChannel {
   ): void;
 }
 
-/** The move of a slot to another node. */
+/** The migration of a slot to another node. */
 export interface SlotMove {
   readonly slot: number;
   readonly from: string;
@@ -58,17 +58,19 @@ export interface SlotMove {
   readonly epoch: number;
 }
 
-/** What the sessions of a node need from outside. */
+/** Ports and settings of {@link SessionEngine}. */
 export interface SessionEngineOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   /** Numbers the first event of a session. Default: `clock`. */
   readonly wallClock?: WallClock;
-  /** Tells which request makes a call, so that circles of calls are noticed. */
+  /** Tracks which request makes a call, to detect call cycles. */
   readonly running?: AsyncContext<PendingRequest> | undefined;
   /** Keeps handlers and callers from transferring memory that holds other requests or answers. */
   readonly markShared?: MarkShared | undefined;
   readonly tracer: Tracer | undefined;
+  /** Receives the errors of `close()` handlers. */
+  readonly logger?: Logger | undefined;
   readonly controlStore: Pick<ControlStore, 'read'>;
   readonly records: RecordsView;
   readonly lease: NodeLease;
@@ -80,7 +82,7 @@ export interface SessionEngineOptions {
   readonly limits: SessionLimits;
   /** Default 1,024. Only small simulated clusters have another number. */
   readonly slotCount?: number;
-  /** Absent: this node does not ask from where its sessions are called. */
+  /** Absent: this node does not track which datacenters call its sessions. */
   readonly homes?: HomeOptions | undefined;
   readonly onMoved: (move: SlotMove) => void;
   /** Called when a session is opened here that another node has served before. */
@@ -88,7 +90,7 @@ export interface SessionEngineOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** The sender of a message, as its certificate says. */
+/** The sender of a message, identified by its certificate. */
 export interface Sender {
   readonly role: 'node' | 'client';
   /** `node/<id>` or `client/<id>`. */
@@ -98,7 +100,7 @@ export interface Sender {
 }
 
 /** How many requests of clients may pass through this node at the same time. */
-const passedOnMax = 65_536;
+const forwardedMax = 65_536;
 const sweepMs = 1000;
 /** How many slots each sweep checks. With 1,024 slots, each is checked every 16 s. */
 const slotsSwept = 64;
@@ -107,7 +109,7 @@ const sweptAtOnce = 2000;
 
 const none: readonly CallingRequest[] = [];
 
-/** Serves the slots of this node, and stores copies of others. */
+/** Serves this node's slots and stores backup replicas for other nodes. */
 export class SessionEngine {
   readonly table: SlotTable;
   readonly usage: Usage;
@@ -145,7 +147,10 @@ export class SessionEngine {
       table: this.table,
       open: (id, state) => {
         if (this.#open === null)
-          throw sessionsError('MANAGER_INTERNAL', 'A session came to a node that serves none.');
+          throw sessionsError(
+            'MANAGER_INTERNAL',
+            'A session was assigned to a node that does not serve sessions.',
+          );
         return this.#open(id, state);
       },
       sendCopies: (to, bytes, isUrgent, done) =>
@@ -197,7 +202,7 @@ export class SessionEngine {
     return this.#isStopped;
   }
 
-  /** Begins to follow the records of the slots. Before that the engine does no work. */
+  /** Starts watching the slot records. The engine is idle until then. */
   follow(): void {
     if (this.#isFollowing || this.#isStopped) return;
     this.#isFollowing = true;
@@ -222,7 +227,7 @@ export class SessionEngine {
     this.#need = this.#options.lease.need({ sessions: true });
   }
 
-  /** This node should get no further slots. It serves its present slots until other nodes have taken them over. */
+  /** Starts draining: this node gets no new slots, and serves its current ones until other nodes take them over. */
   stopServing(): void {
     this.#need?.cancel();
     this.#need = null;
@@ -234,8 +239,8 @@ export class SessionEngine {
   }
 
   /**
-   * Handles a message of type `sessionCall`. Either `answer` or `fail` is called, and later calls of them are to be ignored. `fail` is called
-   * when this node stops while it passes on a client's request. The request may have run, and the client can ask another node.
+   * Handles a `sessionCall` message. Only the first call of `answer` or `fail` counts. `fail` is called if this node
+   * stops while forwarding a client's request; the request may have run, and the client can retry at another node.
    * @throws ClusterError `MANAGER_MESSAGE_REFUSED`, `MANAGER_STOPPED`
    */
   receiveCall(
@@ -276,8 +281,13 @@ export class SessionEngine {
     this.follow();
     // The client may send its next attempt to another node, so the client itself has to know the epoch of its first attempt.
     if (request.epoch === 0) return reply(answerKinds.epoch, this.table.epochOf(slot), noBytes);
-    if (this.caller.size >= passedOnMax)
-      return refuse(sessionsError('MANAGER_OVERLOADED', 'Too many calls of clients pass through this node.'));
+    if (this.caller.size >= forwardedMax)
+      return refuse(
+        sessionsError(
+          'MANAGER_OVERLOADED',
+          `This node is already forwarding its limit of ${forwardedMax} client session calls.`,
+        ),
+      );
     this.caller.call(
       { ...request, actor: identity, isRouted: true },
       {
@@ -300,7 +310,7 @@ export class SessionEngine {
     });
   }
 
-  /** @param error for the calls that are under way. */
+  /** @param error rejects the calls in flight. */
   stop(error: ClusterError = sessionsError('MANAGER_STOPPED', 'This node has stopped.')): void {
     if (this.#isStopped) return;
     this.#isStopped = true;

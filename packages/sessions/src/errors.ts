@@ -1,32 +1,32 @@
 import { type ErrorKind, errorMaker } from '@cluster/core';
 import { leasesErrors } from '@cluster/leases';
 
-/** Every code of this package, whose fault it is, and what to do. */
+/** The error codes of this package, each with its fault and advice. */
 export const sessionsErrors = {
   ...leasesErrors,
   MANAGER_SESSION_FORBIDDEN: {
     fault: 'caller',
-    advice: 'A session serves only the identity that opened it: open one of your own.',
+    advice: 'Only the identity that opened a session may call it: use a different session ID.',
   },
   MANAGER_SESSION_CIRCLE: {
     fault: 'caller',
     advice:
-      'Nothing has run. Pass along what the last session would ask for, or let open() return a handler with `reentrant: true`.',
+      'The request did not run. Pass the data along instead of calling back, or return a handler with `reentrant: true` from open().',
     retry: 'useless',
   },
   MANAGER_SESSION_LOST: {
     fault: 'environment',
-    advice: 'Call again: the session begins anew. The nodes that held its state have both failed.',
+    advice: 'The owner and the backup replica both failed. The next call opens a new, empty session.',
     retry: 'unsafe',
   },
   MANAGER_SESSION_TIMEOUT: {
     fault: 'environment',
-    advice: 'The request may have run: ask the session before you repeat it.',
+    advice: 'The request may have run: check the session state before you retry.',
     retry: 'unsafe',
   },
   MANAGER_SESSION_FAILED: {
     fault: 'environment',
-    advice: 'See the message; the session is as it was before the request.',
+    advice: 'See the error message. The session state was rolled back to before the request.',
   },
   MANAGER_SESSIONS_SERVED: {
     fault: 'caller',
@@ -34,12 +34,12 @@ export const sessionsErrors = {
   },
   MANAGER_NODE_UNSUITABLE: {
     fault: 'caller',
-    advice: 'Name a node that is alive and has called sessions.serve().',
+    advice: 'Choose a node that is alive and has called sessions.serve().',
   },
 } as const satisfies Readonly<Record<string, ErrorKind>>;
 
 /** A code of `sessionsErrors`. */
 export type SessionsErrorCode = keyof typeof sessionsErrors;
 
-/** An error of sessions. */
+/** Creates a session error. */
 export const sessionsError = errorMaker<SessionsErrorCode>(sessionsErrors);

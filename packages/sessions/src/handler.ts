@@ -1,38 +1,44 @@
-/** The types of what an application gives to `sessions.serve`. */
-
+/** The context of one request to a session. */
 export interface SessionCall {
-  /** The epoch of the session's slot, which rises with every change of owner. Storage that checks it can refuse an earlier owner. */
+  /** The epoch of the session's slot, which increases with each change of owner. Use it as a fencing token for external storage. */
   readonly epoch: number;
-  /** The caller, as its certificate says: `node/<id>` or `client/<id>`. */
+  /** The caller's certificate identity: `node/<id>` or `client/<id>`. */
   readonly from: string;
-  /** Aborts when the caller gives up, when the time of the call is up, or when this node may no longer serve the session. */
+  /** Aborts when the caller cancels, the call times out, or this node loses ownership of the session. */
   readonly signal: AbortSignal;
   /**
-   * Sends up to 16 KiB to all who listen to the session, once the request has succeeded and another node has the new state. Copies the bytes.
-   * @returns the number of the event, with which `listen` can resume after it. Numbers rise by one.
+   * Publishes an event of up to 16 KiB to the session's listeners, once the request has succeeded and the new state is
+   * replicated. Copies the bytes.
+   * @returns the event's sequence number, from which `listen` can resume. Numbers are consecutive.
    */
   readonly emit: (event: Uint8Array) => number;
   /** Ends the session once the request has succeeded. The next request opens a new one. */
   readonly end: () => void;
 }
 
-/** Your code behind one open session. */
+/** The handler of one open session. */
 export interface SessionHandler {
-  /** Answers a request with at most 64 KiB. Called for one request at a time. When it fails, the session is opened again as it was last saved. The request shares its `buffer` with others: copy it before you transfer it. */
+  /**
+   * Handles a request and returns a response of at most 64 KiB. Requests run one at a time. If it throws, the session
+   * is reopened from its last saved state. The request shares its `buffer`: copy it before you transfer it.
+   */
   handle(request: Uint8Array, call: SessionCall): Promise<Uint8Array> | Uint8Array;
   /**
-   * Returns the state of the session after a request, at most 64 KiB. Put larger state into the database, and return its key here. Without this
-   * method the session has no state.
+   * Returns the session state after a request, synchronously and in at most 64 KiB. Store larger state in the database
+   * and return its key. Without this method the session is stateless.
    */
   save?(): Uint8Array;
-  /** Called when the session is closed at this node, because it was idle for an hour, has moved, or has failed. */
+  /**
+   * Called when the session closes on this node: after the idle timeout, a migration or a failure. It is not awaited;
+   * errors are logged.
+   */
   close?(): void;
   /**
-   * Lets the session handle a request while another one of its requests is running and waits for that, because it calls a session that calls this
-   * one. Without this, such a call fails with `MANAGER_SESSION_CIRCLE`.
+   * Allows a request to run while another request of this session waits for it, in a call cycle through other
+   * sessions. Otherwise such a call fails with `MANAGER_SESSION_CIRCLE`.
    */
   readonly reentrant?: boolean;
 }
 
-/** Opens a session. @param state what `save` returned last, at whichever node that was. Null: this is a new session. */
+/** Opens a session, synchronously. @param state the last result of `save`, from any node. Null for a new session. */
 export type OpenSession = (id: string, state: Uint8Array | null) => SessionHandler;

@@ -26,7 +26,7 @@ export type { OpenSession, SessionCall, SessionHandler } from './handler.ts';
 export { eventsCaller, type SessionLimits } from './limits.ts';
 export { localSessions } from './local-sessions.ts';
 export { type Sessions, SessionService, type SessionServiceOptions } from './service.ts';
-export { CopyMessage, decodeCopies } from './serving/copy-wire.ts';
+export { CopyMessage, decodeCopies } from './serving/backup-wire.ts';
 export type { HomeOptions } from './serving/homes.ts';
 export type { PendingRequest } from './serving/request-queue.ts';
 export type { SessionInfo, SessionManager } from './session-info.ts';

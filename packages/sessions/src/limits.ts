@@ -1,12 +1,12 @@
-/** Limits of sessions. A call beyond them is refused with `MANAGER_OVERLOADED` or `MANAGER_SESSION_FAILED`, and changes nothing. */
+/** Session limits. A call that exceeds one fails with `MANAGER_OVERLOADED` or `MANAGER_SESSION_FAILED`, and changes nothing. */
 export interface SessionLimits {
-  /** Sessions that may be open at one node. A node takes over sessions from other nodes even beyond this limit. */
+  /** Maximum open sessions per node. Failover may exceed it. */
   readonly ownMax: number;
-  /** Bytes of all sessions and copies at one node. Beyond this limit the node opens no further sessions. */
+  /** Memory limit for sessions and backup replicas per node. Above it, the node opens no new sessions. */
   readonly bytesMax: number;
-  /** How long a session stays open without a request. */
+  /** Idle timeout of a session. */
   readonly idleMs: number;
-  /** How long callers wait for a silent copy before the owner goes on alone. */
+  /** How long callers wait for an unresponsive backup replica before the owner continues without one. */
   readonly copySilenceMs: number;
 }
 
@@ -35,7 +35,7 @@ export const eventsMax = 128;
 export const eventLengthMax = 16 * 1024;
 /** Bytes of the events that a session keeps. Each request sends them to the copy together with the state. */
 export const eventBytesMax = 64 * 1024;
-/** Events are stored among the answers, as if a process with this number had called. */
+/** The reserved caller ID under which events are stored in the deduplication cache. */
 export const eventsCaller = Number.MAX_SAFE_INTEGER;
 /** How many listeners may wait at one node. The others ask again and again. */
 export const listenersMax = 1024;

@@ -1,17 +1,20 @@
-import type { Clock, WallClock } from '@cluster/core';
+import type { Clock, Logger, WallClock } from '@cluster/core';
 import { localCoordination } from '@cluster/leases';
 import { sessionsConfigSchema } from './config.ts';
 import { SessionEngine } from './engine.ts';
 import { type Sessions, SessionService } from './service.ts';
 import { sessionReconcilers } from './slots/reconcilers.ts';
 
-/** The sessions of one node without others: no other node has copies. Use it to test your handlers. */
+/** Single-node sessions without backup replicas, for testing handlers. */
 export function localSessions({
   clock,
   wallClock,
+  logger,
 }: {
   readonly clock: Clock;
   readonly wallClock: WallClock;
+  /** Receives the errors of `close()` handlers. */
+  readonly logger?: Logger;
 }): {
   readonly sessions: Sessions;
   readonly stop: () => void;
@@ -27,6 +30,7 @@ export function localSessions({
   const engine = new SessionEngine({
     ...shared,
     wallClock,
+    logger,
     tracer: undefined,
     limits: { ownMax, bytesMax, idleMs, copySilenceMs: 100 },
     afterTurn: (run) => void clock.setTimer(0, run),

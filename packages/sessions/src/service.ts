@@ -27,38 +27,40 @@ import type { SessionInfo, SessionManager } from './session-info.ts';
 import { type SlotRecord, slotRecord } from './slots/slot-record.ts';
 import type { SessionRequest } from './wire/call-wire.ts';
 
-/** Sessions: state that one node serves at a time, with a copy at another node. */
+/** Stateful sessions: one node owns each session at a time, and another holds a backup replica. */
 export interface Sessions extends SessionManager {
   /**
-   * Lets this node serve sessions from now on. All nodes that call `serve` share the sessions evenly. Each session has a copy at another node.
-   * @param open called when a session's first request comes to this node.
+   * Starts serving sessions on this node. Sessions are balanced across all nodes that call `serve`, each with a backup
+   * replica on another node.
+   * @param open called when a session's first request arrives at this node.
    * @throws ClusterError `MANAGER_SESSIONS_SERVED`, `MANAGER_COORDINATION_REQUIRED`, `MANAGER_NOT_RUNNING`
    */
   serve(open: OpenSession): void;
   /**
-   * Sends a request to a session, whichever node serves it, and opens the session if there is none. The request runs once, even if its node dies
-   * or the session moves meanwhile. Requests that are sent without waiting for the last answer may run in another order. The deadline is
-   * `queryTimeoutMs` by default, and 30 s at most. You may reuse `request` at once. The answer is yours, but may share its `buffer` with
-   * others: copy it before you transfer it.
-   * @throws ClusterError `MANAGER_SESSION_LOST` once when its state is lost, `MANAGER_SESSION_TIMEOUT`, `MANAGER_SESSION_FAILED`,
-   * `MANAGER_OVERLOADED`, or the handler's own.
+   * Sends a request to a session's owner, opening the session if needed. The request is applied exactly once, even
+   * across a failover or migration. Concurrent requests may be reordered. The timeout defaults to `queryTimeoutMs` and
+   * is at most 30 s. `request` may be reused immediately. The response may share its `buffer`: copy it before you
+   * transfer it.
+   * @throws ClusterError `MANAGER_SESSION_LOST` (once, if the state was lost), `MANAGER_SESSION_TIMEOUT`,
+   * `MANAGER_SESSION_FAILED`, `MANAGER_OVERLOADED`, or the handler's error.
    */
   call(sessionId: string, request: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
   /**
-   * Ends a session after the requests that wait for it. Its state is removed, and the next call opens a new session. Without a session, nothing
-   * happens.
+   * Ends a session after its queued requests and deletes its state. The next call opens a new session. Does nothing if
+   * the session does not exist.
    * @throws ClusterError `MANAGER_SESSION_LOST`, `MANAGER_SESSION_TIMEOUT`, `MANAGER_UPGRADE_UNFINISHED`
    */
   end(sessionId: string, options?: CallOptions): Promise<void>;
   /**
-   * Follows what a session emits, whichever node serves it: each event once and in order. Ends when the signal aborts or this process stops. A
-   * session keeps its last 128 events, or 64 KiB of them. A reader that is slower gets `Overflow`, and then what is kept.
+   * Subscribes to a session's events, each delivered once and in order, until the signal aborts or this process stops.
+   * A session retains its last 128 events, up to 64 KiB. A consumer that falls further behind gets `Overflow`, then
+   * the retained events.
    * @throws ClusterError `MANAGER_SESSION_FORBIDDEN`, `MANAGER_UPGRADE_UNFINISHED`
    */
   listen(sessionId: string, options?: ListenOptions): AsyncIterableIterator<SessionEvent>;
 }
 
-/** What the sessions of a node are made of. */
+/** Ports and settings of {@link SessionService}. */
 export interface SessionServiceOptions {
   readonly nodeId: string;
   readonly clock: Clock;
@@ -70,7 +72,7 @@ export interface SessionServiceOptions {
   readonly isAlive: (nodeId: string) => boolean;
   readonly timeoutMs: number;
   readonly idleMs: number;
-  /** Called when a call begins. What it returns is called when the call has ended. */
+  /** Called when a call starts. The returned function is called when it ends. */
   readonly beginCall?: (() => () => void) | undefined;
 }
 
@@ -101,11 +103,11 @@ export class SessionService implements Sessions {
     sessionCalls.check('sessions.serve', { open });
     const { engine } = this.#options;
     if (engine.isServing)
-      throw sessionsError('MANAGER_SESSIONS_SERVED', 'This node serves sessions already.');
+      throw sessionsError('MANAGER_SESSIONS_SERVED', 'This node already serves sessions.');
     engine.serve(open);
   }
 
-  /** Throws at once if the arguments are wrong. */
+  /** Throws synchronously if an argument is invalid. */
   call(sessionId: string, request: Uint8Array, options: CallOptions = noOptions): Promise<Uint8Array> {
     return this.#calls.call(sessionId, request, options);
   }
@@ -156,10 +158,7 @@ export class SessionService implements Sessions {
     }
   }
 
-  /**
-   * Moves a session to another node, together with all sessions of its slot, which are about a thousandth of all sessions. Calls go on meanwhile.
-   * @throws ClusterError `MANAGER_NODE_UNSUITABLE`, or `MANAGER_SESSION_TIMEOUT`, after which the move may still happen.
-   */
+  /** Migrates a session, with the others in its slot, to another node. See {@link SessionManager.migrate}. */
   async migrate(sessionId: string, toNodeId: string, options: CallOptions = {}): Promise<SessionInfo> {
     sessionCalls.check('sessions.migrate', { sessionId, toNodeId }, options);
     const deadline = this.#deadline(options);
@@ -182,13 +181,13 @@ export class SessionService implements Sessions {
         return { sessionId, ownerId: toNodeId, epoch: now.value.epoch };
       // If the slot is being moved already, that move has to end first.
       if (now !== undefined && now.value.next === null)
-        await this.#requestMove(slot, now, lease.value.id, lease.revision);
+        await this.#requestMigration(slot, now, lease.value.id, lease.revision);
       await this.#pause(deadline);
     }
   }
 
   /** Writes to the slot's record where the slot should go. The caller reads the outcome there, so an error is ignored here. */
-  async #requestMove(
+  async #requestMigration(
     slot: number,
     { value, revision }: Held<SlotRecord>,
     owner: string,
@@ -223,7 +222,7 @@ export class SessionService implements Sessions {
   ): Promise<void> {
     await deadline.sleep(pauseMs);
     if (this.#options.engine.isStopped)
-      throw sessionsError('MANAGER_STOPPED', 'This node stopped while the call was under way.');
+      throw sessionsError('MANAGER_STOPPED', 'This node stopped while the call was in flight.');
     deadline.check(code);
   }
 

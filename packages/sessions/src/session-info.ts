@@ -6,19 +6,21 @@ export interface SessionInfo {
   readonly sessionId: string;
   /** The node that serves it. */
   readonly ownerId: string;
-  /** Rises with every change of owner. */
+  /** Increases with each change of owner. */
   readonly epoch: number;
 }
 
-/** Client sessions and where they live. */
+/** Lists, locates and migrates sessions. */
 export interface SessionManager {
-  /** All sessions at about this time. A session that opens, ends or moves during the call may be missing. */
+  /** Lists all sessions. One that opens, ends or migrates during the call may be missing. */
   list(options?: CallOptions): Promise<readonly SessionInfo[]>;
-  /** Null: there is no such session now; a call would open it. */
+  /** Finds a session. Null if it does not exist; a call would open it. */
   get(sessionId: string, options?: CallOptions): Promise<SessionInfo | null>;
   /**
-   * Moves a session to another node, and with it the others of its slot, about a thousandth of all. Calls go on meanwhile.
-   * @throws ClusterError `MANAGER_NODE_UNSUITABLE`, `MANAGER_SESSION_TIMEOUT`: it may still happen.
+   * Migrates a session, with the others in its slot (about 0.1% of all sessions), to another node. Calls continue
+   * meanwhile.
+   * @throws ClusterError `MANAGER_NODE_UNSUITABLE`, or `MANAGER_SESSION_TIMEOUT`, after which the migration may still
+   * complete.
    */
   migrate(sessionId: string, toNodeId: string, options?: CallOptions): Promise<SessionInfo>;
 }

@@ -4,8 +4,8 @@ import { CountingClock, failure, ManualClock } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
 import { Caller } from '../src/calls/caller.ts';
 import type { SessionHandler } from '../src/handler.ts';
-import { CopySender, type CopySource } from '../src/serving/copy-sender.ts';
-import { encodeCopyAnswer } from '../src/serving/copy-wire.ts';
+import { BackupSender, type CopySource } from '../src/serving/backup-sender.ts';
+import { encodeCopyAnswer } from '../src/serving/backup-wire.ts';
 import { PendingRequest } from '../src/serving/request-queue.ts';
 import { Session } from '../src/serving/session.ts';
 import { SlotTable } from '../src/slots/table.ts';
@@ -91,7 +91,7 @@ test.each([
   const turns: (() => void)[] = [];
   const waiting: Done<Uint8Array>[] = [];
   let [scanned, bytes] = [0, 0];
-  const sender = new CopySender({
+  const sender = new BackupSender({
     lease: 'b.life0001',
     nodeId: 'b',
     clock: new ManualClock(),

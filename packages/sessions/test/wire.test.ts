@@ -2,7 +2,7 @@ import { Prng } from '@cluster/core';
 import { decode, encode, failure } from '@cluster/sim/testing';
 import { describe, expect, test } from 'vitest';
 import { eventsCaller } from '../src/limits.ts';
-import { CopyMessage, decodeCopies, decodeCopyAnswer, encodeCopyAnswer } from '../src/serving/copy-wire.ts';
+import { CopyMessage, decodeCopies, decodeCopyAnswer, encodeCopyAnswer } from '../src/serving/backup-wire.ts';
 import { answerListing, decodeFound, decodePage, encodeListRequest } from '../src/serving/listing.ts';
 import { Session } from '../src/serving/session.ts';
 import {
@@ -103,7 +103,7 @@ describe('messages', () => {
     expect(hasExtras(encodeSessionRequest(request, request))).toBe(false);
     // Nobody may ask for events as if they were answers.
     const forged = { ...request, caller: eventsCaller };
-    expect(() => decodeSessionRequest(encodeSessionRequest(forged, forged))).toThrow('no process');
+    expect(() => decodeSessionRequest(encodeSessionRequest(forged, forged))).toThrow('reserved caller ID');
   });
 
   test('messages about sessions carry the last events of a session, and no more of them than the limits allow', () => {

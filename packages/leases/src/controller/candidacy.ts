@@ -1,16 +1,16 @@
 /**
- * Chooses the lease controller where no node of the cluster leads the store, as with etcd.
+ * Controller election when no cluster node leads the control store, as with etcd.
  *
- * The lease controller that the records name stays in charge while membership shows it alive and it reaches the store. After that, nodes with a lease
- * may take over, in the order of their names and one heartbeat apart. Two nodes that try at once do no harm: the record accepts only one of them.
- * A new lease controller first waits for heartbeats again, which only delays the end of leases.
+ * The recorded controller stays in charge while membership reports it alive and it can reach the store. Otherwise,
+ * nodes that hold a lease try to take over, in name order and one heartbeat apart. Concurrent attempts are safe: the
+ * conditional write accepts only one. A new controller restarts all expiry timers, which only delays lease expiry.
  */
 import type { Clock } from '@cluster/core';
 import { nodeLeaseRecord, controllerRecord } from '../store/keys.ts';
 import type { RecordsView } from '../store/records-view.ts';
 import type { LeaseTimings } from '../timings.ts';
 
-/** What a candidacy looks at. */
+/** Options of {@link Candidacy}. */
 export interface CandidacyOptions {
   readonly nodeId: string;
   readonly clock: Clock;
@@ -19,7 +19,7 @@ export interface CandidacyOptions {
   readonly isAlive: (node: string) => boolean;
 }
 
-/** Says whether this node should be the lease controller, where the records are in etcd. */
+/** Decides whether this node should be the lease controller when the control store is etcd. */
 export class Candidacy {
   readonly #options: CandidacyOptions;
   /** Since when no lease controller is able to serve. */
@@ -31,13 +31,13 @@ export class Candidacy {
     this.#options = options;
   }
 
-  /** To be called when the lease controller has answered a heartbeat with an error of the store. */
+  /** Call when the lease controller answered a heartbeat with a control store error. */
   controllerIsUnable(): void {
     const term = this.#options.records.get(controllerRecord)?.value.term;
     if (term !== undefined) this.#unableController = { term, atMs: this.#options.clock.nowMs() };
   }
 
-  /** Whether this node should be the lease controller now. To be called regularly, because the answer changes with time. */
+  /** Whether this node should be the lease controller now. Poll it: the result depends on time. */
   mayServe(): boolean {
     const { nodeId, clock, timings, records, isAlive } = this.#options;
     const controller = records.get(controllerRecord)?.value;

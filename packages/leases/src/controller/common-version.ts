@@ -1,6 +1,6 @@
 import type { Done } from '@cluster/core';
 
-/** The newest version that all members can read. 0 when one does not answer, or with an error, as nodes of an older release do. */
+/** The newest version that all members support. 0 if any member does not respond or returns an error, as older releases do. */
 export function commonVersion(
   members: readonly string[],
   versionOf: (node: string, done: Done<number>) => void,

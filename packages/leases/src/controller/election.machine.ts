@@ -1,4 +1,4 @@
-/** Whether this node is the lease controller, which confirms heartbeats, ends leases and carries out failovers. See decision 0022. */
+/** Controller election. The lease controller acknowledges heartbeats, expires leases and runs failovers. See decision 0022. */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
@@ -22,23 +22,22 @@ export const electionMachine = setup({
   initial: 'out',
   states: {
     out: {
-      description: 'Another node is the lease controller, or nobody needs one.',
+      description: 'Another node is the lease controller, or none is needed.',
       on: { WANTED: 'claiming' },
     },
     claiming: {
-      description:
-        'Writes the record `steward`. From then on everything that the last lease controller still writes is refused.',
+      description: 'Writing the `steward` record, which fences all later writes of the previous controller.',
       entry: 'claim',
       on: { CLAIMED: 'learning', UNWANTED: 'out' },
     },
     learning: {
       description:
-        'Reads the leases. Before that no heartbeat is answered: the last lease controller may have ended the lease that sent it.',
+        'Loading the leases. No heartbeat is acknowledged yet: the previous controller may have expired its lease.',
       entry: 'learn',
       on: { LEARNED: 'serving', LOST: 'out', UNWANTED: 'out' },
     },
     serving: {
-      description: 'Answers heartbeats, ends leases, and carries out failovers.',
+      description: 'Acknowledges heartbeats, expires leases and runs failovers.',
       entry: 'serve',
       exit: 'leave',
       on: { LOST: 'out', UNWANTED: 'out' },

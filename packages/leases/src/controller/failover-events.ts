@@ -1,4 +1,5 @@
-/** Reports failovers as the records show them, so that every node that follows the records reports the same. */
+/** Derives failover events from the control store, so that every watching node reports the same events. */
+import { callUser, type Logger } from '@cluster/core';
 import type { Cancellable } from '../store/control-store.ts';
 import { type FailoverRecord, failoverRecord, type FailoverStep, nodeOfLease } from '../store/keys.ts';
 import type { RecordsView } from '../store/records-view.ts';
@@ -6,13 +7,13 @@ import type { RecordsView } from '../store/records-view.ts';
 interface FailoverSubject {
   readonly nodeId: string;
   readonly life: string;
-  /** The node has ended its lease itself, in order. */
+  /** The node released its lease in a graceful shutdown. */
   readonly planned: boolean;
 }
 
-/** A step of a failover, and what it concerns. */
+/** A failover event. */
 export type FailoverNews =
-  /** A node's lease has ended, and other nodes get what it owned. */
+  /** A node lease ended, and the node's work is being reassigned. */
   | ({ readonly type: 'FailoverStarted' } & FailoverSubject)
   | ({
       readonly type: 'FailoverStepped';
@@ -23,12 +24,16 @@ export type FailoverNews =
       /** Slots that got a new owner, and how many of them lost their state. */
       readonly sessions: number;
       readonly lost: number;
-      /** Transactions of the dead node that others finished. */
+      /** Transactions of the failed coordinator that other nodes completed. */
       readonly transactions: number;
     } & FailoverSubject);
 
-/** Calls the listener for each step of a failover. Steps that were in the records before this node first read them are not reported. */
-export function watchFailovers(records: RecordsView, listener: (news: FailoverNews) => void): Cancellable {
+/** Calls the listener for each failover step. Steps recorded before this node first read the control store are not reported. */
+export function watchFailovers(
+  records: RecordsView,
+  listener: (news: FailoverNews) => void,
+  logger?: Logger,
+): Cancellable {
   const steps = new Map<string, FailoverStep>();
   let isFirstReadDone = false;
   return records.onChange((keys) => {
@@ -43,7 +48,7 @@ export function watchFailovers(records: RecordsView, listener: (news: FailoverNe
       if (record === undefined) steps.delete(lease);
       else if (record.step !== last) {
         steps.set(lease, record.step);
-        for (const news of newsOf(lease, record, last)) listener(news);
+        for (const news of newsOf(lease, record, last)) callUser(logger, 'failover listener', listener, news);
       }
     }
   });

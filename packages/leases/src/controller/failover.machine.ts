@@ -1,6 +1,6 @@
 /**
- * The failover of a lease that has ended. Each step is a pass over the records for what is left to do, so any lease controller can continue it. The
- * lease controller writes the state to the record `failover/<lease>`. The machine itself has no effects.
+ * Failover after a node lease ends. Each step is a reconciliation pass over the control store, so any lease controller
+ * can resume it. The controller stores the state in `failover/<lease>`. The machine has no effects.
  */
 import { setup } from 'xstate';
 
@@ -15,28 +15,27 @@ export type FailoverMachineEvent =
 /** The steps of a failover, which follows the end of a lease. */
 export const failoverMachine = setup({
   types: { events: {} as FailoverMachineEvent },
-  // A participant that is away must not delay the other steps. It learns the outcomes when it is back.
+  // A participant that is down must not delay the other steps. It learns the outcomes when it returns.
   delays: { participantsAway: 30_000 },
 }).createMachine({
   id: 'failover',
   initial: 'sessions',
   states: {
     sessions: {
-      description: 'Slots of the ended lease get a new owner, and those that it copied a new copy.',
+      description: 'Reassigning the slots that the ended lease owned or backed up.',
       on: { NONE_ORPHANED: 'transactions' },
     },
     transactions: {
-      description:
-        'Commits of the dead coordinator are repeated until all participants have acknowledged them.',
+      description: "Retrying the failed coordinator's commits until all participants acknowledge them.",
       after: { participantsAway: 'load' },
       on: { ALL_ACKNOWLEDGED: 'load' },
     },
     load: {
-      description: 'Slots are evened out among the nodes that are left.',
+      description: 'Rebalancing slots across the remaining nodes.',
       on: { EVEN: 'done' },
     },
     done: {
-      description: 'Nothing is left to do for this lease.',
+      description: 'The failover is complete.',
       type: 'final',
     },
   },

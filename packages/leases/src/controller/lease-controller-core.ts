@@ -46,7 +46,7 @@ export type LeaseControllerInput =
       readonly finished: readonly string[];
     };
 
-/** What the core wants the lease controller to do. */
+/** An effect of the lease controller's core. */
 export type LeaseControllerEffect =
   | { readonly type: 'claim' | 'learn' | 'serve' | 'leave' }
   | { readonly type: 'endLife'; readonly life: string };
@@ -103,17 +103,17 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
     return this.#election.started ? (this.#election.state as 'out') : 'out';
   }
 
-  /** Whether heartbeats may be answered at all. */
+  /** Whether this node acknowledges heartbeats. */
   get answersHeartbeats(): boolean {
     return this.election === 'serving';
   }
 
-  /** This lease controller's opinion of a lease. Undefined: it does not know the lease. */
+  /** The state of a lease at this controller. Undefined if the lease is unknown. */
   opinionOf(lease: string): 'standing' | 'ending' | 'ended' | undefined {
     return this.#suspicions.state(lease) as 'standing' | undefined;
   }
 
-  /** Whether a heartbeat of this lease may be answered. */
+  /** Whether this lease is valid, so that its heartbeats may be acknowledged. */
   stands(lease: string): boolean {
     return this.opinionOf(lease) === 'standing';
   }
@@ -123,7 +123,7 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
     return this.#failovers.state(lease) as FailoverStep | undefined;
   }
 
-  /** For the trace: whether it is elected, its opinion of each lease, and the step of each failover. */
+  /** Trace view: the election state, the state of each lease, and the step of each failover. */
   view(changed: readonly MachineStep[] | null): TraceView {
     return { office: this.election, ...this.#suspicions.view(changed), ...this.#failovers.view(changed) };
   }

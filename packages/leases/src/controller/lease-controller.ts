@@ -1,9 +1,9 @@
 /**
- * The lease controller: the one node that confirms the heartbeats of all leases, ends silent leases, and carries out their failovers.
+ * The lease controller: the single node that acknowledges lease heartbeats, expires leases and runs their failovers.
  *
- * The record `steward` names this node. Everything that a lease controller writes has that record as a condition, so a lease controller that was replaced
- * without knowing it can change nothing. A lease controller also reads that record before it confirms a heartbeat, because a newer lease controller may have ended
- * the lease that sent the heartbeat.
+ * The `steward` record names this node, and every controller write is conditional on it, so a deposed controller
+ * cannot change anything. The controller also reads that record before it acknowledges a heartbeat, because a newer
+ * controller may have expired the lease.
  */
 import {
   type Clock,
@@ -38,7 +38,7 @@ import {
   type LeaseControllerInput,
 } from './lease-controller-core.ts';
 
-/** What the lease controller needs from outside. */
+/** Ports and settings of {@link LeaseController}. */
 export interface LeaseControllerOptions {
   readonly nodeId: string;
   readonly clock: Clock;
@@ -49,7 +49,7 @@ export interface LeaseControllerOptions {
   readonly records: RecordsView;
   readonly timings: LeaseTimings;
   readonly randomId: () => string;
-  /** For tests of the checkers: a core with a injected bug. */
+  /** A core with an injected bug, for testing the invariant checkers. */
   readonly controllerCore?: LeaseControllerCore | undefined;
   readonly onBug: (error: unknown) => void;
 }
@@ -77,7 +77,7 @@ const stepRank = (step: FailoverStep): number => failoverSteps.indexOf(step);
 
 const isClaim = (key: string): boolean => key !== claimRecord.prefix && claimRecord.nameOf(key) !== null;
 
-/** Confirms the leases of all nodes, ends those of silent nodes, and runs the reconcilers. */
+/** Renews node leases, expires those of unresponsive nodes, and runs the reconcilers. */
 export class LeaseController {
   readonly #options: LeaseControllerOptions;
   readonly #core: LeaseControllerCore;
@@ -119,18 +119,18 @@ export class LeaseController {
     return !this.#stopped && this.#core.election === 'serving';
   }
 
-  /** Adds a reconciler. To be called before this node can become the lease controller. */
+  /** Adds a reconciler. Call it before this node can become the lease controller. */
   addReconciler(reconciler: Reconciler): void {
     this.#reconcilers.push(reconciler);
   }
 
-  /** Says whether this node should be the lease controller. May be called repeatedly. */
+  /** Sets whether this node should be the lease controller. Idempotent. */
   want(wanted: boolean): void {
     if (this.#stopped || wanted === (this.#core.election !== 'out')) return;
     this.#driver.dispatch({ type: wanted ? 'WANTED' : 'UNWANTED' });
   }
 
-  /** Confirms a lease. False: this node is not the lease controller, or the lease has ended. */
+  /** Renews a lease. Yields false if this node is not the lease controller or the lease has ended. */
   heartbeat(lease: string, done: Done<boolean>): void {
     // Also after `stop`: nobody would answer a heartbeat that is collected then.
     if (!this.isServing || !this.#core.stands(lease)) return done({ ok: true, value: false });
@@ -222,7 +222,7 @@ export class LeaseController {
         .filter(({ key }) => nodeLeaseRecord.nameOf(key) !== null)
         .map((entry) => nodeLeaseRecord.tryDecode(entry))
         .flatMap((lease) => (lease === undefined || lease.ended ? [] : [lease.id]));
-      logger.log('info', 'this node is the lease controller of the records', { leases: leases.length });
+      logger.log('info', 'this node became the lease controller', { leases: leases.length });
       this.#driver.dispatch({ type: 'LEARNED', lives: leases });
     });
   }
@@ -278,7 +278,7 @@ export class LeaseController {
         if (!outcome.ok) return retryLater();
         // Either the lease was rewritten meanwhile, or an earlier attempt without an answer was committed. The record shows which.
         if (outcome.value.result !== 'committed') return this.#endLease(lease, record, true);
-        logger.log('warn', 'a node was silent for too long: its lease has ended', { lease });
+        logger.log('warn', 'node lease expired: no heartbeat within the TTL', { lease });
         this.#driver.dispatch({ type: 'END_COMMITTED', life: lease });
       });
     });
@@ -367,7 +367,7 @@ export class LeaseController {
       this.#isInPass = false;
       if (!this.isServing) return;
       if (!outcome.ok)
-        this.#options.logger.log('warn', 'the lease controller will look again', {
+        this.#options.logger.log('warn', 'reconciliation failed, retrying', {
           error: outcome.error.line,
         });
       const againMs = outcome.ok ? outcome.value : passAgainMs;

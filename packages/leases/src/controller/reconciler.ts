@@ -1,8 +1,9 @@
 /**
- * What the lease controller does besides ending leases. Sessions and transactions each implement their own reconcilers.
+ * Reconcilers are the lease controller's work besides expiring leases. Sessions and transactions each provide their
+ * own.
  *
- * A reconciler looks through the records, compares them with what they should say, and does what can be done now. Its progress is stored only in the
- * records, so the next lease controller continues where this one stopped.
+ * A reconciler compares the control store with the desired state and makes the changes that are possible now. Its
+ * progress is stored only in the control store, so the next controller resumes where this one stopped.
  */
 import type { Done } from '@cluster/core';
 import { type Commit, recordLimits } from '../store/control-store.ts';
@@ -11,12 +12,12 @@ import type { OwnedCommit, OwnedCommitOptions } from '../store/own-record.ts';
 import type { RecordsView } from '../store/records-view.ts';
 
 /**
- * How many records a reconciler may change in one commit. Each may concern another ended lease, whose failover record is rewritten in the same
- * commit, and the lease controller's own record is one more condition. The whole commit must stay within the limits of a store.
+ * Maximum number of records that a reconciler may change in one commit. Each change may also rewrite a failover
+ * record, and the controller's own record adds one condition; the total must stay within the store's limits.
  */
 export const passChangesMax = Math.floor((recordLimits.conditionsMax - 1) / 2);
 
-/** The work of a commit for an ended lease. The same commit adds it to `failover/<lease>`, so it is counted exactly once. */
+/** Failover work done by a commit. It is added atomically to `failover/<lease>`, so it is counted exactly once. */
 export interface FailoverWork {
   readonly lease: string;
   readonly sessions?: number;
@@ -27,7 +28,7 @@ export interface FailoverWork {
 /** What a reconciler may use while this node is the lease controller. */
 export interface ControllerContext {
   readonly records: RecordsView;
-  /** Commits on the further condition that this node is still the lease controller. */
+  /** Commits only if this node is still the lease controller. */
   commit(
     commit: Commit,
     done: Done<OwnedCommit>,
@@ -35,14 +36,14 @@ export interface ControllerContext {
   ): void;
 }
 
-/** The result of a pass. */
+/** The result of a reconciliation pass. */
 export interface PassReport {
   /**
-   * Ended leases for which something is left to do. The failover of any other lease goes to its next step. For the step `load`, any entry
-   * means that the slots are still unevenly distributed.
+   * Ended leases with work remaining; the failovers of all others advance. In the `load` step, any entry means that
+   * the slots are still unbalanced.
    */
   readonly left: ReadonlySet<string>;
-  /** The reconciler wants another pass after this time, even if no record changes. */
+  /** Requests another pass after this delay, even if no record changes. */
   readonly againMs?: number;
 }
 
@@ -51,8 +52,9 @@ export interface Reconciler {
   /** The step of a failover that this reconciler completes. */
   readonly step: Exclude<FailoverStep, 'done'>;
   /**
-   * Called when this node has become the lease controller, after each change of the records, and after `againMs`. There is one call at a time; changes
-   * during a pass lead to another pass. An error is logged, and the pass is repeated after a second.
+   * Called when this node becomes the lease controller, after each control store change, and after `againMs`. Calls
+   * never overlap; a change during a pass triggers another pass. An error is logged, and the pass is retried after a
+   * second.
    */
   reconcile(context: ControllerContext, done: Done<PassReport>): void;
 }

@@ -1,4 +1,4 @@
-/** The lease controller's opinion of one lease. See decision 0022. */
+/** The lease controller's view of one node lease. See decision 0022. */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
@@ -10,7 +10,7 @@ export type SuspicionEvent =
   /** The records have refused the end of the lease, because the lease was rewritten meanwhile. */
   | { readonly type: 'REFUSED' };
 
-/** Whether the lease controller considers the lease of a node to be standing, or ends it. */
+/** Whether the lease controller considers a node lease valid, or expires it. */
 export const suspicionMachine = setup({
   types: { events: {} as SuspicionEvent },
   actions: { endLife: effect() },
@@ -19,18 +19,18 @@ export const suspicionMachine = setup({
   initial: 'standing',
   states: {
     standing: {
-      description: 'Beats come and are answered.',
+      description: 'Heartbeats arrive and are acknowledged.',
       // COMMITTED: the node has ended its lease itself.
       on: { OUTLASTED: 'ending', COMMITTED: 'ended' },
     },
     ending: {
       description:
-        'One commit marks the lease as ended and begins its failover. Its heartbeats are not answered any more.',
+        'One commit marks the lease as ended and starts its failover. Its heartbeats are no longer acknowledged.',
       entry: 'endLife',
       on: { COMMITTED: 'ended', REFUSED: 'standing' },
     },
     ended: {
-      description: 'Over, for good. It is remembered, for older news of it may still come.',
+      description: 'The lease has ended permanently. It is remembered so that stale updates are ignored.',
       type: 'final',
     },
   },

@@ -5,19 +5,19 @@ import type { etcdConfigSchema } from '../config.ts';
 type EtcdConfigInputValues = z.input<typeof etcdConfigSchema>;
 
 export type EtcdConfigInput = {
-  /** Addresses of etcd, such as `https://10.0.0.1:2379`. */
+  /** etcd client URLs, such as `https://10.0.0.1:2379`. */
   endpoints: EtcdConfigInputValues['endpoints'];
-  /** Needed where etcd has roles. */
+  /** User name. Required if etcd authentication is enabled. */
   user?: EtcdConfigInputValues['user'];
-  /** Of the user. */
+  /** Password of that user. */
   password?: EtcdConfigInputValues['password'];
   /** PEM text, or paths of PEM files. */
   tls?: {
-    /** Authority of the servers. */
+    /** CA certificate that signed the server certificates. */
     ca?: NonNullable<EtcdConfigInputValues['tls']>['ca'];
     /** Client certificate. */
     cert?: NonNullable<EtcdConfigInputValues['tls']>['cert'];
-    /** Its private key. */
+    /** Private key of the client certificate. */
     key?: NonNullable<EtcdConfigInputValues['tls']>['key'];
   } | undefined;
 };

@@ -1,15 +1,17 @@
 /**
- * This node's own lease. The class takes a lease when one is needed, sends the heartbeats that renew it, and says at every moment
- * whether it is valid.
+ * This node's own lease: acquires it on demand, renews it with heartbeats, and reports whether it is valid.
  *
- * A confirmed heartbeat renews the lease from the moment at which the heartbeat was *sent*, by this node's clock. The lease controller waits longer than that
- * before it ends a lease, by its own clock. So the two clocks are never compared. Only their rates must agree within a tenth.
+ * An acknowledged heartbeat renews the lease from the time it was *sent*, by this node's clock. The lease controller
+ * waits longer than the TTL, by its own clock, before it expires a lease. The two clocks are never compared; only
+ * their rates must agree within 10%.
  */
 import {
+  callUser,
   type Clock,
   ClockWatch,
   type Done,
   Driver,
+  type Logger,
   MachineCore,
   type MachineEffect,
   type TimerHandle,
@@ -30,22 +32,24 @@ import type { LeaseTimings } from '../timings.ts';
 import { type NodeLeaseEvent, nodeLeaseMachine } from './node-lease.machine.ts';
 import type { NodeLease, NodeLeaseChange, LeaseNeed } from './node-lease.ts';
 
-/** What the lease of a node needs from outside. */
+/** Ports and settings of {@link LeaseKeeper}. */
 export interface LeaseKeeperOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly wallClock: WallClock;
   readonly tracer: Tracer | undefined;
+  /** Receives the rejections of `async` listeners. */
+  readonly logger?: Logger | undefined;
   readonly controlStore: ControlStore;
   readonly records: RecordsView;
   readonly timings: LeaseTimings;
-  /** Newest format of the records that this node understands. */
+  /** The newest control store format that this node can read. */
   readonly version: number;
-  /** 8 to 16 of the characters a-z and 0-9, never the same twice. */
+  /** Returns a unique ID of 8 to 16 characters from a-z and 0-9. */
   readonly randomId: () => string;
-  /** Asks the lease controller to confirm a heartbeat. The answer is true if it did. */
+  /** Sends a heartbeat to the lease controller. Yields true if it renewed the lease. */
   readonly heartbeat: (controller: string, lease: string, done: Done<boolean>) => void;
-  /** The same through another node. Used while heartbeats get no answer, because the path to the lease controller may be broken. */
+  /** Relays a heartbeat through another node. Used while heartbeats go unanswered, in case the direct path is broken. */
   readonly passHeartbeat?: (controller: string, lease: string, done: Done<boolean>) => void;
   readonly onBug: (error: unknown) => void;
 }
@@ -54,7 +58,7 @@ type NodeLeaseEffect = MachineEffect<typeof nodeLeaseMachine>;
 
 const pauseMs = 100;
 
-/** Takes a lease for this node, and keeps it by heartbeats. */
+/** Acquires this node's lease and renews it with heartbeats. */
 export class LeaseKeeper implements NodeLease {
   readonly #options: LeaseKeeperOptions;
   readonly #driver: Driver<NodeLeaseEvent, NodeLeaseEffect>;
@@ -137,8 +141,9 @@ export class LeaseKeeper implements NodeLease {
   }
 
   /**
-   * Ends this lease in order, after the parts of this node have given away what they could. The same commit begins the failover of the
-   * rest. Completes when the end is in the records, or after `timeoutMs`. In that case the lease controller ends the lease.
+   * Releases the lease gracefully, after the node has drained. The same commit starts the failover of whatever
+   * remains. Completes when the release is committed, or after `timeoutMs`, in which case the lease controller expires
+   * the lease.
    */
   end(timeoutMs: number, done: Done<void>): void {
     this.#needs.clear();
@@ -158,16 +163,16 @@ export class LeaseKeeper implements NodeLease {
   }
 
   /**
-   * The records that held this lease are gone, so the lease is over. Other nodes may still trust their own leases for a short time, and the
-   * next lease of this node begins only after that.
-   * @param wasAlone no other node had a lease in those records.
+   * Ends the lease because the control store was replaced. Other nodes may trust their old leases for up to one TTL,
+   * so the next lease starts only after that.
+   * @param wasAlone no other node had a lease in the old store.
    */
   forget(wasAlone: boolean): void {
     if (!wasAlone) this.#nextLeaseFromMs = this.#options.clock.nowMs() + this.#options.timings.outlastMs;
     if (this.#id !== null) this.#driver.dispatch({ type: 'ENDED' });
   }
 
-  /** Stops at once, as a crash would. The lease controller ends the lease later. */
+  /** Stops immediately, like a crash. The lease controller expires the lease later. */
   stop(): void {
     this.#stopped = true;
     this.#watch.cancel();
@@ -212,7 +217,11 @@ export class LeaseKeeper implements NodeLease {
   }
 
   #notify(change: NodeLeaseChange): void {
-    for (const listener of this.#listeners) listener(change);
+    for (const listener of this.#listeners) {
+      // The engines are listeners too, so a synchronous throw must reach the caller.
+      const result: unknown = listener(change);
+      callUser(this.#options.logger, 'lease listener', () => result);
+    }
   }
 
   /**

@@ -1,4 +1,4 @@
-/** A node's own lease, by which it owns things. See decision 0022. The model `beats` searches all of its schedules. */
+/** A node's own lease, on which all its ownership depends. See decision 0022. The `beats` model explores all its schedules. */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
@@ -17,7 +17,7 @@ export type NodeLeaseEvent =
   /** The records say that this lease has ended. */
   | { readonly type: 'ENDED' };
 
-/** Whether this node has a lease, by which it may own things. */
+/** Whether this node holds a valid lease, which it needs to own slots, locks and transactions. */
 export const nodeLeaseMachine = setup({
   types: { events: {} as NodeLeaseEvent },
   actions: {
@@ -32,34 +32,33 @@ export const nodeLeaseMachine = setup({
   initial: 'absent',
   states: {
     absent: {
-      description: 'Owns nothing, and sends no heartbeats.',
+      description: 'No lease: the node owns nothing and sends no heartbeats.',
       on: { NEEDED: 'taking' },
     },
     taking: {
-      description:
-        'Writes a new lease into the records, as soon as the last one of this node has ended there.',
+      description: "Writing a new lease to the control store, once this node's previous lease has ended.",
       entry: 'takeLife',
       on: { TAKEN: 'held' },
     },
     held: {
       description:
-        'A heartbeat was confirmed so recently that nobody can have ended this lease: what is owned may be used.',
+        'A heartbeat was acknowledged within the TTL, so the lease cannot have expired. The node may use what it owns.',
       entry: 'tellHeld',
       on: { EXPIRED: 'lapsed', CLOCKS_DIFFER: 'lapsed', RELEASED: 'ending', ENDED: 'ended' },
     },
     lapsed: {
-      description: 'The lease may have ended. Nothing is done by it until a heartbeat is confirmed.',
+      description: 'The lease may have expired. The node does not use it until a heartbeat is acknowledged.',
       entry: ['tellLapsed', 'beat'],
       on: { BEAT_CONFIRMED: 'held', RELEASED: 'ending', ENDED: 'ended' },
     },
     ending: {
       description:
-        'Nothing is done by it any more, and no heartbeat is sent. If the records do not take its end, the lease controller ends it.',
+        'Releasing the lease; heartbeats have stopped. If the release is not committed, the lease controller expires it.',
       entry: 'tellLapsed',
       on: { ENDED: 'ended' },
     },
     ended: {
-      description: 'Others have what this node owned. It needs a new lease.',
+      description: 'The lease has ended and other nodes take over its work. The node needs a new lease.',
       entry: 'tellEnded',
       on: { NEEDED: 'taking' },
     },

@@ -3,7 +3,7 @@ import type { Done } from '@cluster/core';
 import type { Cancellable, Commit } from '../store/control-store.ts';
 import type { OwnedCommit, OwnedCommitOptions } from '../store/own-record.ts';
 
-/** What a lease is needed for. The record `life/<node>` lists it, so that the lease controller knows what each node may own. */
+/** What a node lease is used for. It is listed in `life/<node>`, so that the lease controller knows what each node may own. */
 export interface LeaseNeed {
   /** This node may own slots. */
   readonly sessions?: boolean;
@@ -13,27 +13,27 @@ export interface LeaseNeed {
 
 /** A change of this node's lease. */
 export type NodeLeaseChange =
-  /** The lease is valid: it was taken, or confirmed again after it had lapsed. */
+  /** The lease is valid: newly acquired, or renewed after it had lapsed. */
   | { readonly type: 'held'; readonly id: string }
-  /** No heartbeat was confirmed in time, or the clocks jumped. Nothing may be done by this lease unless it is held again. */
+  /** No heartbeat was acknowledged in time, or the clock jumped. The lease must not be used until it is held again. */
   | { readonly type: 'lapsed'; readonly id: string }
-  /** The lease is over for good, and other nodes get what it owned. The node takes another lease if one is needed. */
+  /** The lease has ended permanently, and other nodes take over its work. The node acquires a new lease if it needs one. */
   | { readonly type: 'ended'; readonly id: string };
 
-/** The lease by which a node owns things, until the lease controller ends it. */
+/** A node lease: the node owns its slots, locks and transactions until the lease ends. */
 export interface NodeLease {
   /** `<node>.<random>`. Null: this node has no lease. */
   readonly id: string | null;
-  /** Whether the lease is valid at this moment. It lapses by the clock alone, so ask again before each action that depends on it. */
+  /** Whether the lease is valid now. It can lapse at any time, so check before each action that depends on it. */
   isHeld(): boolean;
   /**
-   * Takes a lease if there is none. When a need is cancelled, the lease goes on, and the record `life/<node>` no longer lists the need. The
-   * lease controller then gives to other nodes what this node owned by it. This is how a node drains before it stops.
+   * Acquires a lease if there is none. Cancelling a need keeps the lease but removes the need from `life/<node>`, and
+   * the lease controller reassigns the affected work. This is how a node drains before it stops.
    */
   need(need: LeaseNeed): Cancellable;
   /**
-   * Commits on the further condition that this lease has not ended. A commit that got no answer is repeated. The
-   * result is `lost` also when there is no lease.
+   * Commits only if this lease has not ended, and retries if there is no response. The result is `lost` also when
+   * there is no lease.
    */
   commit(commit: Commit, done: Done<OwnedCommit>, options?: OwnedCommitOptions): void;
   onChange(listener: (change: NodeLeaseChange) => void): Cancellable;

@@ -1,4 +1,4 @@
-/** HTTP to the servers of an etcd cluster. When one fails, hangs, or says that it cannot answer, the next one is asked. */
+/** HTTP(S) client for etcd. It fails over to the next endpoint after an error, a timeout or a 5xx response. */
 import {
   Agent as HttpAgent,
   type IncomingMessage,
@@ -18,15 +18,18 @@ export interface EtcdTls {
   readonly key?: string;
 }
 
-/** Where etcd is, and the certificates for its servers. */
+/** etcd endpoints and TLS credentials. */
 export interface EtcdHttpsOptions {
   readonly endpoints: readonly string[];
   readonly tls?: EtcdTls | undefined;
 }
 
-/** Connections to etcd. */
+/** An HTTP(S) client for etcd. */
 export interface EtcdHttps extends EtcdHttp {
-  /** Uses them for new connections. Requests under way are not affected. @throws when certificate and key do not match. */
+  /**
+   * Uses these credentials for new connections. Requests in flight are not affected. @throws if certificate and key do
+   * not match.
+   */
   renew(tls: EtcdTls): void;
 }
 
@@ -40,7 +43,7 @@ interface Exchange {
   readonly onError: (error: unknown, isSent: boolean) => void;
 }
 
-/** Connects to the first server that answers. */
+/** Creates a client that fails over between the endpoints. */
 export function etcdHttps({ endpoints, tls = {} }: EtcdHttpsOptions): EtcdHttps {
   const settings = { keepAlive: true, keepAliveMsecs: keepAliveMs };
   const plain = new HttpAgent(settings);
@@ -103,7 +106,8 @@ export function etcdHttps({ endpoints, tls = {} }: EtcdHttpsOptions): EtcdHttps 
           response.on('data', (chunk: Buffer) => {
             chunks.push(chunk);
             length += chunk.length;
-            if (length > answerBytesMax) request.destroy(new Error('the answer is too long'));
+            if (length > answerBytesMax)
+              request.destroy(new Error(`the response exceeds the limit of ${answerBytesMax} bytes`));
           });
           response.once('error', (error) => fail(error, true));
           response.once('end', () => {
@@ -116,7 +120,7 @@ export function etcdHttps({ endpoints, tls = {} }: EtcdHttpsOptions): EtcdHttps 
         },
       });
       const timer = setTimeout(
-        () => request.destroy(new Error(`no answer within ${timeoutMs} ms`)),
+        () => request.destroy(new Error(`no response within ${timeoutMs} ms`)),
         timeoutMs,
       );
     },
@@ -145,7 +149,8 @@ export function etcdHttps({ endpoints, tls = {} }: EtcdHttpsOptions): EtcdHttps 
             if (!isOver) timer.refresh();
             const lines = (rest + chunk).split('\n');
             rest = lines.pop() ?? '';
-            if (rest.length > answerBytesMax) request.destroy(new Error('the message is too long'));
+            if (rest.length > answerBytesMax)
+              request.destroy(new Error(`a watch message exceeds the limit of ${answerBytesMax} bytes`));
             for (const line of lines) if (!isOver && line !== '') handlers.onMessage(parse(line));
           });
           response.once('error', () => end());
@@ -190,7 +195,7 @@ const failure = (cause: unknown, retry: 'safe' | 'unsafe'): ClusterError =>
     code: 'ETCD_UNREACHABLE',
     fault: 'environment',
     message: `${describeError(cause)}.`,
-    advice: 'Check `coordination.etcd.endpoints`, and that a majority of etcd runs.',
+    advice: 'Check `coordination.etcd.endpoints`, and that a majority of the etcd members is up.',
     retry,
     cause,
   });

@@ -1,9 +1,10 @@
 /**
- * The port to the records: a small replicated map that holds every decision about failover, sessions and transactions.
+ * The control store port: a small linearizable key-value store that holds all decisions about failover, sessions and
+ * transactions.
  *
- * Two stores implement this port: a Raft group of the cluster's own, and an etcd cluster. Both pass the same conformance suite. The map
- * is changed by commits only. Each commit has a revision, a number that rises and is never used again. So a write that has a revision as
- * its condition happens on exactly that state, or never.
+ * The cluster's own Raft group and etcd both implement it, and pass the same conformance suite. Only commits change
+ * it. Each commit gets a revision, which increases and is never reused, so a write that is conditional on a revision
+ * is a compare-and-swap.
  */
 import type { Done } from '@cluster/core';
 import { leasesError } from '../errors.ts';
@@ -29,7 +30,7 @@ export interface Put {
   readonly value: string;
 }
 
-/** Conditions, and what is written when all of them hold. */
+/** A conditional, atomic write. */
 export interface Commit {
   readonly if: readonly Condition[];
   readonly put: readonly Put[];
@@ -63,11 +64,11 @@ export interface Change {
   readonly revision: number;
 }
 
-/** What a watcher of the records is notified of. */
+/** A watch event. */
 export type News =
-  /** The changes of one or more whole commits, in order. The next news begins after `revision`. */
+  /** The changes of one or more complete commits, in order. The next event starts after `revision`. */
   | { readonly type: 'changes'; readonly revision: number; readonly changes: readonly Change[] }
-  /** The store no longer has the requested changes, and the watch has ended. Read again, and watch from that revision. */
+  /** The requested revision was compacted, and the watch has ended. Read again, and watch from that revision. */
   | { readonly type: 'reset' };
 
 /** A subscription, a timer or a need that lasts until it is cancelled. */
@@ -77,23 +78,24 @@ export interface Cancellable {
 }
 
 /**
- * The store as one node uses it. It has callbacks instead of promises, so that the simulator owns the order of events (decision 0002).
+ * The control store as one node uses it. It takes callbacks, so that the simulator controls the order of events
+ * (decision 0002).
  *
- * A `read` that failed may be repeated. After a `commit` that failed with `retry: 'unsafe'`, the commit may have happened or may still
- * happen. Repeat the commit; when the repetition is refused, read the records to find out. Errors: `MANAGER_RECORDS_UNAVAILABLE`,
+ * A failed `read` may be retried. A `commit` that failed with `retry: 'unsafe'` may have been applied, or may still
+ * be. Retry it; if the retry is refused, read the records to learn the outcome. Errors: `MANAGER_RECORDS_UNAVAILABLE`,
  * `MANAGER_RECORDS_LIMIT`.
  */
 export interface ControlStore {
-  /** Reads keys, and prefixes (which end with `/`), all at one revision that is no older than the call. Writes nothing. */
+  /** Linearizable read of keys and prefixes (which end with `/`), all at one revision. */
   read(spans: readonly string[], done: Done<Snapshot>): void;
-  /** Writes everything if all conditions hold, else nothing. */
+  /** Applies all writes atomically if all conditions hold. */
   commit(commit: Commit, done: Done<CommitResult>): void;
   /**
-   * Tells every change after `revision`, without keys under `tx/`. The watch survives all faults of the store, and lasts until it is
-   * cancelled or tells a `reset`.
+   * Reports every change after `revision`, except keys under `tx/`. The watch survives store failures, and lasts until
+   * it is cancelled or reports `reset`.
    */
   watch(revision: number, listener: (news: News) => void): Cancellable;
-  /** The node that leads the store's group, as a hint. Null: not known, or no node of this cluster leads it, as with etcd. */
+  /** A hint at the leader of the store's Raft group. Null if unknown, or if it is not a cluster node, as with etcd. */
   leader(): string | null;
   stop(done: Done<void>): void;
 }
@@ -126,27 +128,32 @@ export function sizeOf(text: string): number {
   return text.length;
 }
 
-/** Every store checks a commit with this function before it sends anything. @throws ClusterError `MANAGER_RECORDS_LIMIT`, `MANAGER_INTERNAL` */
+/**
+ * Validates a commit against {@link recordLimits}. Every store calls it first. @throws ClusterError
+ * `MANAGER_RECORDS_LIMIT`, `MANAGER_INTERNAL`
+ */
 export function checkCommit({ if: conditions, put, remove }: Commit): void {
   const refuse = (problem: string): never => {
     throw leasesError('MANAGER_RECORDS_LIMIT', problem);
   };
   const { conditionsMax, writesMax, keyBytesMax, valueBytesMax } = recordLimits;
   if (conditions.length > conditionsMax)
-    refuse(`A commit has ${conditions.length} conditions; ${conditionsMax} are allowed.`);
+    refuse(`Commit has ${conditions.length} conditions; the limit is ${conditionsMax}.`);
   const written = [...put.map(({ key }) => key), ...remove];
   if (written.length > writesMax)
-    refuse(`A commit writes ${written.length} records; ${writesMax} are allowed.`);
+    refuse(`Commit writes ${written.length} records; the limit is ${writesMax}.`);
   for (const key of [...written, ...conditions.map(({ key }) => key)])
     if (key === '' || key.endsWith('/') || sizeOf(key) > keyBytesMax)
-      refuse(`${JSON.stringify(key.slice(0, 80))} is no key.`);
+      refuse(
+        `Invalid key ${JSON.stringify(key.slice(0, 80))}: a key has 1 to ${keyBytesMax} bytes and does not end with a slash.`,
+      );
   for (const { key, value } of put)
     if (sizeOf(value) > valueBytesMax)
-      refuse(`The record ${key} takes ${sizeOf(value)} bytes; ${valueBytesMax} are allowed.`);
+      refuse(`Record ${key} is ${sizeOf(value)} bytes; the limit is ${valueBytesMax}.`);
   const bytes = put.reduce((sum, { key, value }) => sum + sizeOf(key) + sizeOf(value), 0);
   if (bytes > recordLimits.commitBytesMax)
-    refuse(`A commit takes ${bytes} bytes; ${recordLimits.commitBytesMax} are allowed.`);
+    refuse(`Commit is ${bytes} bytes; the limit is ${recordLimits.commitBytesMax}.`);
   // etcd refuses such a commit, so all stores do.
   if (new Set(written).size !== written.length)
-    throw leasesError('MANAGER_INTERNAL', 'A commit writes one record twice.');
+    throw leasesError('MANAGER_INTERNAL', 'Commit writes the same key twice.');
 }

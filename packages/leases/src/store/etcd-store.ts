@@ -109,7 +109,7 @@ const invalidArgument = 3;
 const failedPrecondition = 9;
 
 const whenOutOfResources =
-  'If etcd is full, compact and defragment it, then clear its alarm with `etcdctl alarm disarm`. If it has too many requests, wait.';
+  'If etcd is out of space, compact and defragment it, then run `etcdctl alarm disarm`. If it is rate-limiting requests, retry later.';
 
 /**
  * Each commit also writes this key. etcd counts the writes of a key, and a backup keeps that count, while its revision may be raised when it
@@ -122,7 +122,7 @@ const notifyAgainMs = 60_000;
 
 const base64 = (text: string): string => toBase64(encoder.encode(text));
 
-/** The records in etcd. */
+/** A control store on etcd. */
 export class EtcdStore implements ControlStore {
   readonly #options: EtcdStoreOptions;
   readonly #prefix: string;
@@ -334,7 +334,7 @@ export class EtcdStore implements ControlStore {
       const isOff = codeOf(outcome.value) === failedPrecondition;
       const answer = isOff ? { ok: true as const, value: { token: '' } } : read(outcome.value, tokenSchema);
       if (!answer.ok) {
-        const message = `etcd refuses the user ${login.user}: ${answer.error.message}`;
+        const message = `etcd authentication failed for user ${login.user}: ${answer.error.message}`;
         const advice = 'Check `user` and `password` of `coordination.etcd`.';
         const error = leasesError('MANAGER_RECORDS_UNAVAILABLE', message, { retry: 'safe', advice });
         return this.#end({ ok: false, error }, done);
@@ -355,7 +355,7 @@ function read<S extends z.ZodType>({ status, body }: EtcdAnswer, schema: S): Out
   const checked = status === 200 ? schema.safeParse(body) : null;
   if (checked?.success === true) return { ok: true, value: checked.data };
   const { code, message } = failureSchema.safeParse(body).data ?? { code: 0, message: 'no JSON' };
-  const problem = `etcd answered ${status}: ${message.replace(/\.$/, '')}.`;
+  const problem = `etcd returned HTTP ${status}: ${message.replace(/\.$/, '')}.`;
   // etcd refuses these before it does anything. The caller may go on asking, because an operator can correct the cause meanwhile.
   const isRefused = [outOfResources, permissionDenied, unauthenticated, invalidArgument].includes(code);
   const details = {
@@ -366,7 +366,7 @@ function read<S extends z.ZodType>({ status, body }: EtcdAnswer, schema: S): Out
 }
 
 const unavailable = (cause: ClusterError, retry = cause.retry): ClusterError =>
-  leasesError('MANAGER_RECORDS_UNAVAILABLE', `etcd does not answer: ${cause.message}`, {
+  leasesError('MANAGER_RECORDS_UNAVAILABLE', `etcd is unreachable: ${cause.message}`, {
     cause,
     retry: retry === 'useless' ? 'unsafe' : retry,
   });

@@ -1,7 +1,8 @@
 /**
- * The kinds of records, and what coordination itself stores. Readers keep fields that they do not know, so newer nodes may add fields.
+ * Record kinds, and the records of coordination itself. Readers preserve unknown fields, so newer nodes may add
+ * fields.
  *
- * The **lease of a node** is that by which it owns things. Its id is the node's name, a dot and random characters.
+ * A node lease ID is the node ID, a dot and random characters.
  */
 import * as z from 'zod';
 import { leasesError } from '../errors.ts';
@@ -60,7 +61,7 @@ export class RecordKind<S extends z.ZodType = z.ZodType> {
     try {
       json = JSON.parse(value);
     } catch (cause) {
-      throw leasesError('MANAGER_RECORD_UNREADABLE', `The record ${key} is no JSON.`, { cause });
+      throw leasesError('MANAGER_RECORD_UNREADABLE', `Record ${key} is not valid JSON.`, { cause });
     }
     const checked = this.#schema.safeParse(json);
     if (checked.success) {
@@ -71,7 +72,7 @@ export class RecordKind<S extends z.ZodType = z.ZodType> {
     const issue = checked.error.issues[0];
     throw leasesError(
       'MANAGER_RECORD_UNREADABLE',
-      `The record ${key} cannot be read: ${issue?.path.join('.')}: ${issue?.message}.`,
+      `Record ${key} is invalid: ${issue?.path.join('.')}: ${issue?.message}.`,
     );
   }
 
@@ -92,7 +93,7 @@ export class RecordKind<S extends z.ZodType = z.ZodType> {
 /** The value of a record of this kind. */
 export type RecordOf<K> = K extends RecordKind<infer S> ? z.output<S> : never;
 
-/** The format that all nodes must understand, and which history of the records this is. */
+/** The format version that all nodes must support, and the identity of this control store. */
 export const formatRecord = new RecordKind(
   'format',
   z.looseObject({
@@ -104,7 +105,7 @@ export const formatRecord = new RecordKind(
   }),
 );
 
-/** The node that confirms heartbeats and ends leases. Everything that the lease controller writes has this record as a condition. */
+/** The current lease controller. All its writes are conditional on this record. */
 export const controllerRecord = new RecordKind(
   'steward',
   z.looseObject({
@@ -130,8 +131,8 @@ export const nodeLeaseRecord = new RecordKind(
 );
 
 /**
- * `lease/<name>/<random part of the node's lease>.<number>`: a claim to a lease by name. It is written once, so its revision tells its place in the line. Nodes of an older release
- * leave these records alone.
+ * `lease/<name>/<random part of the node lease>.<number>`: a lock claim. It is written once, so its revision is its
+ * position in the wait queue. Older releases ignore these records.
  */
 export const claimRecord = new RecordKind('lease/', z.looseObject({ by: leaseId }));
 
@@ -157,7 +158,7 @@ export const failoverRecord = new RecordKind(
   }),
 );
 
-/** The rolling restart under way. There is no such record at other times. */
+/** The rolling restart in progress. The record exists only during one. */
 export const restartRecord = new RecordKind(
   'restart',
   z.looseObject({
@@ -176,12 +177,12 @@ export const restartRecord = new RecordKind(
   }),
 );
 
-/** `revoked/<name>`: a certificate that is refused, although its authority has issued it. */
+/** `revoked/<name>`: a revoked certificate. */
 export const revokedRecord = new RecordKind('revoked/', z.looseObject({ at: z.number() }));
 
 /** The lease of a node, as it is recorded. */
 export type NodeLeaseRecord = RecordOf<typeof nodeLeaseRecord>;
 /** The progress of the failover of an ended lease. */
 export type FailoverRecord = RecordOf<typeof failoverRecord>;
-/** The rolling restart under way. */
+/** The rolling restart in progress. */
 export type RestartRecord = RecordOf<typeof restartRecord>;

@@ -1,4 +1,4 @@
-/** The records through this node's own replica of their Raft group. */
+/** The control store, accessed through this node's own replica of its Raft group. */
 import { asClusterError, type ClusterError, type Done, type Retry } from '@cluster/core';
 import { leasesError } from '../errors.ts';
 import type { LeaseTimings } from '../timings.ts';
@@ -9,20 +9,21 @@ import {
   type CommitResult,
   type ControlStore,
   type News,
+  recordLimits,
   type Snapshot,
 } from './control-store.ts';
 import { decodeAnswer, encodeCommand, type RecordsReplica, resultOf } from './records-replica.ts';
 
-/** The part of a Raft group that the records need. */
+/** The part of a Raft group that the control store needs. */
 export interface RecordsLog {
-  /** Puts a command into the log, through its leader. Completes with the answer of this node's replica. */
+  /** Proposes a command through the leader. Completes with the result from this node's replica. */
   propose(command: Uint8Array, timeoutMs: number, done: Done<Uint8Array>): void;
   /** Completes when this node's replica has applied everything that was committed before the call. Writes nothing. */
   barrier(timeoutMs: number, done: Done<unknown>): void;
   leader(): string | null;
 }
 
-/** The records in a replicated log, as a member of that log uses them. */
+/** A control store on a Raft group, for a member of that group. */
 export class LogStore implements ControlStore {
   readonly #log: RecordsLog;
   readonly #replica: RecordsReplica;
@@ -52,11 +53,17 @@ export class LogStore implements ControlStore {
       if (!outcome.ok) return done({ ok: false, error: unavailable(outcome.error, outcome.error.retry) });
       const answer = decodeAnswer(outcome.value);
       if (answer.verdict === 'full')
-        return done({ ok: false, error: leasesError('MANAGER_RECORDS_LIMIT', 'The records are full.') });
+        return done({
+          ok: false,
+          error: leasesError(
+            'MANAGER_RECORDS_LIMIT',
+            `The control store is full (limit: ${recordLimits.totalBytesMax} bytes).`,
+          ),
+        });
       if (answer.verdict === 'unreadable')
         return done({
           ok: false,
-          error: leasesError('MANAGER_INTERNAL', 'A replica could not read a commit.'),
+          error: leasesError('MANAGER_INTERNAL', 'A control store replica could not decode a commit.'),
         });
       done({ ok: true, value: resultOf(answer) });
     });
@@ -98,7 +105,7 @@ export class LogStore implements ControlStore {
 }
 
 const unavailable = (cause: ClusterError, retry: Retry): ClusterError =>
-  leasesError('MANAGER_RECORDS_UNAVAILABLE', `The group of the records does not answer: ${cause.message}`, {
+  leasesError('MANAGER_RECORDS_UNAVAILABLE', `The control store is unavailable: ${cause.message}`, {
     cause,
     // Another attempt may reach another leader, so it is not useless.
     retry: retry === 'useless' ? 'unsafe' : retry,

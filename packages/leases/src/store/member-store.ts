@@ -33,10 +33,10 @@ import {
   type StoreQuestion,
 } from './wire.ts';
 
-/** Sends a question to another node. After an error with `retry: 'unsafe'`, the other node may have carried out what it was asked. */
+/** Sends a request to another node. After an error with `retry: 'unsafe'`, that node may have executed it. */
 export type Ask = (to: string, question: Uint8Array, timeoutMs: number, done: Done<Uint8Array>) => void;
 
-/** The nodes that can answer questions about the records, and how they are asked. */
+/** Options of {@link MemberStore}: which nodes have a replica, and how to reach them. */
 export interface MemberStoreOptions {
   readonly nodeId: string;
   readonly clock: Clock;
@@ -54,7 +54,7 @@ const pauseMs = 200;
 /** How many nodes one call asks at most. */
 const triesMax = 8;
 
-/** The records for a node that may be no member of their log. */
+/** A control store client for any node: it uses the local replica if there is one, and otherwise forwards to another node. */
 export class MemberStore implements ControlStore {
   readonly #options: MemberStoreOptions;
   readonly #watches = new Set<Cancellable>();
@@ -259,12 +259,16 @@ const failureOf = ({ code, message, retry }: Extract<Envelope, { is: 'failure' }
   leasesError(code, message, { retry });
 
 const noReplicaFound = (): ClusterError =>
-  leasesError('MANAGER_RECORDS_UNAVAILABLE', 'No node that can be reached holds the records.', {
+  leasesError('MANAGER_RECORDS_UNAVAILABLE', 'No reachable node has a replica of the control store.', {
     retry: 'safe',
   });
 
 const outcomeUnknown = (to: string, cause: ClusterError): ClusterError =>
-  leasesError('MANAGER_RECORDS_UNAVAILABLE', `${to} did not answer whether it committed: ${cause.message}`, {
-    cause,
-    retry: 'unsafe',
-  });
+  leasesError(
+    'MANAGER_RECORDS_UNAVAILABLE',
+    `The outcome of the commit sent to ${to} is unknown: ${cause.message}`,
+    {
+      cause,
+      retry: 'unsafe',
+    },
+  );

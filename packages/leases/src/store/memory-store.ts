@@ -1,4 +1,4 @@
-/** The records in the memory of one process: for tests, and for a cluster of one node that stores nothing. */
+/** An in-memory control store, for tests and for a single node without persistence. */
 import { asClusterError, type ClusterError, type Done, type Outcome } from '@cluster/core';
 import { leasesError } from '../errors.ts';
 import {
@@ -8,6 +8,7 @@ import {
   type CommitResult,
   type ControlStore,
   type News,
+  recordLimits,
   type Snapshot,
 } from './control-store.ts';
 import { Records } from './records.ts';
@@ -30,7 +31,7 @@ export class MemoryStore {
     this.#revision = records.revision;
   }
 
-  /** To be called after `records` were replaced. The store continues from their revision. */
+  /** Call after replacing `records`. The store continues from their revision. */
   restart(): void {
     this.#revision = this.records.revision;
     this.tellWatchers();
@@ -50,7 +51,7 @@ export class MemoryStore {
     };
   }
 
-  /** Tells watchers the changes that they have not seen. Each commit calls this by itself. */
+  /** Delivers pending changes to watchers. Each commit calls it. */
   tellWatchers(): void {
     for (const watcher of this.#watchers) {
       if (!this.isUp) return;
@@ -77,7 +78,11 @@ export class MemoryStore {
     const revision = ++this.#revision;
     const verdict = this.records.commit(revision, commit);
     if (verdict === 'full') {
-      const error = leasesError('MANAGER_RECORDS_LIMIT', 'The records are full.', { retry: 'safe' });
+      const error = leasesError(
+        'MANAGER_RECORDS_LIMIT',
+        `The control store is full (limit: ${recordLimits.totalBytesMax} bytes).`,
+        { retry: 'safe' },
+      );
       return done({ ok: false, error });
     }
     done({ ok: true, value: { committed: verdict === 'committed', revision } });
@@ -98,6 +103,6 @@ export class MemoryStore {
 }
 
 const unavailable = (): ClusterError =>
-  leasesError('MANAGER_RECORDS_UNAVAILABLE', 'The store of the records does not answer.', {
+  leasesError('MANAGER_RECORDS_UNAVAILABLE', 'The control store is unavailable.', {
     retry: 'unsafe',
   });

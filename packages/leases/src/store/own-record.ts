@@ -21,11 +21,11 @@ export interface OwnedCommit {
   readonly revision: number;
 }
 
-/** How a commit is made that depends on a record of this node. */
+/** Options of a commit that is conditional on a record of this node. */
 export interface OwnedCommitOptions {
   /** Rewrites the node's own record in the same commit, so that commits which depend on its older revision are refused. */
   readonly rewrite?: boolean | ((value: string) => string);
-  /** How long a commit whose outcome is unknown is repeated, by default 30 s. After that the caller gets its last error. */
+  /** How long a commit with an unknown outcome is retried; default 30 s. The caller then gets the last error. */
   readonly timeoutMs?: number;
 }
 
@@ -114,4 +114,6 @@ export class OwnRecord {
 }
 
 const stopped = (): ClusterError =>
-  leasesError('MANAGER_STOPPED', 'This node stopped before the store had answered.', { retry: 'unsafe' });
+  leasesError('MANAGER_STOPPED', 'This node stopped before the control store responded.', {
+    retry: 'unsafe',
+  });

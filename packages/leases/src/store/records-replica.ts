@@ -1,4 +1,4 @@
-/** The records at one member of their Raft group: applies commands in the order of the log, and tells watchers. */
+/** The control store's state machine on one Raft member: applies commands in log order and notifies watchers. */
 import { encodeJson } from '@cluster/core';
 import * as z from 'zod';
 import type { Cancellable, Commit, CommitResult } from './control-store.ts';
@@ -21,7 +21,7 @@ export type ReplicaAnswer = z.output<typeof answerSchema>;
 
 /** A commit as the bytes of a command. */
 export const encodeCommand = (commit: Commit): Uint8Array => encodeJson(commit);
-/** Decodes the answer of a replica. */
+/** Decodes the result of a command. */
 export const decodeAnswer = (bytes: Uint8Array): ReplicaAnswer =>
   answerSchema.parse(JSON.parse(decoder.decode(bytes)));
 
@@ -44,7 +44,7 @@ function decodeCommand(bytes: Uint8Array): Commit | null {
   }
 }
 
-/** Applies the log of the records at one node. */
+/** The control store's Raft state machine. */
 export class RecordsReplica {
   readonly records: Records;
   readonly #listeners = new Set<() => void>();
@@ -61,7 +61,7 @@ export class RecordsReplica {
     return encodeJson({ verdict, revision: index } satisfies ReplicaAnswer);
   }
 
-  /** To be called after a batch of commands. Watchers then get all its changes together. */
+  /** Call after applying a batch of commands, so that watchers get its changes together. */
   applied(): void {
     for (const listener of this.#listeners) listener();
   }
@@ -75,7 +75,7 @@ export class RecordsReplica {
     return encodeJson(this.records.image());
   }
 
-  /** Replaces all records. False: the bytes are no image of the records, and nothing has changed. */
+  /** Installs a snapshot. Returns false, and changes nothing, if the bytes are not a valid snapshot. */
   install(bytes: Uint8Array): boolean {
     let image: z.output<typeof imageSchema>;
     try {

@@ -2,7 +2,14 @@
  * A node's view of the records: all records except those of transactions, kept up to date by a watch. Each node has one view, which all its
  * parts use.
  */
-import { asClusterError, type Clock, type ClusterError, type TimerHandle } from '@cluster/core';
+import {
+  asClusterError,
+  callUser,
+  type Clock,
+  type ClusterError,
+  type Logger,
+  type TimerHandle,
+} from '@cluster/core';
 import type { Cancellable, ControlStore, Entry, News } from './control-store.ts';
 import { claimRecord, nodeLeaseRecord, type RecordKind, type RecordOf } from './keys.ts';
 
@@ -16,20 +23,22 @@ export interface Held<T> {
   readonly revision: number;
 }
 
-/** Is told the changed keys, and which of them were removed. */
+/** Receives the changed keys, and which of them were removed. */
 export type RecordsListener = (keys: ReadonlySet<string>, removed: ReadonlySet<string>) => void;
 
-/** Where the view reads the records, and whom it tells about problems. */
+/** Options of {@link RecordsView}. */
 export interface RecordsViewOptions {
   readonly controlStore: ControlStore;
   readonly clock: Clock;
+  /** Receives the rejections of `async` listeners. */
+  readonly logger?: Logger | undefined;
   /** Called once, when a part of this node needs the records. */
   readonly onStart?: () => void;
   /** The view treats an unreadable record as absent. The conditions of commits still keep the record from being overwritten. */
   readonly onUnreadable: (error: ClusterError) => void;
 }
 
-/** Follows the records, so that they can be read at once. */
+/** A local cache of the control store, kept current by a watch. */
 export class RecordsView {
   readonly #options: RecordsViewOptions;
   readonly #listeners = new Set<RecordsListener>();
@@ -100,8 +109,9 @@ export class RecordsView {
   }
 
   /**
-   * The listener is called after each change with the changed keys, and when the first read was answered, even if there are none. Claims to leases
-   * by name may be many, so the view does not hold them. It tells their changes, and the prefix of their keys after each read.
+   * Calls the listener with the changed keys after each change, and after the first read even if it is empty. Lock
+   * claims can be numerous and are not cached: the listener gets their changed keys, and their prefix after each full
+   * read.
    */
   onChange(listener: RecordsListener): Cancellable {
     this.#listeners.add(listener);
@@ -164,7 +174,11 @@ export class RecordsView {
 
   #notify(changed: ReadonlySet<string>, removed: ReadonlySet<string>): void {
     for (const [kind, held] of this.#held) for (const key of changed) this.#decode(kind, held, key);
-    for (const listener of this.#listeners) listener(changed, removed);
+    for (const listener of this.#listeners) {
+      // The engines are listeners too, so a synchronous throw must reach the caller.
+      const result: unknown = listener(changed, removed);
+      callUser(this.#options.logger, 'records listener', () => result);
+    }
   }
 
   #decode(kind: RecordKind, held: Map<string, Held<unknown>>, key: string): void {

@@ -18,7 +18,7 @@ const byteLengthOf = ({ key, value }: { readonly key: string; readonly value: st
   sizeOf(key) + sizeOf(value);
 const byKey = (a: Entry, b: Entry): number => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0);
 
-/** A copy of all records, from which a replica can continue. */
+/** A snapshot of all records. */
 export interface RecordsImage {
   readonly revision: number;
   readonly entries: readonly Entry[];
@@ -99,7 +99,7 @@ export class Records {
     return { revision: this.#revision, entries };
   }
 
-  /** Replaces all records. Watchers from before the image have to read again. */
+  /** Installs a snapshot. Watches from before it are reset. */
   install({ revision, entries }: RecordsImage): void {
     this.#kinds.clear();
     this.#bytes = 0;

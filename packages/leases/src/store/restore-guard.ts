@@ -128,14 +128,18 @@ const isBefore = (found: Progress, seen: Progress): boolean =>
 const restored = (): ClusterError =>
   leasesError(
     'MANAGER_RECORDS_RESTORED',
-    'The records are older than what this node has seen of them: they were restored or lost.',
+    'The control store is at an older revision than this node has seen: it was restored from a backup or lost.',
   );
 
 /** The error of a call whose answer is about the records that were replaced. */
 const replaced = (): ClusterError =>
-  leasesError('MANAGER_RECORDS_UNAVAILABLE', 'The records were replaced while they were asked.', {
-    retry: 'unsafe',
-  });
+  leasesError(
+    'MANAGER_RECORDS_UNAVAILABLE',
+    'The control store was replaced while the request was in flight.',
+    {
+      retry: 'unsafe',
+    },
+  );
 
 const stopped = (): ClusterError =>
-  leasesError('MANAGER_STOPPED', 'This node has stopped, and asks nobody for the records any more.');
+  leasesError('MANAGER_STOPPED', 'This node has stopped and no longer uses the control store.');

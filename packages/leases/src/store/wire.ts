@@ -8,7 +8,7 @@ import { leasesError } from '../errors.ts';
 import { recordLimits } from './control-store.ts';
 import { commitSchema, entrySchema } from './records-replica.ts';
 
-/** Compared in the transport's handshake if both nodes have it. To be changed whenever the messages get another meaning. */
+/** Version of the coordination messages, compared in the transport handshake. Change it whenever their meaning changes. */
 export const coordinationCodecHash = 'coordination-1';
 
 const revision = z.number().int().min(0);
@@ -76,7 +76,7 @@ export const decodeEnvelope = (bytes: Uint8Array): Envelope => decode(envelopeSc
 export function readAnswer<T extends Question['type']>(type: T, value: unknown): Outcome<AnswerTo<T>> {
   const checked = answerSchemas[type].safeParse(value);
   if (checked.success) return { ok: true, value: checked.data as AnswerTo<T> };
-  const problem = `This is no answer to a ${type}: ${checked.error.issues[0]?.message}.`;
+  const problem = `Invalid response to a ${type} request: ${checked.error.issues[0]?.message}.`;
   return { ok: false, error: leasesError('MANAGER_MESSAGE_REFUSED', problem, { retry: 'unsafe' }) };
 }
 
@@ -87,7 +87,7 @@ function decode<S extends z.ZodType>(schema: S, bytes: Uint8Array): z.output<S> 
     if (checked.success) return checked.data;
     problem = checked.error.issues[0]?.message ?? 'unreadable';
   } catch {
-    problem = 'no JSON';
+    problem = 'not valid JSON';
   }
-  throw leasesError('MANAGER_MESSAGE_REFUSED', `Bytes about coordination were refused: ${problem}.`);
+  throw leasesError('MANAGER_MESSAGE_REFUSED', `Invalid coordination message: ${problem}.`);
 }

@@ -194,7 +194,7 @@ function readAnswers(bytes: Uint8Array, calls: readonly unknown[]): readonly (Un
   const answers = calls.map((): Unpacker | null => null);
   for (const unpacker = new Unpacker(bytes); unpacker.left > 0;) {
     const at = unpacker.u16();
-    if (answers[at] !== null) throw refused('an answer is to no request');
+    if (answers[at] !== null) throw refused('a batch has a response that matches no request');
     answers[at] = unpacker.part();
   }
   return answers;
@@ -230,7 +230,7 @@ export class BatchedRequests {
     const requests: Unpacker[] = [];
     while (unpacker.left > 0) requests.push(unpacker.part());
     if (requests.length === 0 || requests.length > requestsMax)
-      throw refused('so many requests are not sent');
+      throw refused('a batch has too many requests');
     const answers = new GatheredAnswers(requests.length, leastPatienceMs, this.#clock, this.#due, answer);
     requests.forEach((request, at) => {
       try {
@@ -254,7 +254,7 @@ export function requestsIn(bytes: Uint8Array): readonly Uint8Array[] {
   return requests;
 }
 
-/** The number of requests that the answer to a batch has answers for. For simulations. */
+/** The number of responses in a batch response. For simulations. */
 export function countAnswers(bytes: Uint8Array): number {
   let count = 0;
   for (const unpacker = new Unpacker(bytes); unpacker.left > 0; count++) {

@@ -8,7 +8,7 @@ const isSessionId = (value: unknown): boolean =>
   typeof value === 'string' && value !== '' && value.length <= sessionIdLengthMax && value.isWellFormed();
 const sessionId: ValueRule = {
   accepts: isSessionId,
-  expected: `well-formed text of 1 to ${sessionIdLengthMax} characters`,
+  expected: `a well-formed string of 1 to ${sessionIdLengthMax} characters`,
 };
 const request: ValueRule = {
   accepts: (value) => rules.bytes.accepts(value) && (value as Uint8Array).length <= requestBytesMax,
@@ -17,10 +17,10 @@ const request: ValueRule = {
 
 const eventNumber: ValueRule = {
   accepts: (value) => Number.isSafeInteger(value) && (value as number) >= 0,
-  expected: 'the number of an event, or 0 for all events that are kept',
+  expected: 'an event number, or 0 for all retained events',
 };
 
-/** Checks the arguments of the calls about sessions. */
+/** Validates the arguments of session calls. */
 export const sessionCalls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
   arguments: { sessionId, request, open: rules.callable, toNodeId: rules.name },
   options: {

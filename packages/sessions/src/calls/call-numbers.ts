@@ -6,13 +6,13 @@
  */
 import { sessionsError } from '../errors.ts';
 
-/** A random id for this process, by which sessions remember its requests. It is no secret: access to a session depends on who opened it. */
+/** A random caller ID, which sessions use to deduplicate this process's requests. It is not a secret and grants no access. */
 export const randomCaller = (): number => Math.floor(Math.random() * 2 ** 52);
 
 /** A call with its number. */
 export interface NumberedCall {
   readonly number: number;
-  /** The answers to all requests below this number have arrived. */
+  /** The caller has received the responses to all requests below this number. */
   readonly floor: number;
   /** The epoch of the last answer from this session. 0: there was none. */
   readonly epoch: number;
@@ -48,7 +48,7 @@ interface CalledSession {
 /** While no more sessions are remembered, each keeps its object between its calls. */
 const objectsKept = 4096;
 
-/** Numbers the calls of a process, so that each runs only once. */
+/** Assigns sequence numbers to a process's calls, so that each is applied exactly once. */
 export class CallNumbers {
   readonly #options: CallNumbersOptions;
   /**
@@ -77,7 +77,7 @@ export class CallNumbers {
     if (known === undefined && this.#recent.size + this.#earlier.size >= this.#options.sessionsMax)
       throw sessionsError(
         'MANAGER_OVERLOADED',
-        `This process has called ${this.#options.sessionsMax} sessions of late.`,
+        `This process has reached its limit of ${this.#options.sessionsMax} recently called sessions.`,
       );
     const number = ++this.#last;
     if (typeof known === 'object') {

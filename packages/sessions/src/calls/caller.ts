@@ -45,9 +45,9 @@ export interface CallerOptions {
   ) => boolean;
 }
 
-/** Is told how a request ended: with an answer of the owner, or with an error if there was no answer. */
+/** Receives the outcome of a request: the owner's response, or an error if there was none. */
 export interface CallListener {
-  /** Aborts when the caller gives up. Absent: it never does. */
+  /** Aborts when the caller cancels. */
   readonly signal?: AbortSignal | undefined;
   /** Whether the caller has ever had an answer from this session. If not, the loss of the state does not concern it. */
   hasKnown(): boolean;
@@ -64,7 +64,7 @@ const giveUpMs = 1000;
 const pauseMsMin = 20;
 const pauseMsMax = 200;
 
-/** A request that has no final answer yet. */
+/** A request in flight. */
 export class OutgoingCall implements Due, BatchedCall {
   readonly slot: number;
   request: SessionRequest;
@@ -103,7 +103,7 @@ interface Retry extends Due {
   readonly attempt: number;
 }
 
-/** Calls sessions, whichever node serves them, and repeats calls whose answer was lost. */
+/** Routes calls to session owners, and retries calls whose response was lost. */
 export class Caller {
   readonly #options: CallerOptions;
   /** This node, as the sessions know their caller. */
@@ -154,7 +154,7 @@ export class Caller {
     return call;
   }
 
-  /** Gives up a call. If the message about it arrives, the signal of the session's handler aborts. */
+  /** Cancels a call. If the cancellation reaches the owner, the handler's signal aborts. */
   cancel(call: OutgoingCall): void {
     if (this.#end(call) === null || call.attempt === 0) return;
     const { table, nodeId, receive } = this.#options;
@@ -306,4 +306,4 @@ const byNumber = (a: OutgoingCall, b: OutgoingCall): number => a.request.number 
 const timedOut = ({ request: { sessionId }, attempt }: OutgoingCall): ClusterError =>
   attempt === 0
     ? sessionsError('MANAGER_SESSION_TIMEOUT', `No node serves session ${sessionId}.`, { retry: 'safe' })
-    : sessionsError('MANAGER_SESSION_TIMEOUT', `Session ${sessionId} has not answered in time.`);
+    : sessionsError('MANAGER_SESSION_TIMEOUT', `The call to session ${sessionId} timed out.`);

@@ -5,19 +5,19 @@ import { decodeEventPage, type EventPage } from '../wire/event-history.ts';
 import { sessionCalls } from './call-arguments.ts';
 import type { SendSessionRequest } from './session-calls.ts';
 
-/** What a listener of a session gets. */
+/** An item of a session's event stream. */
 export type SessionEvent =
-  /** The session has emitted this. To go on after it later, listen with `after: number`. */
+  /** An event that the session emitted. To resume after it, listen with `after: number`. */
   | { readonly type: 'Emitted'; readonly number: number; readonly body: Uint8Array }
   /**
-   * Events up to this number are gone: the reader was away or slow for longer than they are kept, or the session has ended or was lost meanwhile.
-   * Call the session for its state.
+   * Events up to this number were missed: the consumer fell behind the retained history, or the session ended or was
+   * lost. Call the session to get its state.
    */
   | { readonly type: 'Overflow'; readonly number: number };
 
-/** Where a listener begins, and what ends it. */
+/** Options of `sessions.listen`. */
 export interface ListenOptions {
-  /** The number of the last event that is known. 0: all events that are kept. Default: only events from now on. */
+  /** The last event number already seen. 0 replays all retained events. Default: only new events. */
   readonly after?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -38,7 +38,7 @@ const passing: ReadonlySet<string> = new Set(['MANAGER_SESSION_TIMEOUT', 'MANAGE
 /** This process has ended the stream itself. */
 const ending: ReadonlySet<string> = new Set(['MANAGER_STOPPED', 'TRANSPORT_CLOSED']);
 
-/** Listens to sessions for a process. */
+/** The session event streams of one process. */
 export class EventStreams {
   readonly #options: EventStreamOptions;
   #questions = 0;
@@ -47,7 +47,7 @@ export class EventStreams {
     this.#options = options;
   }
 
-  /** Asks at once where the events begin, and for more whenever the reader wants more. @throws ClusterError if the arguments are wrong. */
+  /** Fixes the start position immediately, then fetches events on demand. @throws ClusterError if an argument is invalid. */
   listen(sessionId: string, options: ListenOptions): AsyncIterableIterator<SessionEvent> {
     sessionCalls.check('sessions.listen', { sessionId }, options);
     const { after = null, signal } = options;

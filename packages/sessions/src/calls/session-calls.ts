@@ -23,7 +23,7 @@ import { isUsualCall, sessionCalls } from './call-arguments.ts';
 import { type AnswerEpochs, CallNumbers } from './call-numbers.ts';
 import type { CallListener } from './caller.ts';
 
-/** Sends a request until it is answered. @returns a function that gives the request up. */
+/** Sends a request, retrying until it gets a response. @returns a function that cancels the request. */
 export type SendSessionRequest = (
   request: SessionRequest,
   listener: CallListener,
@@ -44,7 +44,7 @@ export interface SessionCallsOptions {
   readonly beginCall?: (() => () => void) | undefined;
 }
 
-/** Sends the requests of this process. */
+/** The session calls of one process, as promises. */
 export class SessionCalls {
   readonly #options: SessionCallsOptions;
   readonly #numbers: CallNumbers;
@@ -82,7 +82,9 @@ export class SessionCalls {
     const { signal, timeoutMs = this.#options.timeoutMs } = options;
     throwIfAborted(signal);
     if (timeoutMs <= 0)
-      throw sessionsError('MANAGER_SESSION_TIMEOUT', 'The time for the call is up.', { retry: 'safe' });
+      throw sessionsError('MANAGER_SESSION_TIMEOUT', 'The call timed out before it was sent.', {
+        retry: 'safe',
+      });
     const { clock, caller, send, beginCall } = this.#options;
     const nowMs = clock.nowMs();
     const { number, floor, epoch } = this.#numbers.begin(sessionId, nowMs);
@@ -179,7 +181,7 @@ class PendingCall implements CallListener {
 
 function errorOf(sessionId: string, kind: AnswerKind, body: Uint8Array): ClusterError {
   if (kind === answerKinds.lost)
-    return sessionsError('MANAGER_SESSION_LOST', `The state of session ${sessionId} is lost.`, {
+    return sessionsError('MANAGER_SESSION_LOST', `The state of session ${sessionId} was lost.`, {
       stateChanged: true,
     });
   try {

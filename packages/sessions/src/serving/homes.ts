@@ -12,13 +12,13 @@ import type { SlotTable } from '../slots/table.ts';
 import type { OwnedSlot } from './owned-slot.ts';
 import type { Slots } from './slots.ts';
 
-/** What a node needs to find out from where its sessions are called. */
+/** Settings for tracking which datacenter calls each slot most. */
 export interface HomeOptions {
   /** `''`: not known. */
   readonly datacenterOf: (nodeId: string) => string;
-  /** Time between two looks at the calls. Default 15 s. */
+  /** Sampling interval. Default 15 s. */
   readonly lookMs?: number;
-  /** With fewer calls to a slot, a look waits for more. Default 20. */
+  /** Minimum number of calls to a slot per sample. Default 20. */
   readonly callsMin?: number;
 }
 

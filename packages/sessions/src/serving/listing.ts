@@ -39,9 +39,9 @@ export function answerListing(bytes: Uint8Array, slots: Pick<Slots, 'get'>): Uin
   const unpacker = new Unpacker(bytes);
   const mark = unpacker.u8();
   const slot = unpacker.u16();
-  if (slot >= slotCount) throw refused(`there is no slot ${slot}`);
+  if (slot >= slotCount) throw refused(`slot ${slot} is out of range`);
   if (mark === listMark) return encodePage(slots, { slot, skip: unpacker.u32() });
-  if (mark !== findMark) throw refused('a question is of no known kind');
+  if (mark !== findMark) throw refused('unknown listing request');
   const owned = slots.get(slot);
   const isFound = owned?.sessions.get(unpacker.text())?.isEnded === false;
   return packer

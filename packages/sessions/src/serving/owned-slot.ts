@@ -3,7 +3,7 @@ import type { Due } from '@cluster/core';
 import type { Held } from '@cluster/leases';
 import type { SlotRecord } from '../slots/slot-record.ts';
 import type { SlotChange } from '../slots/slot-writer.ts';
-import type { CopySource, CopyTrack } from './copy-sender.ts';
+import type { CopySource, CopyTrack } from './backup-sender.ts';
 import type { Session } from './session.ts';
 import type { SlotSessions } from './slot-sessions.ts';
 

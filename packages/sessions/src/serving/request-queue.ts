@@ -18,7 +18,7 @@ interface Emitter {
   readonly memory: Uint8Array;
 }
 
-/** A request that is waiting or running, or whose result the copy has not confirmed. */
+/** A request that is queued, running, or waiting for its result to be replicated. */
 export class PendingRequest {
   readonly request: SessionRequest;
   readonly from: string;
@@ -161,7 +161,7 @@ class CallContext implements SessionCall {
     if (!(event instanceof Uint8Array) || event.length > eventLengthMax)
       throw sessionsError(
         'MANAGER_ARGUMENT_INVALID',
-        `An event is a Uint8Array of at most ${eventLengthMax} bytes.`,
+        `An event must be a Uint8Array of at most ${eventLengthMax} bytes.`,
       );
     const events = (this.#running('emit').events ??= []);
     const last = events.at(-1)?.number ?? lastEventIn(this.#session.memory);

@@ -1,19 +1,21 @@
 /**
- * Runs the requests to the sessions of this node's slots.
+ * Runs the requests to the sessions in this node's slots.
  *
- * A session runs one request at a time. The result and the new state are sent to the copy together. The caller gets the answer when the copy has
- * both and this node's lease is still held. So a copy that becomes the owner knows every answer that a caller has received. After that, the next
- * request of the session begins.
+ * A session runs one request at a time. Its result and new state are replicated together. The caller gets the response
+ * once the backup replica has both and this node's lease is still valid, so a promoted backup knows every response
+ * that a caller has received. Then the session's next request starts.
  *
- * The runner creates no promises and no events of a machine, because there are tens of thousands of requests a second.
+ * The runner creates no promises and no machine events, because it handles tens of thousands of requests per second.
  */
 import {
+  callUser,
   type Clock,
   ClusterError,
   describeError,
   type Due,
   DueTimes,
   isPromise,
+  type Logger,
   rules,
   type WallClock,
 } from '@cluster/core';
@@ -50,6 +52,7 @@ import { clientOf, endedSeconds, forbidden, Session } from './session.ts';
 export interface RunnerOptions {
   readonly clock: Clock;
   readonly wallClock: WallClock;
+  readonly logger?: Logger | undefined;
   readonly running: RunningRequests;
   readonly limits: SessionLimits;
   /** What all sessions of this node take. */
@@ -170,7 +173,7 @@ export class SessionRunner {
       const at = queue.waiting.indexOf(pending);
       if (at >= 0) {
         queue.waiting.splice(at, 1);
-        pending.end(answerKinds.refused, epoch, encodeFailure(givenUp(request)));
+        pending.end(answerKinds.refused, epoch, encodeFailure(cancelled(request)));
       }
     }
     reply(answerKinds.answered, epoch, noBytes);
@@ -225,7 +228,7 @@ export class SessionRunner {
           // The next owner has the answer to a request that has run, unless the state is lost.
           pending?.end(answerKinds.moved, epoch, pending.hasRun ? mayHaveRun : noBytes);
         }
-      closeHandler(session);
+      this.#closeHandler(session);
       // No caller has ever had an answer from this session, so it can be removed.
       if (session.version === 0) this.#removeSession(slot, session);
     }
@@ -255,7 +258,7 @@ export class SessionRunner {
       usage.grown(session, session.memory.length - before);
       if (session.queue !== null || nowSeconds - session.usedSeconds < limits.idleMs / 1000) continue;
       if (session.isEnded && hasAnswers(session.memory)) continue;
-      closeHandler(session);
+      this.#closeHandler(session);
       this.#removeSession(slot, session);
     }
   }
@@ -284,7 +287,7 @@ export class SessionRunner {
     if (!this.#options.isHeld(nowMs)) return void this.#stalled.set(session, slot);
     for (let pending = queue.waiting.shift(); pending !== undefined; pending = queue.waiting.shift()) {
       if (pending.dueMs > nowMs) return this.#run(slot, session, queue, pending, nowMs);
-      pending.end(answerKinds.refused, slot.epoch, encodeFailure(tooLate(session)));
+      pending.end(answerKinds.refused, slot.epoch, encodeFailure(timedOut(session)));
     }
     session.queue = null;
     if (session.version === 0) this.#removeSession(slot, session);
@@ -344,7 +347,7 @@ export class SessionRunner {
     };
     const fail = (error: unknown): void => end(answerKinds.failed, encodeFailure(failureOf(session, error)));
     const { clock } = this.#options;
-    const timer = clock.setTimer(inner.dueMs - clock.nowMs(), () => fail(tooLate(session)));
+    const timer = clock.setTimer(inner.dueMs - clock.nowMs(), () => fail(timedOut(session)));
     try {
       const result = this.#handle(slot, session, inner, outer);
       if (isPromise(result)) void result.then(succeed, fail);
@@ -368,7 +371,8 @@ export class SessionRunner {
   #open(slot: OwnedSlot, session: Session): NonNullable<Session['handler']> {
     const state = stateIn(session.memory);
     const handler = this.#options.open(session.id, state === null ? null : new Uint8Array(state));
-    if (typeof handler?.handle !== 'function') throw new TypeError('open returned no handler');
+    this.#requireSync('open', handler);
+    if (typeof handler?.handle !== 'function') throw new TypeError('open() did not return a handler');
     if (session.version > 0 && session.epoch < slot.epoch) this.#options.onMigrated();
     return handler;
   }
@@ -388,6 +392,7 @@ export class SessionRunner {
     try {
       checkBytes('handle', answer);
       state = pending.endsSession ? null : (session.handler?.save?.() ?? null);
+      this.#requireSync('save', state);
       if (state !== null) checkBytes('save', state);
     } catch (error) {
       return this.#fail(slot, session, pending, error);
@@ -396,7 +401,7 @@ export class SessionRunner {
     if (growth > 0 && !this.#options.usage.hasRoomFor(session.opener, growth)) {
       const error = sessionsError(
         'MANAGER_OVERLOADED',
-        `The node that serves this session has no room for its state, or ${session.opener} has its share already.`,
+        `The state of session ${session.id} would exceed the node's memory limit (sessions.bytesMax) or its client's quota.`,
       );
       return this.#fail(slot, session, pending, error);
     }
@@ -405,7 +410,7 @@ export class SessionRunner {
 
   /** Closes the session, which will be opened again as it was last saved. The failure is stored as the answer, so a repetition does not run. */
   #fail(slot: OwnedSlot, session: Session, pending: PendingRequest, error: unknown): void {
-    closeHandler(session);
+    this.#closeHandler(session);
     const failure = failureOf(session, error);
     pending.events = null;
     pending.endsSession = false;
@@ -423,7 +428,7 @@ export class SessionRunner {
     if (pending.isOver) return;
     this.#options.running.carryAll();
     pending.abandon();
-    this.#fail(slot, session, pending, tooLate(session));
+    this.#fail(slot, session, pending, timedOut(session));
   }
 
   /** Stores the result of a request in the session's memory, and sends it to the copy. */
@@ -452,7 +457,7 @@ export class SessionRunner {
     const wasEnded = session.isEnded;
     session.usedSeconds = pending.endsSession ? endedSeconds : atSeconds;
     if (wasEnded !== session.isEnded) usage.served(session, wasEnded ? 1 : -1);
-    if (session.isEnded) closeHandler(session);
+    if (session.isEnded) this.#closeHandler(session);
     session.version = ++slot.stored.version;
     session.epoch = slot.epoch;
     usage.grown(session, session.memory.length - before);
@@ -471,11 +476,24 @@ export class SessionRunner {
     slot.hasAnswered = true;
     if (answer !== null) pending.end(answer.kind, slot.epoch, answer.body);
     // The copy was silent for longer than answers are stored.
-    else pending.end(answerKinds.failed, slot.epoch, encodeFailure(tooLate(session)));
+    else pending.end(answerKinds.failed, slot.epoch, encodeFailure(timedOut(session)));
     if (pending.events !== null) this.#listeners.tell(session.id);
     if (queue.waiting.length > 0) return this.#runNext(slot, session);
     session.queue = null;
     if (this.#freeQueues.length < freeQueuesMax) this.#freeQueues.push(queue);
+  }
+
+  #closeHandler(session: Session): void {
+    const { handler } = session;
+    session.handler = null;
+    if (handler) callUser(this.#options.logger, 'session close()', () => handler.close?.());
+  }
+
+  /** Fails the request if a callback returned a promise. Its rejection is logged, because nothing awaits it. */
+  #requireSync(callback: 'open' | 'save', result: unknown): void {
+    if (!isPromise(result)) return;
+    callUser(this.#options.logger, `session ${callback}()`, () => result);
+    throw new TypeError(`${callback}() returned a promise, but must be synchronous`);
   }
 
   #removeSession(slot: OwnedSlot, session: Session): void {
@@ -495,14 +513,14 @@ function circleOf({ id, queue }: Session, { extras }: SessionRequest): ClusterEr
   );
   if (begin < 0) return null;
   const names = [...extras.callers.slice(begin).map(({ sessionId }) => sessionId), id];
-  return sessionsError(
-    'MANAGER_SESSION_CIRCLE',
-    `Sessions call one another in a circle: ${names.join(' → ')}.`,
-  );
+  return sessionsError('MANAGER_SESSION_CIRCLE', `Session calls form a cycle: ${names.join(' → ')}.`);
 }
 
 const full = (): ClusterError =>
-  sessionsError('MANAGER_OVERLOADED', 'The node that would serve this session holds all it may.');
+  sessionsError(
+    'MANAGER_OVERLOADED',
+    'Cannot open the session: its node is at the limit of sessions.max or sessions.bytesMax, or the client is at its quota.',
+  );
 
 const failureOf = (session: Session, error: unknown): ClusterError =>
   ClusterError.is(error)
@@ -516,34 +534,30 @@ function refuse(session: Session, { caller, number }: SessionRequest): ClusterEr
   if (isAcknowledgedIn(session.memory, caller, number))
     return sessionsError(
       'MANAGER_MESSAGE_REFUSED',
-      'This request was answered before, and the answer has arrived.',
+      'Duplicate request: the caller has already acknowledged its response.',
     );
   if ((session.queue?.waiting.length ?? 0) >= waitingMax)
-    return sessionsError('MANAGER_OVERLOADED', `${waitingMax} requests wait for session ${session.id}.`);
+    return sessionsError(
+      'MANAGER_OVERLOADED',
+      `The request queue of session ${session.id} is full (limit: ${waitingMax}).`,
+    );
   if (!hasRoomFor(session.memory, caller))
-    return sessionsError('MANAGER_OVERLOADED', `Session ${session.id} keeps as many answers as it may.`);
+    return sessionsError('MANAGER_OVERLOADED', `The deduplication cache of session ${session.id} is full.`);
   return null;
 }
 
-const givenUp = ({ sessionId }: SessionRequest): ClusterError =>
-  sessionsError('MANAGER_ABORTED', `The caller of session ${sessionId} waits no more.`, { retry: 'safe' });
+const cancelled = ({ sessionId }: SessionRequest): ClusterError =>
+  sessionsError('MANAGER_ABORTED', `The call to session ${sessionId} was cancelled.`, { retry: 'safe' });
 
-const tooLate = (session: Session): ClusterError =>
-  sessionsError('MANAGER_SESSION_TIMEOUT', `Session ${session.id} has not ended the request in its time.`);
+const timedOut = (session: Session): ClusterError =>
+  sessionsError(
+    'MANAGER_SESSION_TIMEOUT',
+    `Session ${session.id} did not complete the request before its timeout.`,
+  );
 
 function checkBytes(method: string, value: unknown): void {
-  if (!rules.bytes.accepts(value)) throw new TypeError(`${method} returned no Uint8Array`);
+  if (!rules.bytes.accepts(value)) throw new TypeError(`${method}() did not return a Uint8Array`);
   const { length } = value as Uint8Array;
   if (length > sessionBytesMax)
-    throw new RangeError(`${method} returned ${length} bytes; ${sessionBytesMax} are allowed`);
-}
-
-function closeHandler(session: Session): void {
-  const { handler } = session;
-  session.handler = null;
-  try {
-    handler?.close?.();
-  } catch {
-    // An error of `close` concerns only the application. The session is closed in any case.
-  }
+    throw new RangeError(`${method}() returned ${length} bytes; the limit is ${sessionBytesMax}`);
 }

@@ -7,7 +7,7 @@ import { answerSeconds } from '../limits.ts';
 import type { SlotRecord } from '../slots/slot-record.ts';
 import type { Usage } from '../usage.ts';
 import { copyMemory, hasAnswers, withoutAnswersBefore } from '../wire/memory.ts';
-import { type CopiedSession, decodeCopies, encodeCopyAnswer } from './copy-wire.ts';
+import { type CopiedSession, decodeCopies, encodeCopyAnswer } from './backup-wire.ts';
 import { Session } from './session.ts';
 import { SlotSessions } from './slot-sessions.ts';
 

@@ -7,6 +7,7 @@ import {
   type Clock,
   Driver,
   DueTimes,
+  type Logger,
   type MachineStep,
   type TimerHandle,
   type Tracer,
@@ -23,7 +24,7 @@ import { type SlotEffect, type SlotInput, SlotsCore } from '../slots/slots-core.
 import type { SlotTable } from '../slots/table.ts';
 import type { Usage } from '../usage.ts';
 import type { Reply, SessionRequest } from '../wire/call-wire.ts';
-import { CopySender, type CopySenderOptions, type CopyTrack } from './copy-sender.ts';
+import { BackupSender, type BackupSenderOptions, type CopyTrack } from './backup-sender.ts';
 import { OwnedSlot } from './owned-slot.ts';
 import type { RunningRequests } from './running-requests.ts';
 import { SessionRunner } from './runner.ts';
@@ -34,6 +35,7 @@ export interface SlotsOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly wallClock: WallClock;
+  readonly logger?: Logger | undefined;
   readonly running: RunningRequests;
   readonly tracer: Tracer | undefined;
   readonly controlStore: Pick<ControlStore, 'read'>;
@@ -45,7 +47,7 @@ export interface SlotsOptions {
   readonly table: SlotTable;
   readonly open: OpenSession;
   /** Sends a message with copies to a node. */
-  readonly sendCopies: (nodeId: string, ...message: Parameters<CopySenderOptions['send']>) => void;
+  readonly sendCopies: (nodeId: string, ...message: Parameters<BackupSenderOptions['send']>) => void;
   /** The known revision of a lease's record. Null: the lease has ended. */
   readonly revisionOf: (lease: string) => number | null;
   readonly onMigrated: () => void;
@@ -76,7 +78,7 @@ export class Slots {
   readonly #runner: SessionRunner;
   readonly #writer: SlotWriter;
   readonly #owned: (OwnedSlot | undefined)[] = [];
-  readonly #senders = new Map<string, CopySender<OwnedSlot>>();
+  readonly #senders = new Map<string, BackupSender<OwnedSlot>>();
   readonly #rechecks = new Map<number, TimerHandle>();
   /** The slots whose callers wait for a copy. */
   readonly #awaitingCopy: DueTimes<OwnedSlot>;
@@ -116,6 +118,7 @@ export class Slots {
     this.#runner = new SessionRunner({
       clock,
       wallClock: options.wallClock,
+      logger: options.logger,
       running: options.running,
       limits,
       usage,
@@ -544,12 +547,12 @@ export class Slots {
     else this.#dispatch(owned.slot, { type: 'COPY_SILENT' });
   }
 
-  #senderTo(lease: string): CopySender<OwnedSlot> {
+  #senderTo(lease: string): BackupSender<OwnedSlot> {
     let sender = this.#senders.get(lease);
     if (sender === undefined) {
       const { clock, afterTurn, limits, sendCopies } = this.#options;
       const nodeId = nodeOfLease(lease);
-      sender = new CopySender<OwnedSlot>({
+      sender = new BackupSender<OwnedSlot>({
         lease,
         nodeId,
         clock,

@@ -10,7 +10,10 @@ import type { SlotRecord } from './slot-record.ts';
 export interface HomePolicy {
   /** `''`: not known. */
   readonly datacenterOf: (nodeId: string) => string;
-  /** Where the copy of a slot with a home is. Absent: near its owner or not, as before, so that a move makes it neither slower nor less safe. */
+  /**
+   * Where the backup replica of a slot with a home datacenter goes. Absent: it stays as near to the owner as before,
+   * so a migration changes neither latency nor durability.
+   */
   readonly copyAt?: 'home' | 'elsewhere' | undefined;
 }
 

@@ -15,7 +15,7 @@ import { balanceSlots, fitInCommit, type Placement, type PlacementInput, placeSl
 import { restartUnderWay, servingLeases } from './serving-leases.ts';
 import { slotCount, slotRecord } from './slot-record.ts';
 
-/** What the reconcilers for slots need from outside. */
+/** Ports and settings of the slot reconcilers. */
 export interface SlotReconcilerOptions {
   readonly clock: Clock;
   /** Tells how long ago a node has crashed. Absent: crashes do not matter. */
@@ -42,8 +42,8 @@ class LeaseAges {
   }
 
   /**
-   * LeaseKeeper that may own slots, those of them whose nodes have not crashed lately, those that may get slots of others, and when there may be more of
-   * these.
+   * The leases that may own slots, those whose nodes have not crashed recently, those that may receive slots from
+   * others, and when these sets may grow.
    */
   serving(records: RecordsView): {
     readonly all: readonly string[];

@@ -6,7 +6,7 @@ export const slotCount = 1024;
 
 const epoch = z.number().int().min(0);
 
-/** `slot/<n>`: which leases serve and copy the sessions whose id hashes to this slot. */
+/** `slot/<n>`: the owner and backup replica of the sessions whose ID hashes to this slot. */
 export const slotRecord = new RecordKind(
   'slot/',
   z.looseObject({
@@ -14,9 +14,9 @@ export const slotRecord = new RecordKind(
     owner: leaseId,
     /** Rises with every change of owner. */
     epoch,
-    /** The lease that holds a copy of every answered request. Null: there is no copy. */
+    /** The lease that holds the backup replica. Null if there is none. */
     copy: leaseId.nullable(),
-    /** The owner and the copy that the lease controller wants the slot to have. Null: the slot can stay as it is. */
+    /** The desired owner and backup replica. Null if no migration is pending. */
     next: z.looseObject({ owner: leaseId, copy: leaseId.nullable() }).nullable(),
     /** The epoch from which on no state of the slot was lost. */
     since: epoch,
@@ -25,5 +25,5 @@ export const slotRecord = new RecordKind(
   }),
 );
 
-/** Who owns a slot, and who has its copy. */
+/** The owner and backup replica of a slot. */
 export type SlotRecord = RecordOf<typeof slotRecord>;

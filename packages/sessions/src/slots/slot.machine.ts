@@ -1,8 +1,9 @@
 /**
- * A slot as one lease sees it: whether this lease serves the slot, and how it hands the slot over.
+ * A slot as one node lease sees it: whether the lease owns the slot, and how it hands the slot over.
  *
- * While the lease stands, no other node may give the slot away. The lease goes on serving until the leases in `next` have every state. Then it delays
- * new requests, finishes the running ones, and commits the handover. It serves nothing until it knows the outcome of that commit.
+ * While the lease is valid, only its node may give the slot away. It keeps serving until the leases in `next` have
+ * caught up. Then it queues new requests, finishes those in flight, and commits the handover. It serves nothing until
+ * it knows the outcome of that commit.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
@@ -44,22 +45,22 @@ export const slotMachine = setup({
   initial: 'elsewhere',
   states: {
     elsewhere: {
-      description: 'Another lease owns the slot, or nobody does. This one may hold the copy.',
+      description: 'Another lease owns the slot, or it has no owner. This lease may hold the backup replica.',
       on: { OWNED: 'owned' },
     },
     owned: {
-      description: 'This lease owns the slot. It answers callers as long as it is held.',
+      description: 'This lease owns the slot, and serves requests while it is valid.',
       entry: 'takeOver',
       exit: 'release',
       initial: 'serving',
       on: { MOVED: 'elsewhere' },
       states: {
         serving: {
-          description: 'The slot can stay as it is.',
+          description: 'No migration is pending.',
           on: { WANTED: 'copying', COPY_SILENT: { actions: 'commitAlone' } },
         },
         copying: {
-          description: 'Serving, while those in `next` get the states that they lack.',
+          description: 'Serving, while the next owner and backup replica catch up.',
           entry: 'copyToNext',
           on: {
             COPIED: 'holding',
@@ -70,7 +71,7 @@ export const slotMachine = setup({
         },
         holding: {
           description:
-            'New requests wait until those under way have ended; if one takes too long, all go on first.',
+            'New requests are queued until those in flight finish. If one takes too long, the queue resumes first.',
           entry: 'holdRequests',
           after: { patience: { target: 'copying', actions: 'resumeRequests' } },
           on: {
@@ -81,8 +82,7 @@ export const slotMachine = setup({
           },
         },
         handing: {
-          description:
-            'The commit that gives the slot away is under way. Nothing is served before its outcome is known.',
+          description: 'The handover commit is in flight. No request is served until its outcome is known.',
           entry: 'commitHandover',
           on: {
             // The record has changed and still names this lease, so the commit has happened already, or never will.

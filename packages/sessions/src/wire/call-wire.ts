@@ -16,7 +16,7 @@ export interface CallingRequest {
   readonly number: number;
 }
 
-/** What the released form of a request cannot say. Nodes of older releases know no such requests. */
+/** Extended request fields. Older releases do not support requests that have them. */
 export interface RequestExtras {
   /** `answer`: from the handler. `end`: the session ends. `events`: those that the session has emitted after `after`. */
   readonly asks: 'answer' | 'end' | 'events';
@@ -40,9 +40,9 @@ export interface SessionRequest {
   readonly epoch: number;
   /** The request was sent before, and may have arrived. */
   readonly isRepeated: boolean;
-  /** The sender takes the receiver for the owner of the session. The receiver must not pass the request on. */
+  /** The sender believes that the receiver owns the session. The receiver must not forward the request. */
   readonly isRouted: boolean;
-  /** The caller has given up the request of this number. If the handler runs, its signal aborts. If it has not begun, it never does. */
+  /** Cancels the request with this number: a running handler's signal aborts, and a queued request never runs. */
   readonly isGivenUp: boolean;
   readonly timeoutMs: number;
   /** On whose behalf a node sends the request. Null: on its own. */
@@ -77,10 +77,10 @@ export interface SessionAnswer {
   readonly body: Uint8Array;
 }
 
-/** Sends the answer to the caller. To be called once. */
+/** Sends the response to the caller. Call it once. */
 export type Reply = (kind: AnswerKind, epoch: number, body: Uint8Array) => void;
 
-/** Compared in the transport's handshake. To be changed whenever the form of these messages changes. */
+/** Version of the session messages, compared in the transport handshake. Change it whenever their format changes. */
 export const sessionCodecHash = 'sessions-3';
 
 /** An empty body. */
@@ -112,7 +112,7 @@ function writeExtras(into: Packer, { asks, callers, after }: RequestExtras): voi
 
 function readExtras(unpacker: Unpacker): RequestExtras {
   const asks = asked[unpacker.u8()];
-  if (asks === undefined) throw refused('a request asks for nothing that is known');
+  if (asks === undefined) throw refused('unknown request operation');
   const isAfter = unpacker.u8() === 1;
   const number = unpacker.number();
   const callers: CallingRequest[] = [];
@@ -164,16 +164,16 @@ export function readSessionRequest(unpacker: Unpacker): SessionRequest {
   let flag = unpacker.u8();
   const extras = flag === extrasMark ? readExtras(unpacker) : undefined;
   if (extras !== undefined) flag = unpacker.u8();
-  if (flag > 15) throw refused('a request has unknown flags');
+  if (flag > 15) throw refused('unknown request flags');
   const caller = unpacker.number();
-  if (caller === eventsCaller) throw refused('no process has this number');
+  if (caller === eventsCaller) throw refused('reserved caller ID');
   const number = unpacker.number();
   const floor = unpacker.number();
   const epoch = unpacker.number();
   const timeoutMs = Math.min(unpacker.u32(), repeatMsMax);
   const sessionId = unpacker.text();
-  if (sessionId === '' || sessionId.length > sessionIdLengthMax) throw refused('a session has no such id');
-  if (floor > number) throw refused('a request counts as answered before it is sent');
+  if (sessionId === '' || sessionId.length > sessionIdLengthMax) throw refused('invalid session ID');
+  if (floor > number) throw refused('a request is acknowledged before it was sent');
   const actor = (flag & flags.hasActor) === 0 ? null : unpacker.text();
   return {
     sessionId,
@@ -198,14 +198,14 @@ export const writeSessionAnswer = (into: Packer, kind: AnswerKind, epoch: number
 export const encodeSessionAnswer = (kind: AnswerKind, epoch: number, body: Uint8Array): Uint8Array =>
   writeSessionAnswer(packer, kind, epoch, body).take();
 
-/** The body is a view into `bytes`. @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
+/** Decodes a response. Its body is a view into `bytes`. @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
 export const decodeSessionAnswer = (bytes: Uint8Array): SessionAnswer =>
   readSessionAnswer(new Unpacker(bytes));
 
 /** The body is a view into the message. @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
 export function readSessionAnswer(unpacker: Unpacker): SessionAnswer {
   const kind = unpacker.u8();
-  if (kind < 1 || kind > 6) throw refused('an answer is of no known kind');
+  if (kind < 1 || kind > 6) throw refused('unknown response kind');
   return { kind: kind as AnswerKind, epoch: unpacker.number(), body: unpacker.rest() };
 }
 

@@ -17,11 +17,11 @@ export interface NumberedEvent {
   readonly body: Uint8Array;
 }
 
-/** The answer to a listener. */
+/** A batch of events for a listener. */
 export interface EventPage {
   /** The listener has all events up to this number when it has got these. */
   readonly last: number;
-  /** Events that the listener lacks are gone. */
+  /** The listener has missed events that are no longer retained. */
   readonly isGap: boolean;
   readonly events: readonly NumberedEvent[];
 }

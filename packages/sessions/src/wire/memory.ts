@@ -157,15 +157,15 @@ function hasAnswerThat(memory: Uint8Array, isWanted: (at: number) => boolean): b
 /** Checks a memory that another node has sent. @throws ClusterError `MANAGER_MESSAGE_REFUSED` unless it has the form described above. */
 export function checkMemory(memory: Uint8Array): void {
   if (memory.length < headBytes || firstAnswer(memory) > memory.length)
-    throw refused('a state ends too early');
+    throw refused('truncated session state');
   let at = firstAnswer(memory);
   while (at < memory.length) {
     const kind = memory[at + 28];
     if (at + answerHeadBytes > memory.length || (kind !== 1 && kind !== 2))
-      throw refused('an answer is none');
+      throw refused('invalid cached response');
     at = nextAnswer(memory, at);
   }
-  if (at !== memory.length) throw refused('an answer ends too early');
+  if (at !== memory.length) throw refused('truncated cached response');
 }
 
 /**

@@ -241,7 +241,7 @@ export class Unpacker {
     try {
       return decoder.decode(this.#bytes.subarray(start, start + length));
     } catch {
-      throw refused('a text is no UTF-8');
+      throw refused('a string is not valid UTF-8');
     }
   }
 
@@ -266,16 +266,16 @@ export class Unpacker {
   }
 
   end(): void {
-    if (this.left > 0) throw refused('there is more behind its end');
+    if (this.left > 0) throw refused('trailing bytes');
   }
 
   #take(length: number): number {
     const start = this.#at;
-    if (length > this.left) throw refused('it ends too early');
+    if (length > this.left) throw refused('truncated message');
     this.#at += length;
     return start;
   }
 }
 
 export const refused = (problem: string): ReturnType<typeof sessionsError> =>
-  sessionsError('MANAGER_MESSAGE_REFUSED', `Bytes sent about sessions were refused: ${problem}.`);
+  sessionsError('MANAGER_MESSAGE_REFUSED', `Invalid session message: ${problem}.`);

@@ -1,6 +1,6 @@
 /**
- * One claim to a name: a caller's place in the line for a lease by name. The claims of a name are records, and their order is that in which
- * they were written. The first one whose node has not lost its own lease is the holder.
+ * One claim: a caller's position in the wait queue of a distributed lock. Claims are control store records, ordered by
+ * revision. The first claim whose node lease is valid holds the lock.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
@@ -8,20 +8,20 @@ import { setup } from 'xstate';
 export type ClaimEvent =
   /** The claim is in the control store. */
   | { readonly type: 'WRITTEN' }
-  /** The control store has refused the claim for good, or its answer is unknown. */
+  /** The control store rejected the claim, or the outcome is unknown. */
   | { readonly type: 'FAILED' }
   /** No earlier claim counts any more, and the lease of this node is valid. */
   | { readonly type: 'FIRST' }
-  /** The caller needs the name no longer. */
+  /** The caller released the lock or cancelled the wait. */
   | { readonly type: 'RELEASED' }
-  /** The lease of this node may have ended, so others may already hold the name. */
+  /** This node's lease may have expired, so another caller may already hold the lock. */
   | { readonly type: 'LAPSED' }
   /** The lease of this node has ended, and the claim with it. */
   | { readonly type: 'ENDED' }
   /** The claim is no longer in the control store. */
   | { readonly type: 'REMOVED' };
 
-/** A caller's place in the line for a lease by name. */
+/** A caller's position in the wait queue of a distributed lock. */
 export const claimMachine = setup({
   types: { events: {} as ClaimEvent },
   actions: {
@@ -37,7 +37,7 @@ export const claimMachine = setup({
   initial: 'writing',
   states: {
     writing: {
-      description: 'Writes the claim as soon as this node has a lease.',
+      description: 'Writing the claim, as soon as this node has a lease.',
       entry: 'write',
       on: {
         WRITTEN: 'waiting',
@@ -47,17 +47,17 @@ export const claimMachine = setup({
       },
     },
     withdrawing: {
-      description: 'The caller has given up. The claim can be removed only after its writing has ended.',
+      description: 'The caller cancelled. The claim is removed once the write in flight completes.',
       on: { WRITTEN: 'leaving', FAILED: 'leaving', ENDED: 'gone' },
     },
     waiting: {
-      description: 'In line. Looks whether earlier claims are left, now and after each change.',
+      description: 'Queued. Checks for earlier claims now and after each change.',
       entry: 'look',
       // A claim that ended with the lease of its node has lost its place.
       on: { FIRST: 'held', RELEASED: 'leaving', ENDED: 'writing', REMOVED: 'writing' },
     },
     held: {
-      description: 'This caller is the only holder of the name.',
+      description: 'This caller holds the lock exclusively.',
       entry: 'tellHeld',
       on: {
         RELEASED: 'leaving',
@@ -68,10 +68,10 @@ export const claimMachine = setup({
     },
     leaving: {
       description:
-        'The caller does nothing by it any more. Removes the claim, so that the next one gets its turn.',
+        'The caller no longer uses the lock. Removing the claim, so that the next waiter acquires it.',
       entry: 'remove',
       on: { REMOVED: 'gone', ENDED: 'gone' },
     },
-    gone: { description: 'Nothing is left of the claim.', entry: 'forget', type: 'final' },
+    gone: { description: 'The claim no longer exists.', entry: 'forget', type: 'final' },
   },
 });

@@ -1,12 +1,12 @@
 /**
- * Sends states of sessions to one lease, for all slots of this node that the lease copies.
+ * Replicates session state to one node lease, for all slots of this node that it backs up.
  *
- * States that callers wait for are urgent, and go first. One message carries all urgent states of a turn of the event loop. While the
- * allowed number of messages is unconfirmed, further states are collected for the next message. Bulk messages carry the sessions of slots
- * that a new copy or owner does not have yet.
+ * State that callers wait for is urgent and goes first, batched per event loop turn. While the maximum number of
+ * messages is in flight, further state accumulates for the next one. Bulk messages transfer the slots that a new
+ * backup replica or owner lacks.
  */
 import type { Clock, Done, Outcome } from '@cluster/core';
-import { type CopiedSlot, CopyMessage, decodeCopyAnswer } from './copy-wire.ts';
+import { type CopiedSlot, CopyMessage, decodeCopyAnswer } from './backup-wire.ts';
 import type { Session } from './session.ts';
 
 /** A slot whose sessions are copied. */
@@ -16,7 +16,7 @@ export interface CopySource extends CopiedSlot {
   readonly isAwaitingCopy: boolean;
 }
 
-export interface CopySenderOptions<S extends CopySource = CopySource> {
+export interface BackupSenderOptions<S extends CopySource = CopySource> {
   readonly lease: string;
   /** The node that has the lease. */
   readonly nodeId: string;
@@ -37,13 +37,13 @@ export interface CopySenderOptions<S extends CopySource = CopySource> {
 /** The progress of one lease in copying one slot. */
 export class CopyTrack<S extends CopySource> {
   readonly source: S;
-  readonly #sender: CopySender<S>;
+  readonly #sender: BackupSender<S>;
   /** Number of states that the lease has not confirmed. */
   pending = 0;
   isScanning = false;
   isDropped = false;
 
-  constructor(sender: CopySender<S>, source: S) {
+  constructor(sender: BackupSender<S>, source: S) {
     this.#sender = sender;
     this.source = source;
   }
@@ -52,7 +52,7 @@ export class CopyTrack<S extends CopySource> {
     return this.#sender.lease;
   }
 
-  /** See {@link CopySender.isSilent}. */
+  /** See {@link BackupSender.isSilent}. */
   get isSilent(): boolean {
     return this.#sender.isSilent;
   }
@@ -95,8 +95,8 @@ const bulkBytes = 128 * 1024;
 const slotsEndedMax = 16;
 const retryMs = 50;
 
-export class CopySender<S extends CopySource> {
-  readonly #options: CopySenderOptions<S>;
+export class BackupSender<S extends CopySource> {
+  readonly #options: BackupSenderOptions<S>;
   readonly #message = new CopyMessage();
   readonly #scans: FullCopy<S>[] = [];
   #urgent: SentState<S>[] = [];
@@ -111,7 +111,7 @@ export class CopySender<S extends CopySource> {
   /** The last time at which an urgent message was confirmed, or no urgent state was waiting. */
   #progressMs = 0;
 
-  constructor(options: CopySenderOptions<S>) {
+  constructor(options: BackupSenderOptions<S>) {
     this.#options = options;
   }
 

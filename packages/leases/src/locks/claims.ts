@@ -1,8 +1,8 @@
 /**
- * The claims of this node to leases by name. It carries out the effects of their core with the control store and the lease of this node.
+ * This node's lock claims. Executes the effects of their core against the control store.
  *
- * A claim counts as long as the lease of its node does. So a holder that is silent, or gone, loses its names together with everything else that
- * its node owns, and no name needs heartbeats of its own.
+ * A claim is valid as long as its node lease is. An unresponsive node therefore loses its locks together with
+ * everything else it owns, and locks need no heartbeats of their own.
  */
 import { type Clock, type ClusterError, Driver, type TimerHandle, type Tracer } from '@cluster/core';
 import { leasesError } from '../errors.ts';
@@ -11,9 +11,9 @@ import type { Cancellable, ControlStore } from '../store/control-store.ts';
 import { claimRecord } from '../store/keys.ts';
 import type { RecordsView } from '../store/records-view.ts';
 import { ClaimsCore, type ClaimsEffect, type ClaimsInput } from './claims-core.ts';
-import { encodeName, type Line, Lines } from './lines.ts';
+import { encodeName, type Line, LockQueues } from './lock-queues.ts';
 
-/** What the leases by name of a node need from outside. A `Coordination` has most of it. */
+/** Ports of a node's distributed locks. A `Coordination` provides most of them. */
 export interface ClaimsOptions {
   readonly nodeId: string;
   readonly clock: Clock;
@@ -21,29 +21,29 @@ export interface ClaimsOptions {
   readonly controlStore: ControlStore;
   readonly records: RecordsView;
   readonly lease: NodeLease;
-  /** For tests of the checkers: a core with a injected bug. */
+  /** A core with an injected bug, for testing the invariant checkers. */
   readonly claimsCore?: ClaimsCore | undefined;
   readonly onBug: (error: unknown) => void;
 }
 
-/** What the maker of a claim is notified of. */
+/** Callbacks for one claim. */
 export interface ClaimListener {
   held(fence: number): void;
-  /** Others may hold the name from now on. */
+  /** The lock is lost: another caller may hold it from now on. */
   lost(): void;
   /** The claim will never be held. */
   failed(error: ClusterError): void;
-  /** Somebody else holds the name. A claim that does not wait gives up then. */
+  /** Another caller holds the lock. A non-blocking claim is cancelled at this point. */
   behind?(): void;
 }
 
-/** A claim as its maker sees it. */
+/** A handle to one claim. */
 export interface Claim {
-  /** Gets in line. The listener may be called at once. */
+  /** Joins the wait queue. The listener may be called synchronously. */
   begin(): void;
-  /** Whether this claim holds the name at this moment. Ask right before each action that depends on it. */
+  /** Whether this claim holds the lock now. Check it immediately before each protected action. */
   isHeld(): boolean;
-  /** Idempotent. @param done called when the next claim can get its turn. */
+  /** Idempotent. @param done called when the next waiter can acquire the lock. */
   release(done?: () => void): void;
 }
 
@@ -61,27 +61,27 @@ interface OwnClaim {
 
 const pauseMs = 200;
 /** How long this node waits for the removal of a claim before it removes the claim once more. */
-const strayMs = 1000;
+const orphanDelayMs = 1000;
 /** How many claims are removed at once. */
 const removedMax = 100;
 const nothing = { if: [], put: [], remove: [] } as const;
 
-/** Makes claims, and says when each holds its name. */
+/** Creates lock claims and reports when each acquires its lock. */
 export class Claims {
   readonly #options: ClaimsOptions;
   readonly #core: ClaimsCore;
   readonly #driver: Driver<ClaimsInput, ClaimsEffect>;
-  readonly #lines: Lines;
+  readonly #queues: LockQueues;
   readonly #watches: readonly Cancellable[];
   readonly #claims = new Map<string, OwnClaim>();
   /** The records of these claims, and whether each is in the control store, as far as this node was told. */
   readonly #keys = new Map<string, boolean>();
   /**
-   * Records in the control store by which this node claims something that it does not want. A commit may be repeated on its way, and then writes
-   * a claim again that was removed already. Nobody else would ever remove it.
+   * Orphaned claims of this node. A retried commit can rewrite a claim that was already removed, and no other node
+   * would ever remove it.
    */
-  readonly #strays = new Set<string>();
-  #strayTimer: TimerHandle | null = null;
+  readonly #orphans = new Set<string>();
+  #orphanTimer: TimerHandle | null = null;
   #hasNeed = false;
   #count = 0;
   #written = 0;
@@ -91,7 +91,7 @@ export class Claims {
     this.#options = options;
     const { nodeId, clock, tracer, claimsCore = new ClaimsCore(), lease, onBug, records } = options;
     this.#core = claimsCore;
-    this.#lines = new Lines(options);
+    this.#queues = new LockQueues(options);
     this.#driver = new Driver({
       node: nodeId,
       name: 'claims',
@@ -125,7 +125,7 @@ export class Claims {
     return {
       begin: () => {
         this.#claims.set(claim, own);
-        own.following = this.#lines.follow(name, (line) => this.#judge(claim, line));
+        own.following = this.#queues.follow(name, (queue) => this.#queueChanged(claim, queue));
         this.#driver.dispatch({ type: 'WANTED', claim });
       },
       isHeld: () => !this.#isStopped && this.#core.stateOf(claim) === 'held' && this.#countsOn(own),
@@ -138,17 +138,17 @@ export class Claims {
     };
   }
 
-  /** Calls the listener with the line of a name as it is, and whenever it may have changed. */
-  follow(name: string, listener: (line: Line) => void): Cancellable {
-    return this.#lines.follow(name, listener);
+  /** Calls the listener with a lock's current wait queue, and again whenever it may have changed. */
+  follow(name: string, listener: (queue: Line) => void): Cancellable {
+    return this.#queues.follow(name, listener);
   }
 
-  /** Ends all claims of this node without a word to the others: they end with its lease. */
+  /** Drops all claims locally. Other nodes see them end when this node's lease ends. */
   stop(): void {
     this.#isStopped = true;
     for (const watch of this.#watches) watch.cancel();
-    this.#strayTimer?.cancel();
-    this.#lines.stop();
+    this.#orphanTimer?.cancel();
+    this.#queues.stop();
     this.#driver.stop();
     for (const [claim, { listener, released }] of this.#claims) {
       if (this.#core.stateOf(claim) === 'held') listener.lost();
@@ -171,7 +171,7 @@ export class Claims {
         own.writtenAt = Infinity;
         return this.#write(claim, own);
       case 'look':
-        return this.#lines.read(own.name);
+        return this.#queues.read(own.name);
       case 'remove':
         return this.#remove(claim, own);
       case 'tellHeld':
@@ -232,7 +232,7 @@ export class Claims {
     return sent !== null && sent.by === lease.id && lease.isHeld();
   }
 
-  #judge(claim: string, { revision, places, ended }: Line): void {
+  #queueChanged(claim: string, { revision, places, ended }: Line): void {
     const own = this.#claims.get(claim);
     const state = this.#core.stateOf(claim);
     if (own === undefined || revision < own.writtenAt || !this.#countsOn(own)) return;
@@ -253,7 +253,7 @@ export class Claims {
       if (type !== 'held') {
         if (own.sent?.by === id) this.#dispatch(type === 'ended' ? 'ENDED' : 'LAPSED', claim);
       } else if (own.sent === null) this.#write(claim, own);
-      else this.#lines.read(own.name);
+      else this.#queues.read(own.name);
   }
 
   #recordsChanged(keys: ReadonlySet<string>, removed: ReadonlySet<string>): void {
@@ -264,7 +264,7 @@ export class Claims {
       if (claimRecord.nameOf(key)?.includes(mark) !== true) continue;
       if (!removed.has(key)) this.#found(key);
       else if (this.#keys.has(key)) this.#keys.set(key, false);
-      else this.#strays.delete(key);
+      else this.#orphans.delete(key);
     }
     // The view has read the records anew, and does not know which claims have changed.
     if (keys.has(claimRecord.prefix)) this.#readRecords();
@@ -283,7 +283,7 @@ export class Claims {
   /** This record of the node's lease is in the control store. */
   #found(key: string): void {
     if (this.#keys.has(key)) this.#keys.set(key, true);
-    else this.#addStray(key);
+    else this.#addOrphan(key);
   }
 
   /** The claim does not depend on its record any more. */
@@ -294,23 +294,23 @@ export class Claims {
     const isStored = this.#keys.get(sent.key) === true;
     this.#keys.delete(sent.key);
     // A record whose lease has ended does not count, and the lease controller removes it.
-    if (isStored && sent.by === this.#options.lease.id) this.#addStray(sent.key);
+    if (isStored && sent.by === this.#options.lease.id) this.#addOrphan(sent.key);
   }
 
-  #addStray(key: string): void {
-    this.#strays.add(key);
-    this.#strayTimer ??= this.#options.clock.setTimer(strayMs, () => this.#removeStrays());
+  #addOrphan(key: string): void {
+    this.#orphans.add(key);
+    this.#orphanTimer ??= this.#options.clock.setTimer(orphanDelayMs, () => this.#removeOrphans());
   }
 
-  #removeStrays(): void {
-    this.#strayTimer = null;
-    const all = [...this.#strays];
-    this.#strays.clear();
+  #removeOrphans(): void {
+    this.#orphanTimer = null;
+    const all = [...this.#orphans];
+    this.#orphans.clear();
     const remove = all.splice(0, removedMax);
-    for (const key of all) this.#addStray(key);
+    for (const key of all) this.#addOrphan(key);
     if (remove.length === 0) return;
     this.#options.controlStore.commit({ ...nothing, remove }, (outcome) => {
-      if (!outcome.ok && !this.#isStopped) for (const key of remove) this.#addStray(key);
+      if (!outcome.ok && !this.#isStopped) for (const key of remove) this.#addOrphan(key);
     });
   }
 }

@@ -1,4 +1,4 @@
-/** Leases by name: one holder at a time in the whole cluster, and a line of callers that wait for it. */
+/** Distributed locks: one holder per name in the whole cluster, with a FIFO queue of waiters. */
 import {
   aborted,
   CallChecks,
@@ -14,30 +14,30 @@ import {
 import { leasesError } from '../errors.ts';
 import { nodeOfLease } from '../store/keys.ts';
 import { Claims, type ClaimsOptions } from './claims.ts';
-import { type Line, readLine } from './lines.ts';
+import { type Line, readQueue } from './lock-queues.ts';
 
-/** Who holds a name. */
+/** The holder of a lock. */
 export interface LeaseHolder {
   readonly nodeId: string;
-  /** That of the holder's lease. */
+  /** The holder's fencing token. */
   readonly fence: number;
-  /** How many callers wait for the name. */
+  /** Number of callers waiting for the lock. */
   readonly waiting: number;
 }
 
-/** A lease that this process holds. */
+/** A lock that this process holds. */
 export interface HeldLease extends AsyncDisposable {
   readonly name: string;
   /**
-   * A number that is higher for each later holder of this name. Give it to what the lease protects, which refuses a lower number than it has seen.
-   * Only that is safe when this process pauses at the wrong moment.
+   * Fencing token: increases with each holder of this lock. Pass it to the protected resource, which must reject a
+   * token lower than the highest it has seen. Only this is safe against process pauses.
    */
   readonly fence: number;
-  /** Aborts when the lease is lost, and not when it is released. After a pause of the process it aborts as soon as the process goes on. */
+  /** Aborts when the lock is lost, but not when it is released. After a process pause, it aborts as soon as the process resumes. */
   readonly signal: AbortSignal;
-  /** Whether the lease is held at this moment, by the clock of this node. Ask right before each action that no other process may do. */
+  /** Whether the lock is held now, by this node's clock. Check it immediately before each protected action. */
   isHeld(): boolean;
-  /** Lets the next caller have the name. Resolves when it can. Idempotent. */
+  /** Releases the lock. Resolves when the next waiter can acquire it. Idempotent. */
   release(): Promise<void>;
 }
 
@@ -48,10 +48,10 @@ const loneSurrogate = /\p{Surrogate}/u;
 const name: ValueRule = {
   accepts: (value) =>
     typeof value === 'string' && value !== '' && value.length <= nameLengthMax && !loneSurrogate.test(value),
-  expected: `well-formed text of 1 to ${nameLengthMax} characters`,
+  expected: `a well-formed string of 1 to ${nameLengthMax} characters`,
 };
 
-/** Checks the arguments of the calls about leases by name. */
+/** Validates the arguments of lock calls. */
 export const leaseCalls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
   arguments: { name },
   options: {
@@ -61,26 +61,26 @@ export const leaseCalls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
   },
 });
 
-/** What programs do with leases by name. */
+/** Distributed locks with fencing tokens. */
 export interface NamedLeases {
   /**
-   * Waits until this caller holds the name. Callers get it in the order in which they asked, also within one process.
-   * @param options `signal` and `timeoutMs` end the waiting; by default it has no end.
+   * Waits until this caller holds the lock. Callers acquire it in request order, also within one process.
+   * @param options `signal` and `timeoutMs` cancel the wait; by default there is no timeout.
    * @throws ClusterError `MANAGER_LEASE_TIMEOUT`, `MANAGER_ABORTED`
    */
   acquire(name: string, options?: CallOptions): Promise<HeldLease>;
-  /** Null: somebody else holds the name now. */
+  /** Acquires the lock without waiting. Null if another caller holds it. */
   tryAcquire(name: string, options?: Pick<CallOptions, 'signal'>): Promise<HeldLease | null>;
-  /** Null: nobody holds the name. */
+  /** The current holder. Null if the lock is free. */
   holder(name: string): Promise<LeaseHolder | null>;
-  /** Tells who holds the name now, and then each change. A reader that is slow gets only the latest. */
+  /** Yields the current holder, then each change. A slow consumer gets only the latest. */
   watch(name: string, options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<LeaseHolder | null>;
 }
 
-/** The leases by name of a node. */
+/** The distributed locks of one node. */
 export class Leases implements NamedLeases {
   readonly #options: ClaimsOptions;
-  /** What the calls are made of, with callbacks. */
+  /** The callback-based layer under these methods. */
   readonly claims: Claims;
   /** Wake the readers of `watch`. */
   readonly #readers = new Set<() => void>();
@@ -94,7 +94,8 @@ export class Leases implements NamedLeases {
   async acquire(name: string, options: CallOptions = {}): Promise<HeldLease> {
     leaseCalls.check('leases.acquire', { name }, options);
     const lease = await this.#claim(name, options, true);
-    if (lease === null) throw leasesError('MANAGER_INTERNAL', `The claim to ${name} did not wait.`);
+    if (lease === null)
+      throw leasesError('MANAGER_INTERNAL', `The blocking claim on lock ${name} ended without acquiring it.`);
     return lease;
   }
 
@@ -107,7 +108,7 @@ export class Leases implements NamedLeases {
 
   async holder(name: string): Promise<LeaseHolder | null> {
     leaseCalls.check('leases.holder', { name });
-    return holderIn(await toPromise<Line>((done) => readLine(this.#options.controlStore, name, done)));
+    return holderIn(await toPromise<Line>((done) => readQueue(this.#options.controlStore, name, done)));
   }
 
   watch(name: string, options: Pick<CallOptions, 'signal'> = {}): AsyncIterableIterator<LeaseHolder | null> {
@@ -115,7 +116,7 @@ export class Leases implements NamedLeases {
     return this.#watch(name, options.signal);
   }
 
-  /** Ends the calls that wait. Other nodes get the names that are held here when the lease of this node has ended. */
+  /** Rejects pending calls. Locks held here become free when this node's lease ends. */
   stop(): void {
     this.#isStopped = true;
     this.claims.stop();
@@ -131,8 +132,8 @@ export class Leases implements NamedLeases {
         timer?.cancel();
         stopWaiting();
       };
-      let isInLine = false;
-      const giveUp = (error: unknown): void => {
+      let isQueued = false;
+      const cancel = (error: unknown): void => {
         end();
         claim.release();
         reject(error);
@@ -145,13 +146,18 @@ export class Leases implements NamedLeases {
           resolve({ name, fence, signal: lost.signal, isHeld, release, [Symbol.asyncDispose]: release });
         },
         lost: () =>
-          lost.abort(leasesError('MANAGER_LEASE_LOST', `This node may have lost the lease ${name}.`)),
+          lost.abort(
+            leasesError(
+              'MANAGER_LEASE_LOST',
+              `Lock ${name} may be lost: this node's lease was not renewed in time.`,
+            ),
+          ),
         failed: (error) => {
           end();
           reject(error);
         },
         behind: () => {
-          isInLine = true;
+          isQueued = true;
           if (waits) return;
           end();
           claim.release();
@@ -162,9 +168,9 @@ export class Leases implements NamedLeases {
         timeoutMs === undefined || timeoutMs === Infinity
           ? null
           : this.#options.clock.setTimer(Math.max(0, timeoutMs), () =>
-              giveUp(isInLine ? notFree(name, timeoutMs) : notAsked(name, timeoutMs)),
+              cancel(isQueued ? waitTimedOut(name, timeoutMs) : storeTimedOut(name, timeoutMs)),
             );
-      const stopWaiting = onAbort(signal, () => giveUp(aborted(signal as AbortSignal)));
+      const stopWaiting = onAbort(signal, () => cancel(aborted(signal as AbortSignal)));
       claim.begin();
     });
   }
@@ -175,8 +181,8 @@ export class Leases implements NamedLeases {
     let wake = (): void => undefined;
     const wakeReader = (): void => wake();
     this.#readers.add(wakeReader);
-    const following = this.claims.follow(name, (line) => {
-      latest = holderIn(line);
+    const following = this.claims.follow(name, (queue) => {
+      latest = holderIn(queue);
       wake();
     });
     const stopWaiting = onAbort(signal, wakeReader);
@@ -199,13 +205,17 @@ export class Leases implements NamedLeases {
   }
 }
 
-const notFree = (name: string, timeoutMs: number): ClusterError =>
-  leasesError('MANAGER_LEASE_TIMEOUT', `${name} was not free for ${timeoutMs} ms.`);
+const waitTimedOut = (name: string, timeoutMs: number): ClusterError =>
+  leasesError('MANAGER_LEASE_TIMEOUT', `Timed out after ${timeoutMs} ms waiting for lock ${name}.`);
 
-const notAsked = (name: string, timeoutMs: number): ClusterError =>
-  leasesError('MANAGER_LEASE_TIMEOUT', `${name} could not be asked for: no answer in ${timeoutMs} ms.`, {
-    advice: 'Check that a majority of the voters runs, or etcd. Nothing has changed.',
-  });
+const storeTimedOut = (name: string, timeoutMs: number): ClusterError =>
+  leasesError(
+    'MANAGER_LEASE_TIMEOUT',
+    `Could not request lock ${name}: the control store did not respond within ${timeoutMs} ms.`,
+    {
+      advice: 'Check that a majority of the voters, or etcd, is up. No state changed.',
+    },
+  );
 
 function holderIn({ places }: Line): LeaseHolder | null {
   const [first] = places.values();

@@ -1,39 +1,39 @@
 /**
- * The line of each name that somebody at this node waits for, holds or watches. A line is read from the control store when it may have changed,
- * so a name costs nothing where nobody asks for it.
+ * The wait queue of each lock that this node holds, waits for or watches. A queue is read from the control store only
+ * when it may have changed, so a lock costs nothing on nodes that do not use it.
  */
 import type { Clock, Outcome } from '@cluster/core';
 import type { Cancellable, ControlStore, Snapshot } from '../store/control-store.ts';
 import { claimRecord, formatRecord, nodeLeaseRecord, nodeOfLease } from '../store/keys.ts';
 import type { RecordsView } from '../store/records-view.ts';
 
-/** A claim that counts: the lease of its node has not ended. */
+/** A valid claim in a lock's wait queue: its node lease has not ended. */
 export interface Place {
   /** The lease of the node that has made the claim. */
   readonly by: string;
-  /** Higher for each later claim to this name. */
+  /** Fencing token: increases with each claim on this lock. */
   readonly fence: number;
 }
 
-/** The claims to a name at one moment. */
+/** A snapshot of a lock's wait queue. */
 export interface Line {
-  /** That of the records which tell it. */
+  /** The control store revision of this snapshot. */
   readonly revision: number;
-  /** By the keys of their records, in the order in which they were made. The first one holds the name. */
+  /** Claims by record key, oldest first. The first one holds the lock. */
   readonly places: ReadonlyMap<string, Place>;
   /** Keys of claims whose nodes have lost their leases. */
   readonly ended: readonly string[];
 }
 
-export interface LinesOptions {
+export interface LockQueuesOptions {
   readonly clock: Clock;
   readonly controlStore: Pick<ControlStore, 'read'>;
   readonly records: RecordsView;
 }
 
 interface Followed {
-  readonly listeners: Set<(line: Line) => void>;
-  line: Line | null;
+  readonly listeners: Set<(queue: Line) => void>;
+  queue: Line | null;
   isReading: boolean;
   isOutdated: boolean;
 }
@@ -42,7 +42,7 @@ const pauseMs = 200;
 /** Revisions begin anew with new records, and eras rise by one each second. No store makes so many commits in a second. */
 const revisionsPerEra = 2 ** 20;
 
-/** The records that tell the line of a name, all at one revision. */
+/** The records that tell the queue of a name, all at one revision. */
 const spansOf = (name: string): string[] => [
   claimRecord.key(`${encodeName(name)}/`),
   nodeLeaseRecord.prefix,
@@ -52,34 +52,34 @@ const spansOf = (name: string): string[] => [
 /** A slash would end the name within a key. */
 export const encodeName = (name: string): string => name.replace(/[%/]/g, encodeURIComponent);
 
-/** Reads the line of a name once. */
-export function readLine(
+/** Reads the queue of a name once. */
+export function readQueue(
   controlStore: Pick<ControlStore, 'read'>,
   name: string,
   done: (outcome: Outcome<Line>) => void,
 ): void {
   controlStore.read(spansOf(name), (outcome) =>
-    done(outcome.ok ? { ok: true, value: lineIn(outcome.value) } : outcome),
+    done(outcome.ok ? { ok: true, value: queueIn(outcome.value) } : outcome),
   );
 }
 
-/** The lines that this node follows. */
-export class Lines {
-  readonly #options: LinesOptions;
+/** The wait queues that this node watches. */
+export class LockQueues {
+  readonly #options: LockQueuesOptions;
   readonly #followed = new Map<string, Followed>();
   readonly #watch: Cancellable;
   #isStopped = false;
 
-  constructor(options: LinesOptions) {
+  constructor(options: LockQueuesOptions) {
     this.#options = options;
     this.#watch = options.records.onChange((keys) => this.#recordsChanged(keys));
   }
 
-  /** Calls the listener with the line as it is, and whenever it may have changed. */
-  follow(name: string, listener: (line: Line) => void): Cancellable {
+  /** Calls the listener with the queue as it is, and whenever it may have changed. */
+  follow(name: string, listener: (queue: Line) => void): Cancellable {
     const followed: Followed = this.#followed.get(name) ?? {
       listeners: new Set(),
-      line: null,
+      queue: null,
       isReading: false,
       isOutdated: false,
     };
@@ -94,7 +94,7 @@ export class Lines {
     };
   }
 
-  /** Reads a followed line again. One read answers all changes before it. */
+  /** Reads a followed queue again. One read answers all changes before it. */
   read(name: string): void {
     const followed = this.#followed.get(name);
     if (followed === undefined || this.#isStopped) return;
@@ -102,11 +102,11 @@ export class Lines {
     if (followed.isReading) return;
     followed.isReading = true;
     followed.isOutdated = false;
-    readLine(this.#options.controlStore, name, (outcome) => {
+    readQueue(this.#options.controlStore, name, (outcome) => {
       followed.isReading = false;
       if (this.#isStopped || this.#followed.get(name) !== followed) return;
       if (!outcome.ok) return void this.#options.clock.setTimer(pauseMs, () => this.read(name));
-      followed.line = outcome.value;
+      followed.queue = outcome.value;
       for (const listener of followed.listeners) listener(outcome.value);
       if (followed.isOutdated) this.read(name);
     });
@@ -124,9 +124,9 @@ export class Lines {
     const isNodeLeaseChanged = [...keys].some((key) => nodeLeaseRecord.nameOf(key) !== null);
     // The view has read the records anew, and does not know which claims have changed.
     const isAnyChanged = keys.has(claimRecord.prefix);
-    for (const [name, { line }] of this.#followed) {
+    for (const [name, { queue }] of this.#followed) {
       const prefix = claimRecord.key(`${encodeName(name)}/`);
-      const places = line?.places ?? new Map<string, Place>();
+      const places = queue?.places ?? new Map<string, Place>();
       // A claim behind others changes nothing for them.
       const isChanged = claims.some(
         (key) => places.has(key) || (places.size === 0 && key.startsWith(prefix)),
@@ -138,9 +138,9 @@ export class Lines {
 }
 
 /** The keys of all claims among these records whose nodes have lost their leases. */
-export const endedClaimsIn = (snapshot: Snapshot): string[] => [...lineIn(snapshot).ended];
+export const endedClaimsIn = (snapshot: Snapshot): string[] => [...queueIn(snapshot).ended];
 
-function lineIn({ revision, entries }: Snapshot): Line {
+function queueIn({ revision, entries }: Snapshot): Line {
   /** The lease of each node. Undefined: its record cannot be read, so any claim of the node may count. */
   const leases = new Map<string, string | null | undefined>();
   const claims: (Place & { readonly key: string })[] = [];

@@ -1,4 +1,4 @@
-/** The messages that carry states of sessions from their owner to the node with the copy. One message has many sessions of many slots. */
+/** Replication messages from a session's owner to its backup replica. One message carries many sessions of many slots. */
 import { slotCount } from '../slots/slot-record.ts';
 import { checkMemory } from '../wire/memory.ts';
 import { Packer, refused, Unpacker } from '../wire/packing.ts';
@@ -24,7 +24,7 @@ export interface CopiedSession extends CopiedSlot {
 
 const sessionsMax = 0xffff;
 
-/** Builds one message after the other. */
+/** Builds replication messages, one at a time. */
 export class CopyMessage {
   readonly #packer = new Packer();
   #countAt = 0;
@@ -79,7 +79,7 @@ export class CopyMessage {
   }
 }
 
-/** @throws ClusterError `MANAGER_MESSAGE_REFUSED`, before anything of the message is returned. */
+/** Decodes a replication message. @throws ClusterError `MANAGER_MESSAGE_REFUSED` if any part of it is invalid. */
 export function decodeCopies(
   bytes: Uint8Array,
   nowSeconds: number,
@@ -100,7 +100,7 @@ export function decodeCopies(
 
 function decodeSession(unpacker: Unpacker, aheadSeconds: number): CopiedSession {
   const slot = unpacker.u16();
-  if (slot >= slotCount) throw refused(`there is no slot ${slot}`);
+  if (slot >= slotCount) throw refused(`slot ${slot} is out of range`);
   const session = {
     slot,
     epoch: unpacker.number(),

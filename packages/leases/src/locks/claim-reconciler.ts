@@ -1,6 +1,6 @@
 /**
- * Removes the claims that ended with the leases of their nodes. Whoever waits for a name does not depend on that, because such claims do not count:
- * it only makes room, where nobody asks for the name again.
+ * Garbage-collects lock claims whose node lease has ended. Waiters ignore such claims, so this only frees space for
+ * locks that are never requested again.
  */
 import { runTask, type Task, wait } from '@cluster/core';
 import {
@@ -12,7 +12,7 @@ import {
 import type { ControlStore, Snapshot } from '../store/control-store.ts';
 import { claimRecord, failoverRecord, nodeLeaseRecord } from '../store/keys.ts';
 import type { OwnedCommit } from '../store/own-record.ts';
-import { endedClaimsIn } from './lines.ts';
+import { endedClaimsIn } from './lock-queues.ts';
 
 export class ClaimReconciler implements Reconciler {
   readonly step = 'load';

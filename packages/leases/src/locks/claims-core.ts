@@ -1,4 +1,4 @@
-/** The pure core of the claims that this node has made to leases by name. */
+/** The pure core that runs one machine for each of this node's lock claims. */
 import {
   type MachineStep,
   MachineTable,
@@ -16,7 +16,7 @@ import { type ClaimEvent, claimMachine } from './claim.machine.ts';
 /** An input of the core. `claim` is the claim's number at this node. */
 export type ClaimsInput = (ClaimEvent | { readonly type: 'WANTED' }) & { readonly claim: string };
 
-/** What the core wants to be done about a claim. */
+/** An effect for one claim. */
 export interface ClaimsEffect {
   readonly type: 'write' | 'look' | 'remove' | 'tellHeld' | 'tellLost' | 'forget';
   readonly claim: string;
@@ -32,7 +32,7 @@ export class ClaimsCore implements ProtocolCore<ClaimsInput, ClaimsEffect> {
     (claim, action, _now, out) => out.emit({ type: action.type, claim }),
   );
 
-  /** Undefined: nothing is left of the claim. */
+  /** Undefined if the claim no longer exists. */
   stateOf(claim: string): 'writing' | 'withdrawing' | 'waiting' | 'held' | 'leaving' | undefined {
     return this.#claims.state(claim) as 'writing' | undefined;
   }
