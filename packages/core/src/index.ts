@@ -169,3 +169,4 @@ export {
 export { emptyView, OwnValues } from './view-difference.ts';
 export { closestName } from './suggestion.ts';
 export { Workers, type WorkersOptions } from './workers.ts';
+export { guardedLogger, rateLimitedLogger } from './loggers.ts';
