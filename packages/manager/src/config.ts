@@ -53,7 +53,21 @@ const pem = z.string().min(1);
 /** Settings of another package, which checks them. */
 const tuning = z.record(z.string(), z.unknown()).default({});
 // Memberlist allows 512 bytes of tags. What our own tags leave of it is for the application.
-const reservedTags = new Set(['ta', 'dc', 'rack', 'cap', 'v', 'boot', '~log']);
+const reservedTags = new Set(['ta', 'dc', 'rack', 'cap', 'v', 'boot', '~log', '~voters']);
+const votersMax = 31;
+
+/** The object form of `voters`, which turns on automatic voter management. */
+export const expectedVotersSchema = z.strictObject({
+  expect: z
+    .number()
+    .int()
+    .min(1)
+    .max(votersMax)
+    .meta(meta('Number of voters to bootstrap with and to keep.')),
+  replaceAfterMs: milliseconds(100, 604_800_000, 60_000).meta(
+    meta('How long a voter may be down before a spare node replaces it.', { unit: 'ms' }),
+  ),
+});
 
 /** The settings of a manager, as a schema of zod. */
 export const managerConfigSchema = z
@@ -121,16 +135,35 @@ export const managerConfigSchema = z
         ),
       ),
     voters: z
-      .array(label)
-      .max(31)
-      .refine((ids) => new Set(ids).size === ids.length, 'name each voter once')
-      .readonly()
+      .union([
+        z
+          .array(label)
+          .max(votersMax)
+          .refine((ids) => new Set(ids).size === ids.length, 'name each voter once')
+          .readonly(),
+        expectedVotersSchema,
+      ])
       .optional()
       .meta(
-        meta('Node ids that vote on the replicated log when it begins, the same list everywhere.', {
-          advice:
-            'Odd counts; 3 survive one failure, 5 two. Empty: a replica that waits for addNode(). Default: this node alone, until it joins others. Once the members have changed, the log says who they are.',
-        }),
+        meta(
+          'The Raft voters: `{ expect: 3 }` bootstraps once three nodes have met and then keeps three voters; a list names the initial voters. The same on every node.',
+          {
+            advice:
+              'Three voters tolerate one failure, five tolerate two. `{ expect, replaceAfterMs }` replaces a voter that has been down for that long (default 60000). An empty list: a replica that waits for addNode(). Default: this node alone, until it joins a cluster. The stored Raft configuration takes precedence over a list.',
+          },
+        ),
+      ),
+    bootstrap: z
+      .enum(['auto', 'alone', 'never'])
+      .optional()
+      .meta(
+        meta(
+          'Whether a node with an empty data directory may bootstrap a new cluster. `auto` (default): as `voters` says, unless a cluster answers at `join`. `never`: it only joins an existing cluster. `alone`: with `voters.expect`, it starts as a single voter and grows when enough nodes have joined.',
+          {
+            advice:
+              'Set `never` on every node once the cluster exists, so that a lost disk cannot cause a split brain.',
+          },
+        ),
       ),
     join: z
       .array(seed)
@@ -185,7 +218,7 @@ export const managerConfigSchema = z
       .record(z.string().min(1).max(64), z.string().max(256))
       .refine(
         (tags) => !Object.keys(tags).some((key) => reservedTags.has(key)),
-        'ta, dc, rack, cap, v, boot and ~log are taken',
+        'ta, dc, rack, cap, v, boot, ~log and ~voters are taken',
       )
       .default({})
       .meta(meta('Free tags of this node, gossiped; about 300 bytes in all.')),
@@ -410,6 +443,16 @@ export const managerConfigSchema = z
     if (config.quorum !== undefined && config.voters === undefined) {
       complain('quorum', 'requires voters: a node that begins alone would hold quorum for itself');
     }
+    const isExpected = config.voters !== undefined && 'expect' in config.voters;
+    if (config.quorum !== undefined && isExpected) {
+      complain(
+        'quorum',
+        'requires a list of voters: it manages its own roster, which conflicts with `expect`',
+      );
+    }
+    if (config.bootstrap === 'alone' && config.voters !== undefined && !isExpected) {
+      complain('bootstrap', '"alone" conflicts with a list of voters: use `voters: { expect }`');
+    }
     if (config.inspect === true && config.trace.steps === 0) {
       complain('inspect', 'requires trace.steps above 0: only steps that are remembered can be shown');
     }
@@ -419,14 +462,22 @@ export const managerConfigSchema = z
   });
 
 /** The settings of a manager, with every default filled in. */
-export type ManagerConfig = z.output<typeof managerConfigSchema>;
+export type ManagerConfig = Omit<z.output<typeof managerConfigSchema>, 'voters'> & {
+  /** The initial voters, if `voters` is a list. */
+  voters?: readonly string[] | undefined;
+  /** The settings of automatic voter management, if `voters` is `{ expect }`. */
+  autopilot?: z.output<typeof expectedVotersSchema> | undefined;
+};
 
 /** The part of `leaveTimeoutMs` that is kept for ending this node's lease, handing over its logs and telling the others. */
 export const farewellMs = ({ leaveTimeoutMs }: ManagerConfig): number => Math.min(leaveTimeoutMs / 2, 2500);
 
 /** @throws ClusterError `MANAGER_CONFIG_INVALID` naming every bad key. */
-export const parseManagerConfig = (input: z.input<typeof managerConfigSchema>): ManagerConfig =>
-  parseConfig(managerConfigSchema, input, 'MANAGER_CONFIG_INVALID');
+export function parseManagerConfig(input: z.input<typeof managerConfigSchema>): ManagerConfig {
+  const { voters, ...config } = parseConfig(managerConfigSchema, input, 'MANAGER_CONFIG_INVALID');
+  if (voters === undefined) return config;
+  return 'expect' in voters ? { ...config, autopilot: voters } : { ...config, voters };
+}
 
 /** @throws ClusterError `MANAGER_CONFIG_INVALID` */
 export function parseAddress(text: string): Address {

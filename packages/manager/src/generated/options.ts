@@ -53,8 +53,15 @@ export type ManagerConfigInput = {
   gossipKeys?: ManagerConfigInputValues['gossipKeys'];
   /** Folder of all that the node keeps over a restart. A node that comes back without it gets everything from the others. Default: `log` in the folder of `sqlite()`, and without that memory only. */
   dataDir?: ManagerConfigInputValues['dataDir'];
-  /** Node ids that vote on the replicated log when it begins, the same list everywhere. Odd counts; 3 survive one failure, 5 two. Empty: a replica that waits for addNode(). Default: this node alone, until it joins others. Once the members have changed, the log says who they are. */
-  voters?: ManagerConfigInputValues['voters'];
+  /** The Raft voters: `{ expect: 3 }` bootstraps once three nodes have met and then keeps three voters; a list names the initial voters. The same on every node. Three voters tolerate one failure, five tolerate two. `{ expect, replaceAfterMs }` replaces a voter that has been down for that long (default 60000). An empty list: a replica that waits for addNode(). Default: this node alone, until it joins a cluster. The stored Raft configuration takes precedence over a list. */
+  voters?: Exclude<ManagerConfigInputValues['voters'], object> | {
+    /** Number of voters to bootstrap with and to keep. 1 to 31. */
+    expect: Extract<ManagerConfigInputValues['voters'], object>['expect'];
+    /** How long a voter may be down before a spare node replaces it. Default `60000` ms, 100 to 604800000. */
+    replaceAfterMs?: Extract<ManagerConfigInputValues['voters'], object>['replaceAfterMs'];
+  };
+  /** Whether a node with an empty data directory may bootstrap a new cluster. `auto` (default): as `voters` says, unless a cluster answers at `join`. `never`: it only joins an existing cluster. `alone`: with `voters.expect`, it starts as a single voter and grows when enough nodes have joined. Set `never` on every node once the cluster exists, so that a lost disk cannot cause a split brain. */
+  bootstrap?: ManagerConfigInputValues['bootstrap'];
   /** Gossip addresses of other nodes. After its start, the node tries them until it knows another one. `host:port` stands for every address of that name, also as `dns:host:port`; `dns+srv:_gossip._tcp.db` for the names and ports that DNS lists there. */
   join?: ManagerConfigInputValues['join'];
   /** Transport addresses known beforehand, by node id; gossip supplies the others. */

@@ -188,6 +188,8 @@ export const controlTypeIds = {
   departure: 49,
   leader: 50,
   rows: 51,
+  bootstrap: 56,
+  autopilot: 57,
 } as const;
 
 /** Kinds a client (a process outside the cluster) may send; all others are for nodes. */

@@ -4,7 +4,7 @@
  */
 import { closestName, type ConfigEntry, describeConfig } from '@cluster/core';
 import { readJsonFile, readTextFile } from '@cluster/core/node';
-import { managerConfigSchema } from '../config.ts';
+import { expectedVotersSchema, managerConfigSchema } from '../config.ts';
 import { managerError } from '../errors.ts';
 import type { CreateOptions } from './create.ts';
 import { completeAddresses } from './short-addresses.ts';
@@ -58,9 +58,18 @@ export async function givenSettings({
   file = env[fileVariable],
   options = {},
 }: SettingsSources = {}): Promise<readonly GivenSetting[]> {
-  const entries = new Map(describeConfig(managerConfigSchema).map((entry) => [entry.key, entry]));
+  const entries = new Map(settingEntries().map((entry) => [entry.key, entry]));
   const given = new Map<string, GivenSetting>();
-  const add = (key: string, value: unknown, from: string): void => void given.set(key, { key, value, from });
+  const add = (key: string, value: unknown, from: string): void => {
+    // `voters` and `voters.expect` exclude each other. The source with the higher precedence wins.
+    for (const other of given.values()) {
+      if (!key.startsWith(`${other.key}.`) && !other.key.startsWith(`${key}.`)) continue;
+      const isSameSource = other.from === from || [other.from, from].every((one) => one in env);
+      if (isSameSource) throw invalid(`${other.key} and ${key} are both set: keep one.`);
+      given.delete(other.key);
+    }
+    given.set(key, { key, value, from });
+  };
 
   if (file !== undefined && file !== '') {
     const content = await read(file, readJsonFile);
@@ -89,6 +98,14 @@ export async function givenSettings({
   }
   return [...given.values()].toSorted((a, b) => (a.key < b.key ? -1 : 1));
 }
+
+/** `voters` is a list or an object. As text it is the list, and each key of the object is a setting of its own. */
+const settingEntries = (): readonly ConfigEntry[] => [
+  ...describeConfig(managerConfigSchema).map((entry) =>
+    entry.key === 'voters' ? { ...entry, type: 'string[]' } : entry,
+  ),
+  ...describeConfig(expectedVotersSchema).map((entry) => ({ ...entry, key: `voters.${entry.key}` })),
+];
 
 const invalid = (problem: string, cause?: unknown): Error =>
   managerError('MANAGER_CONFIG_INVALID', problem, cause === undefined ? {} : { cause });
