@@ -246,3 +246,17 @@ export const notAvailable: Readonly<Record<string, string>> = {};
 
 /** A method that is declared but not implemented; there is none. */
 export type UnavailableMethod = keyof typeof notAvailable;
+
+/** Converts a permission error from another node into a local one. Undefined for any other error. */
+export function remotePermissionError(error: unknown): ClusterError | undefined {
+  const { remoteCode: code, remoteMessage = '' } = error as { remoteCode?: unknown; remoteMessage?: string };
+  return code === 'MANAGER_RIGHT_MISSING' ? managerError(code, remoteMessage, { cause: error }) : undefined;
+}
+
+/** Rejects a call that needs the control store on a node with `coordination: false`. */
+export function controlStoreMissing(what: string): never {
+  throw managerError(
+    'MANAGER_COORDINATION_REQUIRED',
+    `${what} needs the control store, but \`coordination\` is false.`,
+  );
+}

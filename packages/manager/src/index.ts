@@ -57,7 +57,7 @@ export type { ManagerConfigInput } from './generated/options.ts';
 export type { ClusterStatus, NodeHealth, NodeStatus } from './health/cluster-status.ts';
 export type { DatacenterSurvival, Survival } from './health/survival.ts';
 export type { HealthCheck, HealthCheckName, HealthReport } from './health/health-check.ts';
-export type { AllMetrics, MetricValues } from './health/metrics.ts';
+export type { AllMetrics, MetricValues } from './base/metrics.ts';
 export { ClusterMetadata } from './membership/cluster-metadata.ts';
 export type { Leadership, LeadershipStatus } from './replication/leadership.ts';
 export type {

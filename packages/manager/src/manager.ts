@@ -14,57 +14,38 @@ import {
 } from '@cluster/transactions';
 import { withNumbers, withRowsAs } from '@cluster/transactions/internal';
 import { calls, certificateName } from './arguments.ts';
-import { type ChangeOptions, followChanges } from './changes/change-feed.ts';
-import { patienceMs } from './changes/change-source.ts';
-import type { LogComponent } from './replication/ports.ts';
-import type { MemberView } from './membership/ports.ts';
-import type { QuorumView } from './quorum/ports.ts';
-import type { RevocationsComponent } from './coordination/ports.ts';
-import type { Route } from './queries/ports.ts';
-import { backupOf } from './replication/backup.ts';
-import { handleBuiltInMessages } from './built-in-messages.ts';
-import { Departure } from './leave/departure.ts';
-import type { Environment } from './environment.ts';
-import { inspect } from './health/inspection.ts';
-import { Lifecycle } from './lifecycle/lifecycle.ts';
+import type { AllMetrics } from './base/metrics.ts';
+import type { ChangeOptions } from './changes/change-feed.ts';
+import { queryDeadline } from './context.ts';
 import { LeaseAccess } from './coordination/lease-access.ts';
-import { LogWrites } from './queries/log-writes.ts';
-import type { NodeSessions } from './sessions/node-sessions.ts';
-import { openSessions } from './sessions/open-sessions.ts';
-import { answerOthers } from './own-answers.ts';
-import { ReplicaReads } from './queries/replica-reads.ts';
-import { RunningNode } from './running-node.ts';
-import { type JoinRequest, Runtime } from './runtime.ts';
-import type { Services } from './services.ts';
-import { SessionAccess } from './sessions/session-access.ts';
+import type { RevocationsComponent } from './coordination/ports.ts';
 import { traceOf } from './debug/trace-text.ts';
-import { SeedSearch } from './bootstrap/seed-search.ts';
-import { farewellMs } from './config.ts';
-import { Deadline } from './deadline.ts';
-import { asClusterError, logMissing, managerError } from './errors.ts';
-import { type ClusterStatus, type NodeHealth, nodeHealth, surveyStatus } from './health/cluster-status.ts';
-import { logEvent } from './health/event-log.ts';
+import type { Environment } from './environment.ts';
+import { controlStoreMissing, managerError } from './errors.ts';
+import { allMetrics } from './health/all-metrics.ts';
+import type { ClusterStatus } from './health/cluster-status.ts';
 import type { HealthReport } from './health/health-check.ts';
-import type { AllMetrics } from './health/metrics.ts';
-import { surveyPaths } from './health/path-survey.ts';
+import type { Survival } from './health/survival.ts';
+import type { Lifecycle } from './lifecycle/lifecycle.ts';
 import { ClusterMetadata } from './membership/cluster-metadata.ts';
-import type { Leadership } from './replication/leadership.ts';
-import { toNodeInfo } from './membership/node-info.ts';
-import { PartitionWatch } from './membership/partition-watch.ts';
-import type { RosterChanges } from './replication/roster.ts';
-import { type Survival, survivalOf } from './health/survival.ts';
 import {
   type BroadcastOutcome,
   type MessageHandler,
   noOptions,
   type SendMessageOptions,
 } from './messaging/dispatcher.ts';
-import { type ClusterMessage, type ClusterMessageInput, type MessageKind } from './messaging/messages.ts';
+import type { ClusterMessage, ClusterMessageInput, MessageKind } from './messaging/messages.ts';
 import type { ProposeOptions, ProposeResult, ReadOptions, RouteOptions } from './queries/options.ts';
+import type { Route } from './queries/ports.ts';
 import type { QueryOptions } from './queries/query-service.ts';
-import type { RouteRequest } from './queries/replica-choice.ts';
-import type { RowsOptions, RowStreams } from './queries/row-streams.ts';
+import type { RowsOptions } from './queries/row-streams.ts';
+import type { QuorumView } from './quorum/ports.ts';
+import { backupOf } from './replication/backup.ts';
+import type { Leadership } from './replication/leadership.ts';
 import { checkRestartOptions, type RollingRestartOptions } from './restart/service.ts';
+import { Runtime } from './runtime.ts';
+import type { NodeSessions } from './sessions/node-sessions.ts';
+import { SessionAccess } from './sessions/session-access.ts';
 import { statementSpan, withNodeId } from './tracing/statement-span.ts';
 import { callSpan, type Span, type SpanAttributes, type Tracing } from './tracing/tracing.ts';
 import type { ClusterEvent, LifecycleState, NodeInfo, PathMatrix, RoutingStrategy } from './types.ts';
@@ -90,40 +71,17 @@ export class PortableManager implements AsyncDisposable {
   readonly #environment: Environment;
   readonly #lifecycle: Lifecycle;
   readonly #runtime: Runtime;
-  readonly #node: RunningNode;
-  readonly #reads: ReplicaReads;
-  readonly #writes: LogWrites;
-  #sessions: NodeSessions | null = null;
-  /** Results that others read from this node. */
-  #rowStreams: RowStreams | null = null;
-  readonly #search: SeedSearch | null;
-  readonly #departure: Departure;
-  #joining: JoinRequest = { seeds: [], signal: undefined };
 
   /** @internal Applications call `create()` of `@cluster/manager/node`. */
   constructor(environment: Environment) {
-    const { admin, clock, config, nodeId, stepServer, tracer, wallClock } = environment;
+    const runtime = new Runtime(environment);
     this.#environment = environment;
-    this.database = environment.database;
-    const runtime = new Runtime(environment, {
-      isOpen: () => this.#lifecycle.isOpen,
-      assertOpen: (what) => this.#lifecycle.assertOpen(what),
-      memberSeen: () => this.#lifecycle.memberSeen(),
-      componentFailed: (error) => this.#lifecycle.componentFailed(error),
-    });
     this.#runtime = runtime;
-    this.#node = new RunningNode(environment, runtime, (what) => this.#lifecycle.assertOpen(what));
-    this.#reads = new ReplicaReads(this.#node);
-    this.#writes = new LogWrites(this.#node);
-    this.#departure = new Departure(environment, runtime, () => this.#lifecycle.isOpen);
-    runtime.events.listen((event) => logEvent(environment.logger, event));
+    this.#lifecycle = runtime.lifecycle;
+    this.database = environment.database;
     this.leadership = runtime.leadership;
     this.transactions = new Transactions(
-      (call) => {
-        this.#lifecycle.assertOpen(call);
-        if (runtime.transactions !== null) return runtime.transactions.parts;
-        throw managerError('MANAGER_COORDINATION_REQUIRED', `${call} needs the records of the cluster.`);
-      },
+      (call) => (runtime.running(call).transactions ?? controlStoreMissing(call)).parts,
       () => runtime.own.transactionEnded(),
       (work) => this.#traced(() => callSpan('transaction'), work),
     );
@@ -131,76 +89,14 @@ export class PortableManager implements AsyncDisposable {
       (call) => this.#nodeSessions(call).service,
       environment.tracing && ((work) => this.#traced(() => callSpan('session'), work)),
     );
-    this.leases = new LeaseAccess((call) => {
-      this.#lifecycle.assertOpen(call);
-      if (runtime.coordination !== null) return runtime.coordination.leases;
-      throw managerError('MANAGER_COORDINATION_REQUIRED', `${call} needs the records of the cluster.`);
-    });
-    this.metadata = new ClusterMetadata(nodeId, () => {
-      this.#lifecycle.assertOpen('metadata');
-      return runtime.components.membership.metadata;
-    });
-    const { join = [] } = config;
-    this.#search =
-      join.length === 0
-        ? null
-        : new SeedSearch({
-            clock,
-            join,
-            resolve: environment.seedsOf ?? (async () => join),
-            joinCluster: (seeds) => this.joinCluster(seeds),
-            knowsOthers: () => this.#lifecycle.isOpen && this.getAliveMembers().length > 1,
-            onAlone: () => runtime.foundNobody(),
-            onRefused: (error) => environment.logger.log('error', error.line),
-          });
-    this.#lifecycle = new Lifecycle({
-      nodeId,
-      clock,
-      tracer,
-      leaveTimeoutMs: config.leaveTimeoutMs,
-      stopTimeoutMs: config.stopTimeoutMs,
-      work: {
-        open: async (signal) => {
-          // Opened first, so that one can watch how the other parts start.
-          await stepServer?.open();
-          try {
-            await admin?.open();
-            await runtime.open(signal);
-          } catch (error) {
-            await Promise.all([stepServer?.close(), admin?.close()]);
-            throw error;
-          }
-          this.#opened();
-        },
-        join: () => runtime.join(this.#joining),
-        leave: async () => {
-          const deadline = new Deadline(clock, config.leaveTimeoutMs - farewellMs(config), undefined);
-          // Its sessions go to other nodes while it still answers.
-          const left = await this.#sessions?.drain(deadline.leftMs);
-          if (left) {
-            const error = this.#departure.cutShort(left);
-            if (left.lost.length > 0) this.#lifecycle.leaveCutShort(error);
-          }
-          await runtime.finishCalls(deadline, () => this.#lifecycle.refuseCalls());
-          await runtime.leave();
-        },
-        close: async () => {
-          this.#sessions?.stop();
-          this.#rowStreams?.close();
-          try {
-            await runtime.close();
-          } finally {
-            await Promise.all([stepServer?.close(), admin?.close()]);
-          }
-        },
-      },
-      onState: (state) => {
-        if (!this.#lifecycle.isOpen) runtime.resign();
-        if (!this.#lifecycle.isOpen && state !== 'starting') this.#search?.stop();
-        runtime.events.publish({ type: 'LifecycleChanged', state, at: wallClock.nowMs() });
-        if (state === 'stopped') runtime.events.close();
-      },
-    });
+    this.leases = new LeaseAccess(
+      (call) =>
+        (runtime.running(call).components.coordination ?? controlStoreMissing(call)).coordination.leases,
+    );
+    this.metadata = new ClusterMetadata(
+      environment.nodeId,
+      () => runtime.running('metadata').components.membership.metadata,
+    );
   }
 
   /** The name of this node. */
@@ -215,23 +111,20 @@ export class PortableManager implements AsyncDisposable {
 
   /** The gossip address of this node, through which others join. @throws ClusterError `MANAGER_NOT_RUNNING` */
   get gossipAddress(): Address {
-    this.#lifecycle.assertOpen('gossipAddress');
-    return this.#runtime.components.membership.address;
+    return this.#runtime.running('gossipAddress').components.membership.address;
   }
 
   /** The address to which clients and nodes connect. @throws ClusterError `MANAGER_NOT_RUNNING` */
   get transportAddress(): Address {
-    this.#lifecycle.assertOpen('transportAddress');
-    return this.#runtime.components.messenger.address;
+    return this.#runtime.running('transportAddress').components.messenger.address;
   }
 
   /**
    * Opens sockets and the log. After an error nothing stays open. With `join`, the node then looks for others, and this does not wait for that.
    * @throws ClusterError of whatever could not be opened (its own code), `MANAGER_ALREADY_STARTED`, `MANAGER_STOPPED`.
    */
-  async start(): Promise<void> {
-    await this.#lifecycle.start();
-    this.#search?.start();
+  start(): Promise<void> {
+    return this.#runtime.start();
   }
 
   /**
@@ -245,19 +138,12 @@ export class PortableManager implements AsyncDisposable {
   ): Promise<number> {
     calls.check('joinCluster', { seeds }, options);
     throwIfAborted(options.signal);
-    // A cluster of one: so the same program serves one node and five.
-    if (seeds.length === 0) {
-      this.#lifecycle.assertOpen('joinCluster');
-      return 0;
-    }
-    this.#joining = { seeds: typeof seeds === 'string' ? [seeds] : seeds, signal: options.signal };
-    return this.#lifecycle.join();
+    return this.#runtime.join({ seeds: typeof seeds === 'string' ? [seeds] : seeds, signal: options.signal });
   }
 
   /** All known members, this node included. The dead and those that left are listed until they are forgotten. */
   getClusterMembers(): readonly NodeInfo[] {
-    this.#lifecycle.assertOpen('getClusterMembers');
-    return this.#runtime.components.membership.members().map((member) => this.#info(member));
+    return this.#runtime.running('getClusterMembers').members.nodes();
   }
 
   /** The members that are not suspected, dead or gone, this node included. */
@@ -268,15 +154,15 @@ export class PortableManager implements AsyncDisposable {
   /** Everything that happens from now on, in one bounded stream; a slow reader gets `Overflow`. Ends when the signal aborts or this node stops. */
   events(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<ClusterEvent> {
     calls.check('events', {}, options);
-    this.#runtime.keepLogAwake();
-    return this.#runtime.events.subscribe(options);
+    this.#runtime.disableQuiescence();
+    return this.#runtime.events.hub.subscribe(options);
   }
 
   /** Calls the listener with each event from now on, as it happens. @returns a function that ends it. */
   onEvent(listener: (event: ClusterEvent) => void): () => void {
     calls.check('onEvent', { handler: listener });
-    this.#runtime.keepLogAwake();
-    return this.#runtime.events.listen(listener);
+    this.#runtime.disableQuiescence();
+    return this.#runtime.events.hub.listen(listener);
   }
 
   /** @deprecated Use `events`, which does the same. */
@@ -290,9 +176,9 @@ export class PortableManager implements AsyncDisposable {
    */
   async routeQuery(sql: string, options: RouteOptions = {}): Promise<Route> {
     calls.check('routeQuery', { sql }, options);
-    const { queries } = this.#node.services('routeQuery');
+    const { queries } = this.#runtime.running('routeQuery');
     throwIfAborted(options.signal);
-    return queries.pick(this.#routeRequest(sql, options)) ?? noEndpoint();
+    return queries.routing.main.pick(queries.routeRequest(sql, options)) ?? noEndpoint();
   }
 
   /**
@@ -301,22 +187,9 @@ export class PortableManager implements AsyncDisposable {
    */
   async explainRoute(sql: string, options: RouteOptions = {}): Promise<string> {
     calls.check('explainRoute', { sql }, options);
-    const { queries } = this.#node.services('explainRoute');
+    const { queries } = this.#runtime.running('explainRoute');
     throwIfAborted(options.signal);
-    return queries.explain(this.#routeRequest(sql, options)) ?? noEndpoint();
-  }
-
-  #routeRequest(sql: string, { group = 0, key, readOnly, sessionId }: RouteOptions): RouteRequest {
-    const { database, shards } = this.#environment;
-    const asked = group === 0 ? database : shards?.find((shard) => shard.group === group)?.database;
-    return {
-      key,
-      sql,
-      readOnly: readOnly ?? asked?.classify(sql, []).readOnly ?? true,
-      sessionId,
-      ownerId: this.#ownerOf(sessionId),
-      shard: group === 0 ? undefined : this.#runtime.shardLogs.take(group).log.status(),
-    };
+    return queries.routing.main.explain(queries.routeRequest(sql, options)) ?? noEndpoint();
   }
 
   /**
@@ -334,29 +207,15 @@ export class PortableManager implements AsyncDisposable {
   query(sql: string, options?: QueryOptions): Promise<QueryResult>;
   async query(sql: string, options: QueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
     calls.check('query', { sql }, options);
-    this.#node.services('query');
-    const run = (): Promise<QueryResult> =>
-      this.#runtime.isLogDecided
-        ? this.#query(sql, options)
-        : this.#node.logDecided(options).then((given) => this.#query(sql, given));
+    const { queries } = this.#runtime.running('query');
     const result = await this.#traced(
       ({ queryText }) => statementSpan(sql, options.params !== undefined, queryText),
       (span) => {
-        const call = this.#runtime.underWay.during(run);
+        const call = this.#runtime.inFlight.during(() => queries.query(sql, options));
         return span === undefined ? call : withNodeId(span, call);
       },
     );
     return withRowsAs(options, result);
-  }
-
-  #query(sql: string, options: QueryOptions): Promise<QueryResult> {
-    const caller = this.#runtime.callers.current;
-    return this.#node.services('query').queries.query(sql, options, {
-      ownerId: this.#ownerOf(options.sessionId),
-      own: this.#runtime.own,
-      actor: caller?.actor,
-      isRouted: caller?.isRouted,
-    });
   }
 
   /** What each client may do, as `create()` was told; undefined: everything. */
@@ -412,14 +271,14 @@ export class PortableManager implements AsyncDisposable {
   ): Promise<ClusterMessage | undefined> {
     return rejecting(() => {
       calls.check('sendMessage', { nodeId, message }, options);
-      const services = this.#node.services('sendMessage');
+      const { queries } = this.#runtime.running('sendMessage');
       throwIfAborted(options.signal);
-      const { dispatcher, underWay } = this.#runtime;
+      const { dispatcher, inFlight } = this.#runtime;
       return this.#traced(
         () => callSpan(message.kind === 'Custom' ? message.topic : message.kind, nodeId),
         () =>
           message.kind === 'Query'
-            ? underWay.during(() => services.sendQuery(nodeId, message, options))
+            ? inFlight.during(() => queries.routing.sendMessage(nodeId, message, options))
             : dispatcher.send(nodeId, message, options, true),
       );
     });
@@ -435,15 +294,14 @@ export class PortableManager implements AsyncDisposable {
     options: SendMessageOptions = {},
   ): Promise<BroadcastOutcome> {
     calls.check('broadcastMessage', { message }, options);
-    this.#lifecycle.assertOpen('broadcastMessage');
+    const { membership, messenger } = this.#runtime.running('broadcastMessage').components;
     throwIfAborted(options.signal);
-    const { membership, messenger } = this.#runtime.components;
     const others = membership.members().filter(({ id, state }) => id !== this.nodeId && state !== 'Left');
     const [reachable, dead]: [string[], string[]] = [[], []];
     // A connected node is alive, whatever gossip says.
     for (const { id, state } of others)
       (state !== 'Dead' || messenger.isConnected(id) ? reachable : dead).push(id);
-    return this.#runtime.underWay.during(() =>
+    return this.#runtime.inFlight.during(() =>
       this.#runtime.dispatcher.broadcast(reachable, dead, message, options),
     );
   }
@@ -458,11 +316,11 @@ export class PortableManager implements AsyncDisposable {
     return rejecting(() => {
       if (options !== noOptions || !(command instanceof Uint8Array))
         calls.check('propose', { command }, options);
-      if (this.#environment.tracing === undefined) return this.#writes.propose(command, options);
-      this.#node.services('propose');
+      const { writes } = this.#runtime.running('propose').queries;
+      if (this.#environment.tracing === undefined) return writes.propose(command, options);
       return this.#traced(
         () => callSpan('propose'),
-        () => this.#writes.propose(command, options),
+        () => writes.propose(command, options),
       );
     });
   }
@@ -475,21 +333,7 @@ export class PortableManager implements AsyncDisposable {
    */
   changes(options: ChangeOptions = {}): AsyncIterableIterator<AppliedEntry> {
     calls.check('changes', {}, options);
-    this.#lifecycle.assertOpen('changes');
-    return followChanges(
-      {
-        clock: this.#environment.clock,
-        isOpen: () => this.#lifecycle.isOpen,
-        sources: (group) => this.#logHolders(group),
-        ask: (to, { group, fromIndex }, signal) =>
-          this.#runtime.dispatcher.send(
-            to,
-            { kind: 'ReplicationLog', group, fromIndex, term: 0, entries: [] },
-            { timeoutMs: 2 * patienceMs, failFast: true, ...(signal === undefined ? {} : { signal }) },
-          ),
-      },
-      options,
-    );
+    return this.#runtime.running('changes').changes.follow(options);
   }
 
   /**
@@ -498,7 +342,9 @@ export class PortableManager implements AsyncDisposable {
    */
   async openSession(options: CallOptions & { readonly group?: number } = {}): Promise<number> {
     calls.check('openSession', {}, options);
-    return this.#writes.openSession(options);
+    return this.#runtime
+      .running('openSession')
+      .queries.openSession(options.group ?? 0, queryDeadline(this.#environment, options));
   }
 
   /**
@@ -511,10 +357,10 @@ export class PortableManager implements AsyncDisposable {
   async read(text: string, options: ReadOptions = {}): Promise<QueryRows> {
     calls.check('read', { sql: text }, options);
     const { sql, params } = withNumbers(text, options.params, 'read(options.params)');
-    this.#node.services('read');
+    const { reads } = this.#runtime.running('read').queries;
     return this.#traced(
       ({ queryText }) => statementSpan(text, options.params !== undefined, queryText),
-      () => this.#runtime.underWay.during(() => this.#reads.read(sql, params, options)),
+      () => this.#runtime.inFlight.during(() => reads.read(sql, params, options)),
     );
   }
 
@@ -527,13 +373,13 @@ export class PortableManager implements AsyncDisposable {
   async *rows(text: string, options: RowsOptions = {}): AsyncGenerator<readonly SqlValue[]> {
     calls.check('rows', { sql: text }, options);
     const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
-    yield* this.#reads.rows(sql, params, options);
+    yield* this.#runtime.running('rows').queries.reads.rows(sql, params, options);
   }
 
   /** Changes how reads are routed, from the next query on. */
   setRoutingStrategy(strategy: RoutingStrategy): void {
     calls.check('setRoutingStrategy', { strategy });
-    this.#node.services('setRoutingStrategy').components.balancer.setStrategy(strategy);
+    this.#runtime.running('setRoutingStrategy').components.balancer.setStrategy(strategy);
   }
 
   /**
@@ -541,15 +387,7 @@ export class PortableManager implements AsyncDisposable {
    * throws, also when the node does not run.
    */
   async healthCheck(): Promise<HealthReport> {
-    return inspect({
-      environment: this.#environment,
-      lifecycle: this.#lifecycle,
-      runtime: this.#runtime,
-      members: () => this.getClusterMembers(),
-      sessions: this.#sessions,
-      leavingAfter: this.#departure.obstacle,
-      searchProblem: this.#search?.problem ?? null,
-    });
+    return this.#runtime.health.check(this.#runtime.node);
   }
 
   /**
@@ -558,29 +396,14 @@ export class PortableManager implements AsyncDisposable {
    */
   async status(options: CallOptions = {}): Promise<ClusterStatus> {
     calls.check('status', {}, options);
-    const { components } = this.#node.services('status');
+    const node = this.#runtime.running('status');
     throwIfAborted(options.signal);
-    const survey = {
-      nodeId: this.nodeId,
-      leaderId: this.#runtime.reportedLeadership.leaderId,
-      voters: this.#runtime.knownVoters(),
-      members: this.getClusterMembers(),
-      messenger: components.messenger,
-      own: () => this.#health(),
-    };
-    return { ...(await surveyStatus(survey, options)), survives: this.survives() };
+    return this.#runtime.health.status(node, options);
   }
 
   /** Which losses the present voters survive, of nodes and of whole datacenters, and what would help. */
   survives(): Survival {
-    this.#lifecycle.assertOpen('survives');
-    const members = new Map(this.getClusterMembers().map((member) => [member.id, member]));
-    return survivalOf(
-      this.#runtime.knownVoters().map((id) => {
-        const { datacenter = '', state = 'Dead' } = members.get(id) ?? {};
-        return { id, datacenter, state };
-      }),
-    );
+    return this.#runtime.health.survives(this.#runtime.running('survives'));
   }
 
   /**
@@ -589,13 +412,9 @@ export class PortableManager implements AsyncDisposable {
    */
   async paths(options: CallOptions = {}): Promise<PathMatrix> {
     calls.check('paths', {}, options);
-    const { components } = this.#node.services('paths');
+    const node = this.#runtime.running('paths');
     throwIfAborted(options.signal);
-    const nodes = this.getAliveMembers()
-      // Members without a transport address are other software that speaks this gossip.
-      .filter(({ transportAddr }) => transportAddr !== null)
-      .map(({ id }) => id);
-    return surveyPaths({ nodeId: this.nodeId, nodes, paths: components.paths }, options);
+    return this.#runtime.health.paths(node, options);
   }
 
   /**
@@ -604,7 +423,7 @@ export class PortableManager implements AsyncDisposable {
    */
   async measureBandwidth(nodeId: string): Promise<number> {
     calls.check('measureBandwidth', { nodeId });
-    const { paths } = this.#node.services('measureBandwidth').components;
+    const { paths } = this.#runtime.running('measureBandwidth').components;
     if (paths.measureBandwidth === undefined)
       throw managerError('MANAGER_INTERNAL', 'This manager was composed without it.');
     return paths.measureBandwidth(nodeId);
@@ -612,8 +431,9 @@ export class PortableManager implements AsyncDisposable {
 
   /** The main metrics as numbers, by subject. `prometheus()` gives all of them. */
   getAllMetrics(): AllMetrics {
-    const all = this.#runtime.allMetrics();
-    const own = this.#runtime.metrics.values(['session_migrations', 'rolling_restarts']);
+    const { metrics, node, reportedLeadership } = this.#runtime;
+    const all = allMetrics(metrics, node, reportedLeadership.isLeader);
+    const own = metrics.values(['session_migrations', 'rolling_restarts']);
     return { ...all, failover: { ...all.failover, ...own } };
   }
 
@@ -650,12 +470,12 @@ export class PortableManager implements AsyncDisposable {
    */
   async backup(path: string, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     calls.check('backup', { path }, options);
-    const { log, shards } = this.#node.services('backup').components;
-    if (log === null) throw logMissing('backup', this.#runtime.logFailure);
+    const { components, replicas } = this.#runtime.running('backup');
+    const { log } = replicas.requireData('backup');
     const { writeBackup } = this.#environment;
     if (writeBackup === undefined)
       throw managerError('MANAGER_BACKUP_FAILED', 'This manager was composed without a way to write files.');
-    await writeBackup(path, backupOf({ log, shards }, options.signal));
+    await writeBackup(path, backupOf({ log, shards: components.shards }, options.signal));
   }
 
   /** Forgets an unfinished rolling restart. */
@@ -685,10 +505,7 @@ export class PortableManager implements AsyncDisposable {
     options: CallOptions & { readonly voter?: boolean } = {},
   ): Promise<void> {
     calls.check('addNode', { node }, options);
-    const [{ id }, { voter = true }] = [node, options];
-    const deadline = this.#rosterDeadline(options);
-    await this.#roster('addNode').add(id, voter, deadline);
-    await this.#runtime.components.quorum?.roster.add(id, voter, deadline);
+    await this.#runtime.running('addNode').reconfiguration.add(node.id, options);
   }
 
   /**
@@ -700,22 +517,7 @@ export class PortableManager implements AsyncDisposable {
    */
   async removeNode(nodeId: string, options: CallOptions & { readonly bar?: boolean } = {}): Promise<void> {
     calls.check('removeNode', { nodeId }, options);
-    const deadline = this.#rosterDeadline(options);
-    const runtime = this.#runtime;
-    this.#node.services('removeNode');
-    const isGone = runtime.isGone(nodeId);
-    const voters = runtime.knownVoters();
-    // At a node without a log there is nothing more to do, unless others have one in which that node votes.
-    const votesElsewhere =
-      voters.includes(nodeId) && voters.some((id) => id !== nodeId && !runtime.isGone(id));
-    if (runtime.services?.roster !== null || !isGone || votesElsewhere) {
-      const roster = this.#roster('removeNode');
-      // First the node stops counting for quorum, then it loses its vote on the data.
-      await runtime.components.quorum?.roster.remove(nodeId, deadline);
-      await roster.remove(nodeId, deadline);
-    }
-    if (options.bar === true) await this.#revocations('removeNode').change(`node/${nodeId}`, true, deadline);
-    if (isGone) await runtime.forget(nodeId);
+    await this.#runtime.running('removeNode').reconfiguration.remove(nodeId, options);
   }
 
   /**
@@ -726,13 +528,21 @@ export class PortableManager implements AsyncDisposable {
    */
   async revoke(name: string, options: CallOptions = {}): Promise<void> {
     calls.check('revoke', { certificate: name }, options);
-    await this.#revocations('revoke').change(certificateName(name), true, this.#node.deadline(options));
+    await this.#revocations('revoke').change(
+      certificateName(name),
+      true,
+      queryDeadline(this.#environment, options),
+    );
   }
 
   /** Accepts a certificate again that was revoked. */
   async readmit(name: string, options: CallOptions = {}): Promise<void> {
     calls.check('readmit', { certificate: name }, options);
-    await this.#revocations('readmit').change(certificateName(name), false, this.#node.deadline(options));
+    await this.#revocations('readmit').change(
+      certificateName(name),
+      false,
+      queryDeadline(this.#environment, options),
+    );
   }
 
   /** What is revoked, as far as this node knows. */
@@ -742,8 +552,7 @@ export class PortableManager implements AsyncDisposable {
 
   /** Says whether this node may act for the cluster during a partition; null unless `quorum` is configured. */
   get quorum(): QuorumView | null {
-    this.#lifecycle.assertOpen('quorum');
-    return this.#runtime.components.quorum?.view ?? null;
+    return this.#runtime.running('quorum').components.quorum?.view ?? null;
   }
 
   /**
@@ -756,7 +565,8 @@ export class PortableManager implements AsyncDisposable {
   async leave(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     calls.check('leave', {}, options);
     const { spareMs = 0 } = this.#environment.config;
-    if (spareMs > 0 && this.#lifecycle.isOpen) await this.#departure.untilSpared(spareMs, options.signal);
+    if (spareMs > 0 && this.#lifecycle.isOpen)
+      await this.#runtime.running('leave').departure.untilSpared(spareMs, options.signal);
     return this.#lifecycle.leave();
   }
 
@@ -778,47 +588,6 @@ export class PortableManager implements AsyncDisposable {
     this.#lifecycle.assertOpen(what);
   }
 
-  /** Starts the work that a running node does by itself. */
-  #opened(): void {
-    const { clock, config } = this.#environment;
-    this.#sessions = openSessions({
-      environment: this.#environment,
-      runtime: this.#runtime,
-      node: (id) => {
-        const node = this.getClusterMembers().find((member) => member.id === id);
-        if (node !== undefined) return node;
-        throw managerError('MANAGER_NO_ENDPOINT', `${id} is no member.`);
-      },
-      onBug: (error) => this.#lifecycle.componentFailed(asClusterError(error)),
-    });
-    const { components, dispatcher, metrics } = this.#runtime;
-    const services = (): Services => this.#node.services('this message');
-    // The transport waits for all answers before it closes. So readers of changes are sent to another node.
-    const logOf = (group: number): LogComponent | null =>
-      this.#runtime.isClosing ? null : this.#runtime.logOf(group);
-    handleBuiltInMessages(dispatcher, {
-      nodeId: this.nodeId,
-      clock,
-      metadata: components.membership.metadata,
-      services,
-      logOf,
-    });
-    this.#rowStreams = answerOthers(this.#runtime, {
-      nodeId: this.nodeId,
-      clock,
-      paths: () => this.paths(),
-      rows: (sql, params, reader) => this.#reads.rowsFor(sql, params, reader),
-      health: () => this.#health(),
-    });
-    this.#departure.answer();
-    if (config.quorum !== undefined) return;
-    const partitions = new PartitionWatch();
-    components.membership.onEvent((change) => {
-      if (partitions.update(change, () => components.membership.members()))
-        metrics.add('partition_detections');
-    });
-  }
-
   /** Runs what a caller asks for in a span of its own, where there is `tracing`. */
   #traced<T>(
     describe: (tracing: Tracing) => { readonly name: string; readonly attributes: SpanAttributes },
@@ -828,51 +597,12 @@ export class PortableManager implements AsyncDisposable {
     return tracing === undefined ? work() : tracing.span({ kind: 'client', ...describe(tracing) }, work);
   }
 
-  async #health(): Promise<NodeHealth> {
-    const expires = this.#environment.metrics.value('certificate_expires_seconds', { part: 'transport' });
-    return nodeHealth(
-      await this.healthCheck(),
-      this.#runtime.reportedLeadership,
-      expires === 0 ? null : expires,
-    );
-  }
-
-  /** This node comes first: reading from itself needs no network. */
-  #logHolders(group: number): readonly string[] {
-    const others = this.#runtime.knownVoters().filter((id) => id !== this.nodeId);
-    return this.#runtime.logOf(group) === null ? others : [this.nodeId, ...others];
-  }
-
   #revocations(what: string): RevocationsComponent {
-    const { revocations } = this.#node.services(what).components;
-    if (revocations) return revocations;
-    throw managerError('MANAGER_COORDINATION_REQUIRED', `${what} needs the records of the cluster.`);
+    return this.#runtime.running(what).components.revocations ?? controlStoreMissing(what);
   }
 
   #nodeSessions(what: string): NodeSessions {
-    this.#node.services(what);
-    if (this.#sessions !== null) return this.#sessions;
-    throw managerError('MANAGER_COORDINATION_REQUIRED', `${what} needs the records of the cluster.`);
-  }
-
-  /** The node that serves the session, where the records contain one. */
-  #ownerOf(sessionId: string | undefined): string | null {
-    return sessionId === undefined ? null : (this.#sessions?.ownerOf(sessionId) ?? null);
-  }
-
-  #roster(what: string): RosterChanges {
-    const { roster } = this.#node.services(what);
-    if (roster !== null) return roster;
-    throw logMissing(what, this.#runtime.logFailure);
-  }
-
-  #rosterDeadline({ signal, timeoutMs = this.#environment.config.rosterTimeoutMs }: CallOptions): Deadline {
-    return new Deadline(this.#environment.clock, timeoutMs, signal);
-  }
-
-  #info(member: MemberView): NodeInfo {
-    const joining = member.id === this.nodeId && this.state === 'running.joining';
-    return toNodeInfo(member, joining ? 'Joining' : member.state, this.#environment.wallClock.nowMs());
+    return this.#runtime.running(what).sessions ?? controlStoreMissing(what);
   }
 }
 

@@ -2,29 +2,13 @@
  * What a node needs of the machine that it runs on. Node and the simulator provide it. `open-node.ts` does everything else, so a simulated node
  * is the same node as a real one.
  */
-import type { Clock, Disk, Logger, Metrics, Tracer, WallClock } from '@cluster/core';
+import type { Clock, Logger, Metrics, Tracer, WallClock } from '@cluster/core';
 import type { EtcdConfig, EtcdStore, LeaseTimings } from '@cluster/leases';
-import type { RaftPorts, WalConfigInput } from '@cluster/raft';
 import type { Swim, SwimConfigInput } from '@cluster/swim';
 import type { Transport, TransportConfigInput } from '@cluster/transport';
 import type { OnComponentFailed } from './components.ts';
 import type { MemberDirectory } from './membership/directory.ts';
-
-/** An open folder, in which one or several logs are stored. */
-export interface LogFolder {
-  readonly ports: Pick<
-    RaftPorts,
-    'afterPoll' | 'afterTurn' | 'clock' | 'markShared' | 'snapshots' | 'storage' | 'wallClock'
-  >;
-  readonly close: () => Promise<void>;
-}
-
-/** The data folder of a node, or what takes its place in memory. */
-export interface NodeFolder {
-  readonly disk: Disk;
-  openLogs(name: string, wal: WalConfigInput | undefined): Promise<LogFolder>;
-  release(): Promise<void>;
-}
+import type { NodeFolder } from './replication/raft-groups.ts';
 
 /** What every protocol is given. */
 export interface ProtocolPorts {

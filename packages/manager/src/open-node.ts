@@ -210,7 +210,7 @@ async function openNode(
       randomId: ports.randomId,
       logger,
       tracer,
-      recordsGroup: (timings, onLeaderChanged) => logs.recordsGroup(log, timings, onLeaderChanged),
+      logs,
       openEtcd: ports.openEtcd,
       data: log,
       messenger,

@@ -31,11 +31,17 @@ interface NodeOptions {
   readonly log?: LogComponent;
   readonly leaveTimeoutMs?: number;
   readonly sessions?: ManagerConfigInput['sessions'];
-  readonly recordsGroup?: OpenCoordinationInput['recordsGroup'];
+  readonly logs?: OpenCoordinationInput['logs'];
   readonly Manager?: typeof PortableManager;
   /** The parts of the manager open when this is done. */
   readonly opening?: Promise<void>;
 }
+
+/** The control store group never opens. */
+const noRaftGroups: OpenCoordinationInput['logs'] = {
+  channelOf: () => ({ send: () => undefined, onMessage: () => undefined }),
+  openBeside: () => new Promise(() => undefined),
+};
 
 interface Node {
   readonly manager: PortableManager;
@@ -114,7 +120,7 @@ export class ManagerCluster {
   /** Makes a manager that is yet to be started. */
   create(nodeId: string, options: NodeOptions = {}): PortableManager {
     const { clock } = this;
-    const { coordination = inMemory, participants = {}, log = null, recordsGroup = () => null } = options;
+    const { coordination = inMemory, participants = {}, log = null, logs = noRaftGroups } = options;
     const { Manager = PortableManager, opening } = options;
     const { leaveTimeoutMs, sessions = {} } = options;
     const config = parseManagerConfig({
@@ -144,7 +150,7 @@ export class ManagerCluster {
         const opened = await openCoordination({
           ...shared,
           randomId: () => `id${String(++this.#ids).padStart(6, '0')}`,
-          recordsGroup,
+          logs,
           openEtcd: async () => this.#coordinatorOf(nodeId) as unknown as EtcdStore,
           data: log,
           messenger,

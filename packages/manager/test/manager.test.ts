@@ -8,7 +8,7 @@ import type { Demand, PickRequest } from '../src/queries/ports.ts';
 import type { MemberView } from '../src/membership/ports.ts';
 import { managerConfigSchema, parseManagerConfig } from '../src/config.ts';
 import type { ManagerConfigInput } from '../src/generated/options.ts';
-import { encodeHeartbeat } from '../src/health/heartbeat-wire.ts';
+import { encodeHeartbeat } from '../src/queries/heartbeat-wire.ts';
 import type { NodeInfo, RoutingChange } from '../src/index.ts';
 import { PortableManager } from '../src/manager.ts';
 import { MessageCodec } from '../src/messaging/codec.ts';

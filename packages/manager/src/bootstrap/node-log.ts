@@ -1,19 +1,22 @@
 /** Binds the choice of the log to the parts of a node: the tags of its gossip, and its replicated logs. */
 import { type ClusterError, complete, describeError, type Logger } from '@cluster/core';
-import type { Components } from '../components.ts';
+import type { CoordinationComponent } from '../coordination/ports.ts';
 import type { LogComponent } from '../replication/ports.ts';
-import type { MemberView } from '../membership/ports.ts';
+import type { MembershipComponent, MemberView } from '../membership/ports.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
-import type { Environment } from '../environment.ts';
+import type { NodeContext } from '../context.ts';
 import { managerError } from '../errors.ts';
 import { tagNames } from '../membership/node-info.ts';
 import { decodeClaim, encodeClaim, type LogClaim } from './log-claim.ts';
 import { type KnownPeer, LogChoice } from './log-choice.ts';
 import { OlderPeers } from './older-peers.ts';
+import type { OwnLogComponent } from './ports.ts';
 
 export interface NodeLogOptions {
-  readonly environment: Environment;
-  readonly components: Components;
+  readonly context: NodeContext;
+  readonly membership: MembershipComponent;
+  readonly coordination?: CoordinationComponent | null | undefined;
+  readonly ownLogs?: OwnLogComponent | null | undefined;
   readonly dispatcher: Dispatcher;
   /** The log of this node; null where it has none, or has lost it. */
   readonly log: () => LogComponent | null;
@@ -29,9 +32,8 @@ export interface NodeLogOptions {
 
 /** Begins to apply the rule at this node. */
 export function chooseLog(options: NodeLogOptions): LogChoice {
-  const { environment, components, dispatcher } = options;
-  const { clock, config, logger, nodeId } = environment;
-  const { coordination, membership, ownLogs = null } = components;
+  const { context, coordination, dispatcher, membership, ownLogs = null } = options;
+  const { clock, config, logger, nodeId } = context;
   const older = new OlderPeers(dispatcher, () => choice.look());
   const isNode = ({ id, tags }: MemberView): boolean =>
     id !== nodeId && tags[tagNames.transport] !== undefined;
@@ -85,7 +87,7 @@ const describeRestart = {
 
 function claimOf(
   log: LogComponent | null,
-  ownLogs: Components['ownLogs'],
+  ownLogs: OwnLogComponent | null,
   isStored: boolean,
   hasJoined: boolean,
 ): LogClaim {
@@ -101,7 +103,7 @@ function claimOf(
     : { type: 'kept', log: name, isStored };
 }
 
-function announce(membership: Components['membership'], claim: LogClaim, logger: Logger): void {
+function announce(membership: MembershipComponent, claim: LogClaim, logger: Logger): void {
   try {
     membership.setTag?.(tagNames.log, encodeClaim(claim));
   } catch (error) {

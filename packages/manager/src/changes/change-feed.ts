@@ -5,9 +5,8 @@
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import type { AppliedEntry } from '@cluster/transactions';
-import { remoteMissingRight } from '../queries/client-permissions.ts';
 import { Deadline } from '../deadline.ts';
-import { asClusterError, managerError } from '../errors.ts';
+import { asClusterError, managerError, remotePermissionError } from '../errors.ts';
 import type { ClusterMessage } from '../messaging/messages.ts';
 import { decodeChange } from './wire.ts';
 
@@ -63,7 +62,7 @@ export async function* followChanges(
       }
     } catch (error) {
       if (!isWanted()) return;
-      const refusal = remoteMissingRight(error);
+      const refusal = remotePermissionError(error);
       if (refusal !== undefined) throw refusal;
       failed++;
       if (codeOf(error) === 'RAFT_CHANGES_GONE' && to !== undefined) without.add(to);

@@ -12,7 +12,7 @@ import { type ChangeOptions, followChanges } from '../changes/change-feed.ts';
 import { patienceMs } from '../changes/change-source.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { Deadline } from '../deadline.ts';
-import { asClusterError, managerError } from '../errors.ts';
+import { asClusterError, managerError, remotePermissionError } from '../errors.ts';
 import { decodeMatrix } from '../health/path-wire.ts';
 import { MessageCodec } from '../messaging/codec.ts';
 import { controlTypeIds, messageTypeIds } from '../messaging/messages.ts';
@@ -23,7 +23,6 @@ import type { QueryOptions } from '../queries/query-service.ts';
 import { type RemotePort, RemoteQueries } from '../queries/remote.ts';
 import { type RowsOptions, rowsOfNodes } from '../queries/row-streams.ts';
 import type { PathMatrix } from '../types.ts';
-import { remoteMissingRight } from '../queries/client-permissions.ts';
 import { ClientSender } from './client-sender.ts';
 
 /** Options of a client's query. */
@@ -153,7 +152,7 @@ export class PortableClient implements AsyncDisposable {
       } catch (error) {
         deadline.check('MANAGER_QUERY_TIMEOUT');
         failure = asClusterError(error);
-        const refusal = remoteMissingRight(error);
+        const refusal = remotePermissionError(error);
         if (refusal !== undefined) throw refusal;
       }
     }

@@ -19,7 +19,8 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ManagerConfig } from '../config.ts';
 import { agreedMembers } from '../replication/committed-members.ts';
 import { controlTypeIds } from '../messaging/messages.ts';
-import type { RecordsGroup } from './control-store-group.ts';
+import type { Logs } from '../replication/raft-groups.ts';
+import { RecordsGroup, recordsSettings } from './control-store-group.ts';
 
 export interface OpenCoordinationInput {
   readonly nodeId: string;
@@ -30,8 +31,7 @@ export interface OpenCoordinationInput {
   readonly wallClock: WallClock;
   /** Letters and digits, a new one at each call. */
   readonly randomId: () => string;
-  /** The log of the records, which opens when it is needed; null where this node has no log. */
-  readonly recordsGroup: (timings: LeaseTimings, onLeaderChanged: () => void) => RecordsGroup | null;
+  readonly logs: Pick<Logs, 'channelOf' | 'openBeside'>;
   /** Opens the records where they are in etcd instead. */
   readonly openEtcd: (etcd: EtcdConfig, timings: LeaseTimings) => Promise<EtcdStore>;
   readonly data: LogComponent | null;
@@ -58,7 +58,17 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     void complete(() => messenger.request(to, controlTypeIds.coordination, question, options), done);
   };
   const newGroup = (): RecordsGroup | null =>
-    etcd === undefined ? input.recordsGroup(timings, () => coordination.leaderChanged()) : null;
+    etcd !== undefined || data === null
+      ? null
+      : new RecordsGroup({
+          clock,
+          data,
+          timings,
+          logger,
+          onLeaderChanged: () => coordination.leaderChanged(),
+          channel: input.logs.channelOf(recordsSettings.groupId),
+          open: (ports) => input.logs.openBeside(data, 'records', recordsSettings, ports),
+        });
   let group = newGroup();
   const members = (): string[] => {
     const known = [...(group?.members ?? []), ...(config.voters ?? []), ...alive()];

@@ -1,7 +1,7 @@
 /** The trace of a node as text, without the secrets of its configuration: traces are shown to others. */
 import { encodeTrace, traceFormat, type TraceHeader, traceVersion } from '@cluster/core';
 import { managerError } from '../errors.ts';
-import type { Environment } from '../environment.ts';
+import type { NodeContext } from '../context.ts';
 import { withoutValues } from './trace-values.ts';
 
 /**
@@ -9,7 +9,7 @@ import { withoutValues } from './trace-values.ts';
  * @throws ClusterError `MANAGER_CONFIG_INVALID` when `trace.steps` is 0.
  */
 export function traceOf(
-  { config, nodeId, recorder, versions }: Pick<Environment, 'config' | 'nodeId' | 'recorder' | 'versions'>,
+  { config, nodeId, recorder, versions }: Pick<NodeContext, 'config' | 'nodeId' | 'recorder' | 'versions'>,
   hasValues: boolean,
 ): string {
   if (recorder === null)

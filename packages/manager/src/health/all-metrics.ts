@@ -1,16 +1,16 @@
 /** The metrics of a node, from all its parts. */
-import type { Components } from '../components.ts';
-import type { AllMetrics, ManagerMetrics, MetricValues } from './metrics.ts';
+import type { AllMetrics, ManagerMetrics } from '../base/metrics.ts';
+import type { MonitoredNode } from './node-health.ts';
 
-/** @param components undefined while nothing is open. */
+/** @param node null before the start. */
 export function allMetrics(
   metrics: ManagerMetrics,
-  components: Components | undefined,
+  node: MonitoredNode | null,
   isLeader: boolean,
-  transactions: MetricValues | undefined,
 ): AllMetrics {
+  const components = node?.components;
   const coordination = components?.coordination?.coordination;
-  const log = components?.log?.status();
+  const log = node?.replicas.data?.log.status();
   return {
     topology: components?.membership.metrics() ?? {},
     communication: {
@@ -39,7 +39,7 @@ export function allMetrics(
         'log_failures',
         'transaction_recoveries',
       ]),
-      ...transactions,
+      ...node?.transactions?.metrics(),
       term: log?.term ?? 0,
       is_leader: Number(isLeader),
       life_held: Number(coordination?.lease.isHeld() === true),

@@ -1,5 +1,6 @@
 /** The path monitoring port, which `paths.ts` implements with `@cluster/health`. */
 import type { CallOptions, ClusterError } from '@cluster/core';
+import type { BeginCall } from '../messaging/ports.ts';
 import type { MeasuredPath } from '../types.ts';
 
 /** A measured path from this node. */
@@ -27,8 +28,7 @@ export interface PathsComponent {
   watch(peer: string): void;
   unwatch(peer: string): void;
   paths(): readonly PathView[];
-  /** Notes that a call to a peer begins. The returned function takes whether the peer did its work, or null when the caller gave up. */
-  readonly beginCall?: ((peer: string) => (ok: boolean | null) => void) | undefined;
+  readonly beginCall?: BeginCall | undefined;
   /** The measurements of another node. */
   ask?(nodeId: string, options: CallOptions): Promise<readonly MeasuredPath[]>;
   /** The measurements of this node. */

@@ -4,13 +4,13 @@ import type { Coordination } from '@cluster/leases';
 import type { LogComponent } from '../replication/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { farewellMs } from '../config.ts';
-import type { Environment } from '../environment.ts';
+import type { NodeContext } from '../context.ts';
 
 /** Hands the leadership of a log to another voter, so that writes need not wait for an election. */
 export async function handOverLeadership(
   log: LogComponent | null,
   messenger: Pick<MessengerComponent, 'isConnected'>,
-  { nodeId, config, logger }: Environment,
+  { nodeId, config, logger }: NodeContext,
 ): Promise<void> {
   if (log?.transferLeadership === undefined || log.status().role !== 'leader') return;
   const to = log.status().voters.find((voter) => voter !== nodeId && messenger.isConnected(voter));
@@ -26,7 +26,7 @@ export async function handOverLeadership(
 /** Ends the lease of this node, so that its sessions and its work go to other nodes at once, and not after its missing heartbeats. */
 export async function endLease(
   coordination: Coordination | null,
-  { config, logger }: Environment,
+  { config, logger }: NodeContext,
 ): Promise<void> {
   try {
     if (coordination !== null) {

@@ -6,6 +6,7 @@
  */
 import type { Address } from '@cluster/core';
 import type { Place, Relay } from '@cluster/transport';
+import type { IsFar } from '../messaging/ports.ts';
 import type { MembershipChange, MemberView } from './ports.ts';
 import { splitAddress } from '../config.ts';
 import { tagNames } from './node-info.ts';
@@ -95,9 +96,6 @@ export class MemberDirectory {
     this.#learned.set(id, address);
   }
 }
-
-/** Whether a node is in another datacenter than this one. */
-export type IsFar = (nodeId: string) => boolean;
 
 /** Undefined where this node names no datacenter: then none is far. */
 export const farFrom = (own: string, datacenterOf: (nodeId: string) => string): IsFar | undefined =>

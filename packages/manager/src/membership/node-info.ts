@@ -1,6 +1,5 @@
 /** Converts members into the form of the public API. */
 import { formatAddress } from '@cluster/core';
-import type { Endpoint } from '../queries/ports.ts';
 import type { MemberView } from './ports.ts';
 import type { NodeInfo, NodeState } from '../types.ts';
 
@@ -40,16 +39,10 @@ export function toNodeInfo(member: MemberView, state: NodeState, wallNowMs: numb
 }
 
 /** Gossip may carry any text. An invalid or absurd number counts as 1. */
-function capacityOf(tags: Readonly<Record<string, string>>): number {
+export function capacityOf(tags: Readonly<Record<string, string>>): number {
   const value = Number(tags[tagNames.capacity] ?? '1');
   return value >= 0.01 && value <= 1000 ? value : 1;
 }
 
-export function toEndpoint({ id, tags }: MemberView): Endpoint {
-  return {
-    nodeId: id,
-    weight: capacityOf(tags),
-    datacenter: tags[tagNames.datacenter] ?? '',
-    rack: tags[tagNames.rack] ?? '',
-  };
-}
+/** Whether a member is a manager. Members without a transport address are other software in the same gossip pool. */
+export const isManager = ({ tags }: MemberView): boolean => tags[tagNames.transport] !== undefined;

@@ -2,10 +2,11 @@
  * Knows for whom this node answers a query. The application may have a handler of its own for `Query`, which calls `manager.query()`. Such a call acts
  * for the client that asked: it may use the client's session, and takes the client's share.
  */
-import { failureOf } from '@cluster/core';
+import { type ClusterError, failureOf } from '@cluster/core';
 import type { AsyncContext } from '@cluster/sessions';
-import type { ClientGuard } from '../queries/client-permissions.ts';
 import type { Serve } from './dispatcher.ts';
+import type { ClusterMessage } from './messages.ts';
+import type { PeerContext } from './ports.ts';
 import { identityOf } from './writer-wire.ts';
 
 /** Who has sent the query that is being answered. */
@@ -15,13 +16,18 @@ export interface Caller {
   readonly isRouted: boolean;
 }
 
+/** Checks the permissions of a sender. Null: the message is allowed. */
+interface Authorizer {
+  refusalOf(message: ClusterMessage, context: PeerContext): ClusterError | null;
+}
+
 export class Callers {
   readonly #nodeId: string;
-  readonly #guard: ClientGuard;
+  readonly #guard: Authorizer;
   readonly #context: AsyncContext<Caller> | undefined;
 
   /** @param context undefined: handlers of the application act for this node. */
-  constructor(nodeId: string, guard: ClientGuard, context: AsyncContext<Caller> | undefined) {
+  constructor(nodeId: string, guard: Authorizer, context: AsyncContext<Caller> | undefined) {
     this.#nodeId = nodeId;
     this.#guard = guard;
     this.#context = context;

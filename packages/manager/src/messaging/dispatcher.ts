@@ -9,12 +9,11 @@ import {
   isPromise,
   type Outcome,
 } from '@cluster/core';
-import type { ByteResponder, DirectMessenger, MessengerComponent, PeerContext } from './ports.ts';
-import type { PathsComponent } from '../health/ports.ts';
+import type { BeginCall, ByteResponder, DirectMessenger, MessengerComponent, PeerContext } from './ports.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { Priority } from '../types.ts';
 import type { MessageCodec } from './codec.ts';
-import { CallsUnderWay } from './in-flight-calls.ts';
+import { InFlightCalls } from './in-flight-calls.ts';
 import { fanOut } from './fan-out.ts';
 import { Silence } from './silence.ts';
 import {
@@ -113,8 +112,8 @@ export class Dispatcher {
   readonly #builtIn = new Map<MessageKind, AnyHandler>();
   #messenger: MessengerComponent | null = null;
   #silence: Silence | null = null;
-  #beginCall: PathsComponent['beginCall'];
-  readonly #underWay: CallsUnderWay;
+  #beginCall: BeginCall | undefined;
+  readonly #underWay: InFlightCalls;
   readonly #serve: Serve;
 
   /**
@@ -125,7 +124,7 @@ export class Dispatcher {
     codec: MessageCodec,
     clock: Clock,
     onRefused: () => void,
-    underWay: CallsUnderWay = new CallsUnderWay(),
+    underWay: InFlightCalls = new InFlightCalls(),
     serve: Serve = (_message, _context, handle) => handle(),
   ) {
     this.#codec = codec;
@@ -153,7 +152,7 @@ export class Dispatcher {
    * Registers every kind; a client's certificate opens only those for clients.
    * @param beginCall called for every call. Its result takes whether the peer did its work.
    */
-  bind(messenger: MessengerComponent, beginCall?: PathsComponent['beginCall']): void {
+  bind(messenger: MessengerComponent, beginCall?: BeginCall): void {
     this.#messenger = messenger;
     this.#silence = new Silence(this.#clock, messenger);
     this.#beginCall = beginCall;

@@ -11,7 +11,7 @@ class Group {
   };
 }
 
-export class CallsUnderWay {
+export class InFlightCalls {
   #group = new Group();
 
   /** Not `async`, which would create further promises for each of many short calls. */

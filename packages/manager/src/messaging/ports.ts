@@ -68,3 +68,9 @@ export interface MessengerComponent {
   close(): Promise<void>;
   metrics(): Readonly<Record<string, number>>;
 }
+
+/** Whether a node is in another datacenter. */
+export type IsFar = (nodeId: string) => boolean;
+
+/** Records that a call to a peer starts. The returned function takes whether the call succeeded, or null if the caller cancelled it. */
+export type BeginCall = (peer: string) => (ok: boolean | null) => void;

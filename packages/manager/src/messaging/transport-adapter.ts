@@ -1,6 +1,6 @@
 import type { Transport } from '@cluster/transport';
 import { engineOf, handlerError } from '@cluster/transport/internal';
-import type { MessengerComponent, SendOptions } from './ports.ts';
+import type { MessengerComponent, SendOptions, IsFar } from './ports.ts';
 import { managerError } from '../errors.ts';
 import {
   CallbackList,
@@ -13,7 +13,6 @@ import {
   withReason,
 } from '@cluster/core';
 import { controlTypeIds, messageTypeIds } from './messages.ts';
-import type { IsFar } from '../membership/directory.ts';
 import type { Loopback } from './loopback.ts';
 
 /** Statements and rows. Not sessions and messages of the application: the compressed length could give away a secret in them. */

@@ -1,19 +1,19 @@
 import { type Balancer, explanationLine } from '@cluster/balancer';
 import type { Clock } from '@cluster/core';
-import type { BalancerComponent, Endpoint } from './ports.ts';
-import type { PathsComponent, PathView } from '../health/ports.ts';
+import type { BalancerComponent, Endpoint, PathQuality } from './ports.ts';
 
 /** How often the balancer gets the state of the paths, while there are queries. */
 const pathsEveryMs = 1000;
 /** The quality of a path to a node that answers pings but fails its work. */
 const failingQuality = 0.1;
 
-const qualityOf = ({ score, work }: PathView): number | null => (work === 'failing' ? failingQuality : score);
+const qualityOf = ({ score, work }: PathQuality): number | null =>
+  work === 'failing' ? failingQuality : score;
 
 /** @param paths the measured paths to the nodes. */
 export function balancerComponent(
   balancer: Balancer,
-  paths: Pick<PathsComponent, 'paths'>,
+  paths: { paths(): readonly PathQuality[] },
   clock: Clock,
 ): BalancerComponent {
   let updatedMs = -Infinity;

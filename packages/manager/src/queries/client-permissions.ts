@@ -1,32 +1,28 @@
-/** Refuses what a client may not do by the setting `clients`. Each node judges the clients that are connected to it. */
-import { type Clients, type ClientWish, type ClusterError, refusalFor } from '@cluster/core';
+/** Enforces the permissions in the setting `clients`. Each node checks the clients that are connected to it. */
+import { type Clients, type ClientWish, type ClusterError, refusalFor, usualDatabase } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
+import { mainParticipant } from '@cluster/transactions/internal';
 import type { PeerContext } from '../messaging/ports.ts';
-import { managerError } from '../errors.ts';
 import type { ClusterMessage, MessageOf } from '../messaging/messages.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
-import type { ClientDatabases } from './client-databases.ts';
-
-/** The refusal of another node, as this process throws it; undefined for any other error. */
-export function remoteMissingRight(error: unknown): ClusterError | undefined {
-  const { remoteCode: code, remoteMessage = '' } = error as { remoteCode?: unknown; remoteMessage?: string };
-  return code === 'MANAGER_RIGHT_MISSING' ? managerError(code, remoteMessage, { cause: error }) : undefined;
-}
 
 export class ClientGuard {
   readonly #clients: Clients | undefined;
-  readonly #databases: Pick<ClientDatabases, 'nameOf'>;
-  readonly #databaseOf: (identity: string) => Database | null;
+  readonly #databaseNamed: (name: string) => Database | null;
 
   /** @param clients undefined: all clients may do everything. */
-  constructor(
-    clients: Clients | undefined,
-    databases: Pick<ClientDatabases, 'nameOf'>,
-    databaseOf: (identity: string) => Database | null,
-  ) {
+  constructor(clients: Clients | undefined, databaseNamed: (name: string) => Database | null) {
     this.#clients = clients;
-    this.#databases = databases;
-    this.#databaseOf = databaseOf;
+    this.#databaseNamed = databaseNamed;
+  }
+
+  /**
+   * The name of the database that a sender uses: `main`, or for a client the first one that `clients` allows.
+   * @param identity as in a certificate: `client/app` or `node/a`.
+   */
+  databaseOf(identity: string): string {
+    const [role, name = ''] = identity.split('/');
+    return role === 'client' ? usualDatabase(this.#clients, name) : mainParticipant;
   }
 
   /** Null: the sender may do it. Nodes may do everything. */
@@ -41,17 +37,19 @@ export class ClientGuard {
     return this.refusalOfQuery(context, this.#isRead(context, message) ? 'read' : 'write');
   }
 
-  /** Judges a query to the database that the sender uses. */
+  /** Checks a query to the database that the sender uses. */
   refusalOfQuery(context: Pick<PeerContext, 'role' | 'from'>, to: 'read' | 'write'): ClusterError | null {
     return this.refusal(context, {
       to,
-      database: this.#databases.nameOf(identityOf(context.role, context.from)),
+      database: this.databaseOf(identityOf(context.role, context.from)),
     });
   }
 
   #isRead({ role, from }: Pick<PeerContext, 'role' | 'from'>, { sql, params }: MessageOf<'Query'>): boolean {
     try {
-      return this.#databaseOf(identityOf(role, from))?.classify(sql, params).readOnly === true;
+      return (
+        this.#databaseNamed(this.databaseOf(identityOf(role, from)))?.classify(sql, params).readOnly === true
+      );
     } catch {
       // It cannot be understood, and its error says why.
       return true;

@@ -1,28 +1,40 @@
-/** Writes of the application into the replicated logs: `propose()` and `openSession()`. */
-import type { CallOptions, Done } from '@cluster/core';
-import { logMissing } from '../errors.ts';
+/** `manager.propose()`: commands that the application appends to a Raft log. */
+import type { Done } from '@cluster/core';
+import { type NodeContext, queryDeadline } from '../context.ts';
+import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
+import type { Replicas } from '../replication/replicas.ts';
 import type { ProposeOptions, ProposeResult } from './options.ts';
-import type { RunningNode } from '../running-node.ts';
+import type { OwnWrites } from './own-writes.ts';
+
+export interface LogWritesOptions {
+  readonly context: NodeContext;
+  readonly replicas: Replicas;
+  readonly inFlight: InFlightCalls;
+  readonly own: OwnWrites;
+  readonly bootstrap: { readonly isDecided: boolean };
+  /** Waits for bootstrap, and returns the options with the remaining time. */
+  readonly afterBootstrap: (options: ProposeOptions, what: string) => Promise<ProposeOptions>;
+}
 
 export class LogWrites {
-  readonly #node: RunningNode;
+  readonly #options: LogWritesOptions;
 
-  constructor(node: RunningNode) {
-    this.#node = node;
+  constructor(options: LogWritesOptions) {
+    this.#options = options;
   }
 
-  /** The usual write into a state machine takes a short way, with one promise. */
+  /** A plain command for a state machine takes a fast path with a single promise. */
   propose(command: Uint8Array, options: ProposeOptions): Promise<ProposeResult> {
-    const { environment, runtime } = this.#node;
-    const { proposer } = this.#node.services('propose');
-    const { group = 0, session, signal, timeoutMs = environment.config.queryTimeoutMs } = options;
+    const { bootstrap, context, inFlight, own, replicas } = this.#options;
+    const proposer = replicas.data?.proposer ?? null;
+    const { group = 0, session, signal, timeoutMs = context.config.queryTimeoutMs } = options;
     const isUsual = group === 0 && session === undefined && signal === undefined && timeoutMs > 0;
-    if (!isUsual || proposer === null || environment.database !== null || !runtime.isLogDecided)
+    if (!isUsual || proposer === null || context.database !== null || !bootstrap.isDecided)
       return this.#proposeAny(command, options);
     return new Promise((resolve, reject) => {
-      const ended = runtime.underWay.begin();
-      const before = runtime.own.index;
-      const dueMs = environment.clock.nowMs() + timeoutMs;
+      const ended = inFlight.begin();
+      const before = own.index;
+      const dueMs = context.clock.nowMs() + timeoutMs;
       const succeed = (value: ProposeResult): void => {
         resolve(value);
         ended();
@@ -32,7 +44,7 @@ export class LogWrites {
           reject(outcome.error);
           return ended();
         }
-        runtime.own.written(outcome.value, before);
+        own.written(outcome.value, before);
         if (this.#isApplied(outcome.value.index)) succeed(outcome.value);
         else void this.#appliedAfterStep(outcome.value, dueMs, succeed);
       };
@@ -43,25 +55,24 @@ export class LogWrites {
   }
 
   async #proposeAny(command: Uint8Array, options: ProposeOptions): Promise<ProposeResult> {
-    const { environment, runtime } = this.#node;
-    const ended = runtime.underWay.begin();
+    const { afterBootstrap, bootstrap, context, inFlight, own, replicas } = this.#options;
+    const ended = inFlight.begin();
     try {
-      const given = runtime.isLogDecided ? options : await this.#node.logDecided(options);
-      const { proposer, self } = this.#node.services('propose');
+      const given = bootstrap.isDecided ? options : await afterBootstrap(options, 'propose');
+      const { main, self } = replicas;
       const { group = 0, session } = given;
-      const deadline = this.#node.deadline(given);
+      const deadline = queryDeadline(context, given);
       const mark = session === undefined ? undefined : { session, actor: self };
-      if (group !== 0) return await runtime.shardLogs.propose(group, command, deadline, mark);
-      if (proposer === null) throw logMissing('propose', runtime.logFailure);
-      const main = environment.shards?.find((shard) => shard.group === 0);
+      if (group !== 0) return await replicas.shards.propose(group, command, deadline, mark);
+      const { proposer } = replicas.requireData('propose');
       if (mark !== undefined) await proposer.authorize(mark.session, mark.actor, deadline);
-      const before = runtime.own.index;
+      const before = own.index;
       const committed = await (main?.propose({ proposer }, command, deadline, session) ??
         (session === undefined
           ? proposer.propose(command, deadline)
           : proposer.proposeAs(command, session, deadline)));
-      runtime.own.written(committed, before);
-      if (environment.database === null && !this.#isApplied(committed.index))
+      own.written(committed, before);
+      if (context.database === null && !this.#isApplied(committed.index))
         await this.#applied(deadline.dueMs, deadline.signal);
       return committed;
     } finally {
@@ -69,17 +80,8 @@ export class LogWrites {
     }
   }
 
-  /** Resolves to the client id of a session for writes that the application numbers. */
-  openSession(options: CallOptions & { readonly group?: number }): Promise<number> {
-    const services = this.#node.services('openSession');
-    const { group = 0 } = options;
-    const deadline = this.#node.deadline(options);
-    if (group === 0) return services.openWriter(services.self, deadline);
-    return this.#node.runtime.shardLogs.take(group).proposer.openWriter(services.self, deadline);
-  }
-
   #isApplied(index: number): boolean {
-    const log = this.#node.runtime.logOf(0);
+    const log = this.#options.replicas.logOf(0);
     return log === null || (log.position?.() ?? log.status()).appliedIndex >= index;
   }
 
@@ -96,8 +98,8 @@ export class LogWrites {
 
   /** Waits until this node has applied its own write: without a database, an application reads its own state machine here. */
   async #applied(dueMs: number, signal?: AbortSignal): Promise<void> {
-    const log = this.#node.runtime.logOf(0);
-    const { clock, config } = this.#node.environment;
+    const log = this.#options.replicas.logOf(0);
+    const { clock, config } = this.#options.context;
     const timeoutMs = Math.min(Math.max(0, dueMs - clock.nowMs()), config.attemptTimeoutMs);
     // Errors are ignored: the command is agreed on and has its result, even if this node does not apply it in time.
     await log?.barrier({ timeoutMs, signal }).catch(() => undefined);

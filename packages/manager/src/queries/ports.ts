@@ -84,3 +84,11 @@ export interface BalancerComponent {
   stop(): void;
   metrics(): Readonly<Record<string, number>>;
 }
+
+/** What routing needs to know about the path to a peer. */
+export interface PathQuality {
+  readonly peer: string;
+  readonly averageMs: number | null;
+  readonly score: number | null;
+  readonly work?: 'working' | 'doubted' | 'failing';
+}

@@ -2,10 +2,13 @@
 import { throwIfAborted } from '@cluster/core';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
 import type { LogComponent } from '../replication/ports.ts';
-import { logMissing, managerError } from '../errors.ts';
+import { managerError } from '../errors.ts';
 import type { ReadOptions } from './options.ts';
 import { type RowsOptions, rowsOfNodes } from './row-streams.ts';
-import type { RunningNode } from '../running-node.ts';
+import { type NodeContext, queryDeadline } from '../context.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import type { Replicas } from '../replication/replicas.ts';
+import type { ShardReplica } from '../replication/shard-logs.ts';
 
 type Params = readonly SqlValue[];
 type Rows = AsyncGenerator<readonly SqlValue[]>;
@@ -17,23 +20,28 @@ interface Replica {
   readonly log: LogComponent;
 }
 
-export class ReplicaReads {
-  readonly #node: RunningNode;
+export interface ReplicaReadsOptions {
+  readonly context: NodeContext;
+  readonly messenger: MessengerComponent;
+  readonly replicas: Replicas;
+}
 
-  constructor(node: RunningNode) {
-    this.#node = node;
+export class ReplicaReads {
+  readonly #options: ReplicaReadsOptions;
+
+  constructor(options: ReplicaReadsOptions) {
+    this.#options = options;
   }
 
   async read(sql: string, params: Params, options: Omit<ReadOptions, 'params'>): Promise<QueryRows> {
-    const { environment, runtime } = this.#node;
-    const { components, freshness } = this.#node.services('read');
+    const { context, replicas } = this.#options;
     const { consistency = 'linearizable', group = 0 } = options;
-    const shard = environment.shards?.find((one) => one.group === group);
-    const held = group === 0 ? { log: components.log, freshness } : runtime.shardLogs.take(group);
-    const database = group === 0 ? environment.database : (shard?.database ?? null);
+    const shard = replicas.databases.find((one) => one.group === group);
+    const ofShard = group === 0 ? null : replicas.shards.take(group);
+    const database = group === 0 ? context.database : (shard?.database ?? null);
     if (database === null) throw managerError('MANAGER_DATABASE_REQUIRED', 'There is no database to read.');
-    if (held.log === null) throw logMissing('read', group === 0 ? runtime.logFailure : null);
-    const deadline = this.#node.deadline(options).ofRead();
+    const held = ofShard ?? replicas.requireData('read');
+    const deadline = queryDeadline(context, options).ofRead();
     if (!database.classify(sql, params).readOnly) {
       const advice = 'Use query() for statements that write.';
       throw managerError('MANAGER_MESSAGE_INVALID', 'read takes statements that only read.', { advice });
@@ -41,7 +49,7 @@ export class ReplicaReads {
     if (consistency !== 'stale') {
       await held.log.barrier({ consistency, timeoutMs: deadline.leftMs, signal: deadline.signal });
       await shard?.decided(deadline);
-    } else if (held.freshness?.isFresh !== true) {
+    } else if (!held.freshness.isFresh) {
       throw managerError('MANAGER_REPLICA_BEHIND', 'This replica is behind by more than maxStalenessMs.');
     }
     return (
@@ -52,24 +60,30 @@ export class ReplicaReads {
 
   /** The rows for the application, from this replica or that of another node. */
   async *rows(sql: string, params: Params, options: RowsOptions): Rows {
-    const { environment } = this.#node;
-    const services = this.#node.services('rows');
-    const { log, messenger } = services.components;
-    const { database } = environment;
+    const { context, messenger, replicas } = this.#options;
+    const log = replicas.logOf(0);
+    const { database } = context;
     if (database === null) throw managerError('MANAGER_DATABASE_REQUIRED', 'There is no database to read.');
     throwIfAborted(options.signal);
     if (log === null) {
-      const others = services.replicas().filter((id) => id !== environment.nodeId);
+      const others = replicas.hosts().filter((id) => id !== context.nodeId);
       return yield* rowsOfNodes(messenger, others, { sql, params, signal: options.signal });
     }
-    yield* this.#rowsOf({ group: 0, database, log }, sql, params, options, services.self);
+    yield* this.#rowsOf({ group: 0, database, log }, sql, params, options, replicas.self);
   }
 
-  /** The rows for another process, from the database that it uses. */
-  rowsFor(sql: string, params: Params, reader: string): AsyncIterable<readonly SqlValue[]> {
-    const { log } = this.#node.services('rows').components;
-    const { database } = this.#node.environment;
-    const replica = this.#node.runtime.databases.replicaFor(reader);
+  /**
+   * The rows for another process.
+   * @param replica of the shard that it uses. Null: it uses the main database. Undefined: this node has no such replica.
+   */
+  rowsFor(
+    sql: string,
+    params: Params,
+    reader: string,
+    replica: ShardReplica | null | undefined,
+  ): AsyncIterable<readonly SqlValue[]> {
+    const log = this.#options.replicas.logOf(0);
+    const { database } = this.#options.context;
     if (replica) {
       const { group, database: its } = replica.shard;
       return this.#rowsOf({ group, database: its, log: replica.log }, sql, params, {}, reader);
@@ -87,7 +101,7 @@ export class ReplicaReads {
     caller: string,
   ): Rows {
     if (database.rows === undefined) return yield* (await this.read(sql, params, { ...options, group })).rows;
-    const { signal, leftMs } = this.#node.deadline(options);
+    const { signal, leftMs } = queryDeadline(this.#options.context, options);
     await log.barrier({ timeoutMs: leftMs, signal });
     for await (const row of database.rows(sql, params, caller)) {
       throwIfAborted(options.signal);

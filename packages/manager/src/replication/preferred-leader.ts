@@ -5,7 +5,6 @@
  * the preferred datacenter has been there for a while. The log stops for a moment then, so after a failure the next attempt waits longer.
  */
 import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
-import type { BalancerComponent } from '../queries/ports.ts';
 import type { LogComponent } from './ports.ts';
 import type { MembershipComponent } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
@@ -23,7 +22,8 @@ export interface PreferredLeaderOptions {
   readonly logger: Logger;
   readonly membership: Pick<MembershipComponent, 'members'>;
   readonly messenger: Pick<MessengerComponent, 'isConnected'>;
-  readonly balancer: Pick<BalancerComponent, 'endpoints'>;
+  /** Nodes in state `draining` are about to restart. */
+  readonly balancer: { endpoints(): readonly { readonly nodeId: string; readonly state: string }[] };
   readonly logs: () => readonly (LogComponent | null)[];
 }
 

@@ -1,6 +1,5 @@
-/** Opens the replicated logs of a node. All share its connections. */
-import type { Logger, MetricsRegistry, Tracer } from '@cluster/core';
-import type { LeaseTimings } from '@cluster/leases';
+/** Opens the Raft groups of a node. All of them share its connections. */
+import type { Clock, Disk, Logger, MetricsRegistry, Tracer } from '@cluster/core';
 import {
   groupChannels,
   Raft,
@@ -14,8 +13,22 @@ import type { LogComponent } from './ports.ts';
 import { dataLogSettings, type ManagerConfig } from '../config.ts';
 import { followMembers } from './follow-members.ts';
 import { logComponent } from './raft-adapter.ts';
-import type { LogFolder, NodeFolder, NodePorts } from '../node-ports.ts';
-import { RecordsGroup, recordsSettings } from '../coordination/control-store-group.ts';
+
+/** An open directory that stores one or several Raft logs. */
+export interface LogFolder {
+  readonly ports: Pick<
+    RaftPorts,
+    'afterPoll' | 'afterTurn' | 'clock' | 'markShared' | 'snapshots' | 'storage' | 'wallClock'
+  >;
+  readonly close: () => Promise<void>;
+}
+
+/** The data directory of a node, or its in-memory substitute. */
+export interface NodeFolder {
+  readonly disk: Disk;
+  openLogs(name: string, wal: WalConfigInput | undefined): Promise<LogFolder>;
+  release(): Promise<void>;
+}
 
 /** The state machine of a database, and the number of its log. */
 export interface ReplicatedMachine {
@@ -31,7 +44,7 @@ export interface LogsOptions {
   readonly tracer: Tracer | undefined;
   /** The data has group 0. All others are shards. */
   readonly machines: readonly ReplicatedMachine[];
-  readonly ports: Pick<NodePorts, 'clock' | 'seed'>;
+  readonly ports: { readonly clock: Clock; readonly seed: () => number };
   readonly folder: Pick<NodeFolder, 'openLogs'>;
   /** Whether the folder contains a log. */
   readonly hasLog: boolean;
@@ -64,7 +77,8 @@ function votersOf({ config: { voters, join }, nodeId, hasLog }: LogsOptions): re
 
 export class Logs {
   readonly #options: LogsOptions;
-  readonly #channelOf: (groupId: number) => RaftChannel;
+  /** The channel of one Raft group on the shared connections. */
+  readonly channelOf: (groupId: number) => RaftChannel;
   #voters: readonly string[] | null;
 
   constructor(options: LogsOptions) {
@@ -73,7 +87,7 @@ export class Logs {
     const { channel, config, machines, ports } = options;
     // A single group has no messages of other groups to wait for.
     const lingerMs = config.quorum === undefined && machines.length === 1 ? 0 : undefined;
-    this.#channelOf = groupChannels(channel, { clock: ports.clock, lingerMs });
+    this.channelOf = groupChannels(channel, { clock: ports.clock, lingerMs });
   }
 
   /** For logs that are opened anew. */
@@ -95,7 +109,7 @@ export class Logs {
         this.#voters.length > 1 ? 'warn' : 'info',
         'the replicated log is kept in memory only: give dataDir to keep it over a restart',
       );
-    const ports = { channel: this.#channelOf(dataGroup), stateMachine: main.stateMachine };
+    const ports = { channel: this.channelOf(dataGroup), stateMachine: main.stateMachine };
     const data = logComponent(await this.#start('.', this.#dataSettings(dataGroup), ports), onError);
     try {
       return new Map([[dataGroup, data], ...(await this.#openShards(shards, data))]);
@@ -111,28 +125,14 @@ export class Logs {
     return this.#start(
       name,
       settings,
-      { channel: this.#channelOf(settings.groupId ?? 0), stateMachine },
+      { channel: this.channelOf(settings.groupId ?? 0), stateMachine },
       smallWal,
     );
   }
 
-  /** The log of the records, which opens when it is needed; null on a node without a log. */
-  recordsGroup(
-    data: LogComponent | null,
-    timings: LeaseTimings,
-    onLeaderChanged: () => void,
-  ): RecordsGroup | null {
-    if (this.#voters === null || data === null) return null;
-    const { logger, ports } = this.#options;
-    return new RecordsGroup({
-      clock: ports.clock,
-      data,
-      timings,
-      logger,
-      onLeaderChanged,
-      channel: this.#channelOf(recordsSettings.groupId),
-      open: (group) => this.#start('records', recordsSettings, group, smallWal, this.#votersBeside(data)),
-    });
+  /** Opens a small Raft group on demand, possibly long after the data group was bootstrapped. */
+  openBeside(data: LogComponent, name: string, settings: GroupSettings, ports: GroupPorts): Promise<Raft> {
+    return this.#start(name, settings, ports, smallWal, this.#votersBeside(data));
   }
 
   async #openShards(
@@ -149,7 +149,7 @@ export class Logs {
     };
     try {
       for (const { group, stateMachine } of shards) {
-        const channel = this.#channelOf(group);
+        const channel = this.channelOf(group);
         const raft = await this.#startIn(
           opened,
           this.#dataSettings(group),

@@ -85,9 +85,9 @@ export class ShardLogs {
     return held.shard.propose(held, command, deadline, mark?.session);
   }
 
-  async stop(): Promise<void> {
-    const { logs } = this;
+  /** The composition root closes the Raft logs. */
+  stop(): void {
+    for (const { freshness } of this.#replicas.values()) freshness.stop();
     this.#replicas.clear();
-    await Promise.all(logs.map((log) => log.stop()));
   }
 }

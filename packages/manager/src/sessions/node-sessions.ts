@@ -23,7 +23,7 @@ import { decodeReport, encodeReport } from '../restart/node-report.ts';
 import { progressOf } from '../restart/progress.ts';
 import { RestartService } from '../restart/service.ts';
 import type { NodeInfo, RestartProgress } from '../types.ts';
-import type { Environment } from '../environment.ts';
+import type { NodeContext } from '../context.ts';
 import { type LeftBehind, NodeReplacement, type NodeReplacementOptions } from './node-replacement.ts';
 
 export interface NodeSessionsOptions {
@@ -31,9 +31,9 @@ export interface NodeSessionsOptions {
   readonly clock: Clock;
   readonly wallClock: WallClock;
   readonly running: AsyncContext<PendingRequest> | undefined;
-  readonly markShared: Environment['markShared'];
-  readonly afterTurn: Environment['afterTurn'];
-  readonly afterCallback: Environment['afterCallback'];
+  readonly markShared: NodeContext['markShared'];
+  readonly afterTurn: NodeContext['afterTurn'];
+  readonly afterCallback: NodeContext['afterCallback'];
   readonly tracer: Tracer | undefined;
   readonly coordination: Coordination;
   readonly messenger: MessengerComponent;

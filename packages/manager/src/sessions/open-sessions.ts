@@ -1,19 +1,37 @@
-/** Creates the sessions and rolling restarts of a running manager from its other parts. */
+/** Wires sessions and rolling restarts into a running node. */
+import type { ClusterError, EventHub } from '@cluster/core';
 import { coordinationSettings } from '@cluster/leases';
 import { sessionsConfigSchema } from '@cluster/sessions';
+import type { ManagerMetrics } from '../base/metrics.ts';
+import type { NodeContext } from '../context.ts';
+import type { CoordinationComponent } from '../coordination/ports.ts';
+import { asClusterError, managerError } from '../errors.ts';
+import type { NodeMembership } from '../membership/node-membership.ts';
+import type { MembershipComponent } from '../membership/ports.ts';
+import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
+import type { BalancerComponent } from '../queries/ports.ts';
 import type { LogComponent } from '../replication/ports.ts';
-import { asClusterError } from '../errors.ts';
+import type { Replicas } from '../replication/replicas.ts';
 import type { RestartGroup } from '../restart/agent.ts';
-import type { NodeInfo } from '../types.ts';
-import type { Environment } from '../environment.ts';
-import { NodeSessions } from './node-sessions.ts';
-import type { Runtime } from '../runtime.ts';
+import type { NodeTransactions } from '../transactions/node-transactions.ts';
+import type { ClusterEvent } from '../types.ts';
+import { NodeSessions, type NodeSessionsOptions } from './node-sessions.ts';
 
-export interface OpenSessionsOptions {
-  readonly environment: Environment;
-  readonly runtime: Runtime;
-  readonly node: (id: string) => NodeInfo;
-  readonly onBug: (error: unknown) => void;
+export interface OpenSessionsOptions extends Pick<
+  NodeSessionsOptions,
+  'datacenterOf' | 'guard' | 'messenger'
+> {
+  readonly context: NodeContext;
+  readonly controlStore: CoordinationComponent | null;
+  readonly membership: MembershipComponent;
+  readonly members: NodeMembership;
+  readonly replicas: Replicas;
+  readonly balancer: BalancerComponent;
+  readonly transactions: NodeTransactions | null;
+  readonly inFlight: InFlightCalls;
+  readonly events: EventHub<ClusterEvent>;
+  readonly metrics: ManagerMetrics;
+  readonly onBug: (error: ClusterError) => void;
 }
 
 const handoverMs = 2000;
@@ -23,16 +41,11 @@ const withoutRecordsMs = 5000;
 const downSteps: ReadonlySet<string> = new Set(['draining', 'restarting', 'returning']);
 
 /** Null if `coordination` is false, because then there are no records of who owns which slot. */
-export function openSessions({
-  environment,
-  runtime,
-  node,
-  onBug,
-}: OpenSessionsOptions): NodeSessions | null {
-  const { config, clock, nodeId, tracer, wallClock } = environment;
-  const { coordination, components, events, metrics } = runtime;
+export function openSessions(options: OpenSessionsOptions): NodeSessions | null {
+  const { balancer, context, controlStore, events, members, metrics, replicas } = options;
+  const { config, clock, nodeId, tracer, wallClock } = context;
   const settings = coordinationSettings(config.coordination);
-  if (coordination === null || settings === null) return null;
+  if (controlStore === null || settings === null) return null;
   /** The node that gets no queries, because a rolling restart takes it down. */
   let drained: string | null = null;
   const isDurable = config.dataDir !== undefined;
@@ -40,38 +53,44 @@ export function openSessions({
     nodeId,
     clock,
     wallClock,
-    running: environment.asyncContext?.(),
-    markShared: environment.markShared,
-    afterTurn: environment.afterTurn,
-    afterCallback: environment.afterCallback,
+    running: context.asyncContext?.(),
+    markShared: context.markShared,
+    afterTurn: context.afterTurn,
+    afterCallback: context.afterCallback,
     tracer,
-    coordination,
-    messenger: components.messenger,
-    guard: runtime.guard,
-    beginCall: () => runtime.underWay.begin(),
+    coordination: controlStore.coordination,
+    messenger: options.messenger,
+    guard: options.guard,
+    beginCall: () => options.inFlight.begin(),
     config: sessionsConfigSchema.parse(config.sessions ?? {}),
     lifeTtlMs: settings.lifeTtlMs,
     withoutRecordsMs: settings.etcd === undefined ? withoutRecordsMs : Infinity,
     timeoutMs: config.queryTimeoutMs,
-    members: () => components.membership.members(),
-    node,
-    datacenterOf: components.datacenterOf,
+    members: () => options.membership.members(),
+    node: (id) => {
+      const node = members.nodes().find((member) => member.id === id);
+      if (node !== undefined) return node;
+      throw managerError('MANAGER_NO_ENDPOINT', `${id} is not a member of the cluster.`);
+    },
+    datacenterOf: options.datacenterOf,
     groups: () => {
-      const { log: data, coordination: records } = runtime.components;
-      const shards = runtime.shardLogs.logs.map((shard, at) => [`shard ${at + 1}`, shard] as const);
-      const logs = [['data', data] as const, ['records', records?.log?.() ?? null] as const, ...shards];
+      const shards = replicas.shards.logs.map((shard, at) => [`shard ${at + 1}`, shard] as const);
+      const logs = [
+        ['data', replicas.logOf(0)] as const,
+        ['records', controlStore.log?.() ?? null] as const,
+        ...shards,
+      ];
       return logs.flatMap(([name, log]) => (log === null ? [] : [groupOf(name, log, isDurable)]));
     },
     transactions: () => {
       const { transactions_open: count = 0, oldest_transaction_in_doubt_ms: oldestMs = 0 } =
-        runtime.transactions?.metrics() ?? {};
+        options.transactions?.metrics() ?? {};
       return { count, oldestMs };
     },
     onMoved: (move) => events.publish({ type: 'SlotMoved', ...move, at: wallClock.nowMs() }),
     onMigrated: () => metrics.add('session_migrations'),
     onRestartProgress: (progress) => {
       const leaving = progress !== null && downSteps.has(progress.step) ? progress.nodeId : null;
-      const { balancer } = runtime.components;
       if (leaving !== null) balancer.drain?.(leaving);
       if (drained !== null && drained !== leaving) balancer.resume?.(drained);
       drained = leaving;
@@ -79,7 +98,7 @@ export function openSessions({
         events.publish({ type: 'RestartProgressed', ...progress, at: wallClock.nowMs() });
     },
     onRestarted: () => metrics.add('rolling_restarts'),
-    onBug: (error) => onBug(asClusterError(error)),
+    onBug: (error) => options.onBug(asClusterError(error)),
   });
 }
 

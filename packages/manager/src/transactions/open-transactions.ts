@@ -1,52 +1,40 @@
-/** Creates the transactions of a running manager from its other parts. Null if there are no records to decide transactions. */
-import type { Components } from '../components.ts';
-import type { Dispatcher } from '../messaging/dispatcher.ts';
-import type { Environment } from '../environment.ts';
+/** Wires distributed transactions into a running node. */
+import type { Coordination } from '@cluster/leases';
+import type { NodeContext } from '../context.ts';
+import type { LogComponent } from '../replication/ports.ts';
+import type { Replicas } from '../replication/replicas.ts';
 import { NodeTransactions, type NodeTransactionsOptions } from './node-transactions.ts';
-import type { Services } from '../services.ts';
-import type { ShardLogs } from '../replication/shard-logs.ts';
 
-export interface OpenTransactionsInput extends Pick<NodeTransactionsOptions, 'onSettled' | 'onBug'> {
-  readonly environment: Environment;
-  readonly components: Components;
-  readonly dispatcher: Dispatcher;
-  /** The present services. They change, because a node may leave the log and join it again. */
-  readonly services: () => Services | null;
-  readonly shardLogs: ShardLogs;
+export interface OpenTransactionsOptions extends Pick<
+  NodeTransactionsOptions,
+  'dispatcher' | 'messenger' | 'onBug' | 'onSettled'
+> {
+  readonly context: NodeContext;
+  readonly coordination: Coordination;
+  readonly replicas: Replicas;
+  /** The open Raft logs by group, whether or not this node is in their configuration. */
+  readonly logs: Iterable<readonly [number, LogComponent | null]>;
 }
 
 export function openTransactions({
-  environment,
-  components,
-  dispatcher,
-  services,
-  shardLogs,
-  ...notices
-}: OpenTransactionsInput): NodeTransactions | null {
-  const { coordination, messenger } = components;
-  if (!coordination) return null;
-  const { nodeId, clock, tracer, config, shards = [], participants = {} } = environment;
+  context,
+  logs,
+  replicas,
+  ...options
+}: OpenTransactionsOptions): NodeTransactions {
+  const { nodeId, clock, tracer, config, participants = {} } = context;
   const transactions = new NodeTransactions({
+    ...options,
     nodeId,
     clock,
     tracer,
-    coordination: coordination.coordination,
-    messenger,
-    dispatcher,
     participants,
-    shards,
-    logOf: ({ group }) => {
-      if (group !== 0) return shardLogs.of(group);
-      const { proposer = null, components: now } = services() ?? {};
-      const log = now?.log ?? null;
-      return log === null || proposer === null ? null : { log, proposer };
-    },
-    replicas: () => services()?.replicas() ?? [],
+    shards: replicas.databases,
+    logOf: ({ group }) => (group === 0 ? replicas.data : replicas.shards.of(group)),
+    replicas: () => replicas.hosts(),
     timeoutMs: config.queryTimeoutMs,
-    ...notices,
   });
-  for (const [group, log] of [[0, components.log] as const, ...(components.shards ?? [])])
-    log?.onEvent((change) => transactions.logChanged(group, change));
+  for (const [group, log] of logs) log?.onEvent((change) => transactions.logChanged(group, change));
   transactions.start();
   return transactions;
 }

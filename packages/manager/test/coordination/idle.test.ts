@@ -1,6 +1,4 @@
-import { silentLogger } from '@cluster/core';
 import { expect, test } from 'vitest';
-import { RecordsGroup } from '../../src/coordination/control-store-group.ts';
 import { FakeLog } from '../fakes.ts';
 import { ManagerCluster } from '../manager-cluster.ts';
 
@@ -24,19 +22,13 @@ async function idle(coordination: false | undefined): Promise<Cost> {
     await cluster.start(nodeId, {
       coordination: coordination ?? {},
       log: data,
-      recordsGroup: (timings, onLeaderChanged) =>
-        new RecordsGroup({
-          clock: cluster.clock,
-          data,
-          channel: { onMessage: () => undefined } as never,
-          timings,
-          open: () => {
-            logs++;
-            return new Promise(() => undefined);
-          },
-          logger: silentLogger,
-          onLeaderChanged,
-        }),
+      logs: {
+        channelOf: () => ({ onMessage: () => undefined }) as never,
+        openBeside: () => {
+          logs++;
+          return new Promise(() => undefined);
+        },
+      },
     });
   }
   await cluster.clock.advance(hourMs);

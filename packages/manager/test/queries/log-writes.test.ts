@@ -2,9 +2,8 @@ import type { Done } from '@cluster/core';
 import { encode, ManualClock } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
 import type { Committed } from '../../src/replication/ports.ts';
-import { LogWrites } from '../../src/queries/log-writes.ts';
-import type { RunningNode } from '../../src/running-node.ts';
-import { CallsUnderWay } from '../../src/messaging/in-flight-calls.ts';
+import { LogWrites, type LogWritesOptions } from '../../src/queries/log-writes.ts';
+import { InFlightCalls } from '../../src/messaging/in-flight-calls.ts';
 import { OwnWrites } from '../../src/queries/own-writes.ts';
 import { FakeLog } from '../fakes.ts';
 
@@ -20,14 +19,18 @@ it.each([
     return true;
   };
   const node = {
-    environment: {
+    context: {
       clock: new ManualClock(),
       database: null,
       config: { queryTimeoutMs: 900, attemptTimeoutMs: 90 },
     },
-    runtime: { isLogDecided: true, underWay: new CallsUnderWay(), own: new OwnWrites(), logOf: () => log },
-    services: () => ({ proposer: { proposeNow } }),
+    bootstrap: { isDecided: true },
+    inFlight: new InFlightCalls(),
+    own: new OwnWrites(),
+    replicas: { data: { proposer: { proposeNow } }, logOf: () => log },
   };
-  expect(await new LogWrites(node as unknown as RunningNode).propose(encode('a'), {})).toEqual(committed);
+  expect(await new LogWrites(node as unknown as LogWritesOptions).propose(encode('a'), {})).toEqual(
+    committed,
+  );
   expect(log.barriers).toBe(barriers);
 });

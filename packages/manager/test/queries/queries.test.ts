@@ -6,8 +6,8 @@ import type { PeerContext } from '../../src/messaging/ports.ts';
 import { RetryBudget } from '../../src/queries/retry-budget.ts';
 import { Deadline } from '../../src/deadline.ts';
 import { askAnother } from '../../src/errors.ts';
-import { LoadMeter } from '../../src/health/load.ts';
-import { ManagerMetrics } from '../../src/health/metrics.ts';
+import { LoadMeter } from '../../src/queries/load.ts';
+import { ManagerMetrics } from '../../src/base/metrics.ts';
 import { MessageCodec } from '../../src/messaging/codec.ts';
 import {
   type ClusterMessageInput,

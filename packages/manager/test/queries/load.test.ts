@@ -1,6 +1,6 @@
 import type { Database } from '@cluster/transactions';
 import { expect, it } from 'vitest';
-import { LoadMeter } from '../../src/health/load.ts';
+import { LoadMeter } from '../../src/queries/load.ts';
 
 const meter = (load?: Database['load']) =>
   new LoadMeter((load === undefined ? {} : { load }) as Database, () => 0.25);

@@ -1,15 +1,18 @@
-/** Tells what happens at a node: to programs as events, to operators as metrics and lines of the log. */
+/** Reports what happens at a node: as events to the application, and as metrics and log lines to operators. */
 import { type ClusterError, EventHub } from '@cluster/core';
 import { type FailoverNews, watchFailovers } from '@cluster/leases';
-import type { Components } from '../components.ts';
+import type { CoordinationComponent } from '../coordination/ports.ts';
+import type { BalancerComponent } from '../queries/ports.ts';
+import type { QuorumComponent } from '../quorum/ports.ts';
+import type { Shard } from '../replication/shard.ts';
 import type { LogChange, LogComponent } from '../replication/ports.ts';
-import type { MembershipChange } from '../membership/ports.ts';
+import type { MembershipChange, MembershipComponent } from '../membership/ports.ts';
 import { managerError } from '../errors.ts';
-import type { ManagerMetrics } from './metrics.ts';
+import type { ManagerMetrics } from '../base/metrics.ts';
 import type { Leadership } from '../replication/leadership.ts';
 import { toNodeInfo } from '../membership/node-info.ts';
 import type { ClusterEvent } from '../types.ts';
-import type { Environment } from '../environment.ts';
+import type { NodeContext } from '../context.ts';
 
 /** An event without its time. */
 type News = ClusterEvent extends infer Event
@@ -18,20 +21,27 @@ type News = ClusterEvent extends infer Event
     : never
   : never;
 
+interface EventSources {
+  readonly balancer: BalancerComponent;
+  readonly membership: MembershipComponent;
+  readonly coordination?: CoordinationComponent | null;
+  readonly quorum: QuorumComponent | null;
+}
+
 export class NodeEvents {
   readonly hub: EventHub<ClusterEvent>;
-  readonly #environment: Environment;
+  readonly #context: NodeContext;
   readonly #metrics: ManagerMetrics;
   readonly #leadership: Leadership;
   #hasResigned = false;
 
-  constructor(environment: Environment, metrics: ManagerMetrics, leadership: Leadership) {
-    this.#environment = environment;
+  constructor(context: NodeContext, metrics: ManagerMetrics, leadership: Leadership) {
+    this.#context = context;
     this.#metrics = metrics;
     this.#leadership = leadership;
     this.hub = new EventHub({
-      capacity: environment.config.eventQueue,
-      logger: environment.logger,
+      capacity: context.config.eventQueue,
+      logger: context.logger,
       onOverflow: (dropped) => this.#now({ type: 'Overflow', dropped }),
     });
   }
@@ -41,13 +51,15 @@ export class NodeEvents {
   }
 
   /** Publishes what these parts tell. @returns a function that removes the listeners from the databases, which may outlast the node. */
-  watch({ balancer, coordination, membership, quorum }: Components): () => void {
+  watch(
+    { balancer, coordination, membership, quorum }: EventSources,
+    databases: readonly Shard[],
+  ): () => void {
     membership.metadata.onChange((change) => this.publish({ type: 'MetadataChanged', ...change }));
     balancer.onEvent?.((change) => this.publish(change));
     quorum?.onEvent((change) => this.publish(change));
     if (coordination) watchFailovers(coordination.coordination.records, (news) => this.#failover(news));
-    const { shards = [] } = this.#environment;
-    const watches = shards.map(({ database }) =>
+    const watches = databases.map(({ database }) =>
       database.onProblem?.((problem) => this.#copyDiffers(problem)),
     );
     return () => {
@@ -58,12 +70,12 @@ export class NodeEvents {
   memberChanged({ type, member }: MembershipChange): void {
     if (type === 'Overflow') this.publish({ type, dropped: 1 });
     else if (member !== null)
-      this.publish({ type, node: toNodeInfo(member, member.state, this.#environment.wallClock.nowMs()) });
+      this.publish({ type, node: toNodeInfo(member, member.state, this.#context.wallClock.nowMs()) });
   }
 
   /** @param isFailover whether a change of the leader counts as a failover. */
   logChanged(change: LogChange, isFailover: boolean): void {
-    const { logger } = this.#environment;
+    const { logger } = this.#context;
     switch (change.type) {
       case 'LeaderChanged':
       case 'RoleChanged':
@@ -119,7 +131,7 @@ export class NodeEvents {
 
   /** @returns the error with which the node fails. */
   nameLost(cause: ClusterError): ClusterError {
-    const { logger, nodeId } = this.#environment;
+    const { logger, nodeId } = this.#context;
     const message = `Another process with the name and the certificate of ${nodeId} has started since.`;
     const error = managerError('MANAGER_NAME_LOST', message, { cause });
     logger.log('error', error.line);
@@ -139,7 +151,7 @@ export class NodeEvents {
 
   #copyDiffers(problem: string): void {
     const error = managerError('MANAGER_COPY_DIFFERS', `${problem}.`);
-    this.#environment.logger.log('error', error.line);
+    this.#context.logger.log('error', error.line);
     this.#metrics.add('copies_differ');
     this.publish({ type: 'CopyDiffers', error });
   }
@@ -151,6 +163,6 @@ export class NodeEvents {
   }
 
   #now<N extends News>(news: N): Extract<ClusterEvent, { readonly type: N['type'] }> {
-    return { ...news, at: this.#environment.wallClock.nowMs() } as never;
+    return { ...news, at: this.#context.wallClock.nowMs() } as never;
   }
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { logEvent } from '../../src/health/event-log.ts';
+import { logEvent } from '../../src/events/event-log.ts';
 import type { ClusterEvent } from '../../src/types.ts';
 
 function logged(event: ClusterEvent): readonly unknown[] {

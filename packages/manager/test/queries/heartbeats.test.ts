@@ -2,8 +2,8 @@
 import { ManualClock, settle } from '@cluster/sim/testing';
 import { RemoteHandlerError } from '@cluster/transport';
 import { describe, expect, it } from 'vitest';
-import { decodeHeartbeat, encodeHeartbeat, type Heartbeat } from '../../src/health/heartbeat-wire.ts';
-import { Heartbeats } from '../../src/health/heartbeats.ts';
+import { decodeHeartbeat, encodeHeartbeat, type Heartbeat } from '../../src/queries/heartbeat-wire.ts';
+import { Heartbeats } from '../../src/queries/heartbeats.ts';
 import { FakeMessenger } from '../fakes.ts';
 
 const heartbeat = (appliedIndex: number | null, queriesPerSecond = 0): Heartbeat => ({

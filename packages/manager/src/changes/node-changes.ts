@@ -1,0 +1,60 @@
+/** Change data capture at a running node: serves its applied commands to readers, and reads them for `manager.changes()`. */
+import type { Clock } from '@cluster/core';
+import type { AppliedEntry } from '@cluster/transactions';
+import type { Dispatcher } from '../messaging/dispatcher.ts';
+import type { Replicas } from '../replication/replicas.ts';
+import { type ChangeOptions, followChanges } from './change-feed.ts';
+import { ChangeSource, patienceMs } from './change-source.ts';
+
+export interface NodeChangesOptions {
+  readonly context: { readonly nodeId: string; readonly clock: Clock };
+  readonly dispatcher: Dispatcher;
+  readonly replicas: Replicas;
+  readonly isOpen: () => boolean;
+}
+
+export class NodeChanges {
+  readonly #options: NodeChangesOptions;
+  #isStopped = false;
+
+  constructor(options: NodeChangesOptions) {
+    this.#options = options;
+    const { context, dispatcher, replicas } = options;
+    const source = new ChangeSource(context.clock, (group) =>
+      this.#isStopped ? null : replicas.logOf(group),
+    );
+    dispatcher.setBuiltIn('ReplicationLog', (request, _from, { signal }) => source.answer(request, signal));
+  }
+
+  follow(options: ChangeOptions): AsyncIterableIterator<AppliedEntry> {
+    const {
+      context: { clock, nodeId },
+      dispatcher,
+      isOpen,
+      replicas,
+    } = this.#options;
+    return followChanges(
+      {
+        clock,
+        isOpen,
+        // The local replica comes first: reading it needs no network.
+        sources: (group) => {
+          const others = replicas.voters().filter((id) => id !== nodeId);
+          return replicas.logOf(group) === null ? others : [nodeId, ...others];
+        },
+        ask: (to, { group, fromIndex }, signal) =>
+          dispatcher.send(
+            to,
+            { kind: 'ReplicationLog', group, fromIndex, term: 0, entries: [] },
+            { timeoutMs: 2 * patienceMs, failFast: true, ...(signal === undefined ? {} : { signal }) },
+          ),
+      },
+      options,
+    );
+  }
+
+  /** Redirects readers to other nodes, since the transport waits for all responses before it closes. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+}

@@ -1,0 +1,56 @@
+/** What every feature of a node may use: its identity, its configuration and the facilities of its process. */
+import type {
+  CallOptions,
+  Clock,
+  Logger,
+  MarkShared,
+  MetricsRegistry,
+  RingRecorder,
+  Tracer,
+  WallClock,
+} from '@cluster/core';
+import type { AsyncContext } from '@cluster/sessions';
+import type { Database, Participant } from '@cluster/transactions';
+import type { ManagerConfig } from './config.ts';
+import { Deadline } from './deadline.ts';
+
+export interface NodeContext {
+  readonly nodeId: string;
+  readonly config: ManagerConfig;
+  /** The main database. */
+  readonly database: Database | null;
+  /** Whether a state machine other than a database applies the Raft log. Default false. */
+  readonly hasStateMachine?: boolean;
+  /** Databases that other software replicates, by name. */
+  readonly participants?: Readonly<Record<string, Participant>> | undefined;
+  readonly clock: Clock;
+  readonly wallClock: WallClock;
+  readonly logger: Logger;
+  readonly metrics: MetricsRegistry;
+  readonly tracer: Tracer | undefined;
+  readonly recorder: RingRecorder | null;
+  /** Package versions, for the header of a trace. */
+  readonly versions: Readonly<Record<string, string>>;
+  /** Recent event loop utilization, 0 … 1. */
+  readonly utilization: () => number;
+  /** Defers a function to the end of this event loop iteration. Absent: it runs immediately. */
+  readonly afterTurn?: ((run: () => void) => void) | undefined;
+  /** Defers a function until the current callback and its microtasks have run. */
+  readonly afterCallback?: ((run: () => void) => void) | undefined;
+  /** Creates an `AsyncLocalStorage`. Absent: cyclic calls between sessions are not detected. */
+  readonly asyncContext?: <V>() => AsyncContext<V>;
+  /** Prevents session handlers from transferring memory that the node still uses. */
+  readonly markShared?: MarkShared | undefined;
+  /** Resolves the entries of `join` to addresses. Absent: they are addresses already. */
+  readonly seedsOf?: (join: readonly string[]) => Promise<readonly string[]>;
+}
+
+/** The deadline of a call, `queryTimeoutMs` by default. @throws ClusterError if it has expired or was aborted already. */
+export function queryDeadline(
+  { clock, config }: Pick<NodeContext, 'clock' | 'config'>,
+  { signal, timeoutMs }: CallOptions,
+): Deadline {
+  const deadline = new Deadline(clock, timeoutMs ?? config.queryTimeoutMs, signal);
+  deadline.checkFirst('MANAGER_QUERY_TIMEOUT');
+  return deadline;
+}

@@ -1,0 +1,163 @@
+/** Health reporting: collects the state of a node's features for `healthCheck()`, and that of all nodes for `status()` and `paths()`. */
+import type { CallOptions } from '@cluster/core';
+import { coordinationSettings } from '@cluster/leases';
+import type { NodeBootstrap } from '../bootstrap/node-bootstrap.ts';
+import type { NodeContext } from '../context.ts';
+import type { CoordinationComponent } from '../coordination/ports.ts';
+import type { Departure } from '../leave/departure.ts';
+import type { Lifecycle } from '../lifecycle/lifecycle.ts';
+import type { NodeMembership } from '../membership/node-membership.ts';
+import type { MembershipComponent } from '../membership/ports.ts';
+import { controlTypeIds } from '../messaging/messages.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import type { ClientGuard } from '../queries/client-permissions.ts';
+import type { BalancerComponent } from '../queries/ports.ts';
+import type { QuorumComponent } from '../quorum/ports.ts';
+import type { LeadershipStatus } from '../replication/leadership.ts';
+import type { Replicas } from '../replication/replicas.ts';
+import type { NodeSessions } from '../sessions/node-sessions.ts';
+import type { NodeTransactions } from '../transactions/node-transactions.ts';
+import type { PathMatrix } from '../types.ts';
+import {
+  type ClusterStatus,
+  encodeNodeHealth,
+  type NodeHealth,
+  nodeHealth,
+  surveyStatus,
+} from './cluster-status.ts';
+import { assessHealth, type HealthReport } from './health-check.ts';
+import { surveyPaths } from './path-survey.ts';
+import { encodeMatrix } from './path-wire.ts';
+import type { PathsComponent } from './ports.ts';
+import { type Survival, survivalOf } from './survival.ts';
+
+/** What health reporting reads of a running node. */
+export interface MonitoredNode {
+  readonly components: {
+    readonly membership: MembershipComponent;
+    readonly messenger: MessengerComponent;
+    readonly balancer: BalancerComponent;
+    readonly paths: PathsComponent;
+    readonly quorum: QuorumComponent | null;
+    readonly coordination?: CoordinationComponent | null;
+  };
+  readonly members: NodeMembership;
+  readonly replicas: Replicas;
+  readonly bootstrap: NodeBootstrap;
+  readonly sessions: NodeSessions | null;
+  readonly transactions: NodeTransactions | null;
+  readonly departure: Departure;
+}
+
+export interface HealthReporterOptions {
+  readonly context: NodeContext;
+  readonly lifecycle: Lifecycle;
+  readonly guard: ClientGuard;
+  readonly leadership: () => LeadershipStatus;
+  /** Why no other node was found at the addresses in `join`; null otherwise. */
+  readonly searchProblem: () => string | null;
+}
+
+export class HealthReporter {
+  readonly #options: HealthReporterOptions;
+
+  constructor(options: HealthReporterOptions) {
+    this.#options = options;
+  }
+
+  /** Serves the health of this node to other nodes, and the path matrix to clients. */
+  serve(node: MonitoredNode): void {
+    const { guard, lifecycle } = this.#options;
+    const { messenger } = node.components;
+    /** A survey queries every node, so concurrent requests share one. */
+    let survey: Promise<Uint8Array> | null = null;
+    messenger.handle(controlTypeIds.pathMatrix, ['client'], async (_bytes, peer) => {
+      const refusal = guard.refusal(peer, { to: 'metadata' });
+      if (refusal !== null) throw refusal;
+      lifecycle.assertOpen('paths');
+      survey ??= this.paths(node, {})
+        .then(encodeMatrix)
+        .finally(() => (survey = null));
+      return survey;
+    });
+    messenger.handle(controlTypeIds.nodeHealth, ['node'], async () => encodeNodeHealth(this.#summary(node)));
+  }
+
+  /** @param started null before the start. */
+  check(started: MonitoredNode | null): HealthReport {
+    const { context, lifecycle, searchProblem } = this.#options;
+    const { nodeId, config, database, hasStateMachine = false } = context;
+    const hasEtcd = coordinationSettings(config.coordination)?.etcd !== undefined;
+    const node = lifecycle.isOpen ? started : null;
+    const components = node?.components;
+    const data = node?.replicas.data ?? null;
+    const foreignMembers = node?.bootstrap.foreignMembers ?? null;
+    const stopped = [
+      { name: 'the balancer', error: components?.balancer.failure?.() ?? null },
+      { name: 'the path probes', error: components?.paths.failure?.() ?? null },
+    ];
+    const status = data?.log.status();
+    return assessHealth({
+      nodeId,
+      lifecycle: lifecycle.state,
+      leavingAfter: started?.departure.obstacle ?? null,
+      failure: lifecycle.failure,
+      stopped: stopped.flatMap(({ name, error }) => (error === null ? [] : [{ name, error }])),
+      members: node?.members.nodes() ?? [],
+      paths: components?.paths.paths() ?? [],
+      isConnected: (id) => components?.messenger.isConnected(id) ?? false,
+      log:
+        data === null || status === undefined
+          ? null
+          : {
+              status,
+              isCaughtUp: data.freshness.isCaughtUp,
+              leaderlessMs: status.leaderId === null ? (data.freshness.leaderlessMs ?? 0) : null,
+            },
+      logFailure: started?.replicas.failure ?? null,
+      voters: node?.replicas.voters() ?? [],
+      needsLog: database !== null || hasStateMachine || (started?.sessions?.isServing === true && !hasEtcd),
+      recordsProblem: components?.coordination?.problem?.() ?? null,
+      stuckMs: node === null ? 0 : (database?.load?.().stuckMs ?? 0),
+      sessionsAwait: node?.sessions?.awaits() ?? null,
+      choice: foreignMembers && { foreignMembers, isShared: config.voters === undefined },
+      searchProblem: searchProblem(),
+      quorum: components?.quorum?.view ?? null,
+    });
+  }
+
+  async status(node: MonitoredNode, options: CallOptions): Promise<ClusterStatus> {
+    const survey = {
+      nodeId: this.#options.context.nodeId,
+      leaderId: this.#options.leadership().leaderId,
+      voters: node.replicas.voters(),
+      members: node.members.nodes(),
+      messenger: node.components.messenger,
+      own: async () => this.#summary(node),
+    };
+    return { ...(await surveyStatus(survey, options)), survives: this.survives(node) };
+  }
+
+  survives({ members, replicas }: MonitoredNode): Survival {
+    const nodes = new Map(members.nodes().map((node) => [node.id, node]));
+    return survivalOf(
+      replicas.voters().map((id) => {
+        const { datacenter = '', state = 'Dead' } = nodes.get(id) ?? {};
+        return { id, datacenter, state };
+      }),
+    );
+  }
+
+  paths({ components, members }: MonitoredNode, options: CallOptions): Promise<PathMatrix> {
+    const nodes = members
+      .nodes()
+      .filter(({ state, transportAddr }) => state === 'Alive' && transportAddr !== null)
+      .map(({ id }) => id);
+    return surveyPaths({ nodeId: this.#options.context.nodeId, nodes, paths: components.paths }, options);
+  }
+
+  #summary(node: MonitoredNode): NodeHealth {
+    const expires = this.#options.context.metrics.value('certificate_expires_seconds', { part: 'transport' });
+    return nodeHealth(this.check(node), this.#options.leadership(), expires === 0 ? null : expires);
+  }
+}

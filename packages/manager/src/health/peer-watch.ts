@@ -1,0 +1,107 @@
+/** Keeps the monitored paths and the endpoints of the balancer in step with the members and the connections. */
+import { BurstLimiter } from '../base/burst-limiter.ts';
+import type { NodeContext } from '../context.ts';
+import { capacityOf, tagNames } from '../membership/node-info.ts';
+import type { MembershipComponent, MemberView } from '../membership/ports.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import type { BalancerComponent, Endpoint } from '../queries/ports.ts';
+import type { Replicas } from '../replication/replicas.ts';
+import { Growth } from './growth.ts';
+import { connectDelayMs, nodesToMeasure } from './measured-peers.ts';
+import type { PathsComponent } from './ports.ts';
+
+export interface PeerWatchOptions {
+  readonly context: NodeContext;
+  readonly membership: MembershipComponent;
+  readonly messenger: MessengerComponent;
+  readonly balancer: BalancerComponent;
+  readonly paths: PathsComponent;
+  readonly replicas: Pick<Replicas, 'hosts'>;
+}
+
+export class PeerWatch {
+  readonly #options: PeerWatchOptions;
+  readonly #refreshes: BurstLimiter;
+  readonly #growth: Growth;
+  /** The peers whose path is monitored. */
+  #watched: ReadonlySet<string> = new Set();
+  /** The number of live nodes at the last update. */
+  #nodes = 0;
+
+  constructor(options: PeerWatchOptions) {
+    this.#options = options;
+    const { clock } = options.context;
+    this.#refreshes = new BurstLimiter(
+      clock,
+      () => this.#tryUpdate(),
+      () => this.#nodes,
+    );
+    this.#growth = new Growth(clock, () => this.#tryUpdate());
+  }
+
+  /** Updates immediately, or at intervals during a burst of changes. */
+  refresh(): void {
+    if (this.#refreshes.take()) this.#tryUpdate();
+  }
+
+  stop(): void {
+    this.#refreshes.stop();
+    this.#growth.stop();
+  }
+
+  /** A balancer or path monitor that has stopped after a bug rejects every call. `healthCheck()` reports that, and the node continues. */
+  #tryUpdate(): void {
+    try {
+      this.#update();
+    } catch (error) {
+      const { balancer, paths } = this.#options;
+      if ((balancer.failure?.() ?? paths.failure?.() ?? null) === null) throw error;
+    }
+  }
+
+  #update(): void {
+    const {
+      balancer,
+      context: { nodeId },
+      membership,
+      messenger,
+      paths,
+      replicas,
+    } = this.#options;
+    const members = membership.members();
+    const alive = members.filter(({ state }) => state === 'Alive');
+    const names = alive.map(({ id }) => id);
+    this.#nodes = names.length;
+    const measured = nodesToMeasure(
+      names,
+      replicas.hosts(),
+      this.#growth.isUnderWay(names.length, connectDelayMs(nodeId, names)) ? this.#watched : null,
+    );
+    const isMeasuredToo = measured.delete(nodeId);
+    // A node whose path is not monitored may be unreachable; the first query to it will show.
+    const isUsable = ({ id }: MemberView): boolean => !measured.has(id) || messenger.isConnected(id);
+    // Sticky sessions leave a node that is no longer an endpoint. Strict ones stay until it is dead.
+    const endpoints =
+      balancer.isStrict === true
+        ? members.filter(({ state }) => state === 'Alive' || state === 'Suspect')
+        : alive.filter(isUsable);
+    balancer.setEndpoints(endpoints.map(toEndpoint));
+    for (const peer of measured) {
+      if (this.#watched.has(peer)) continue;
+      paths.watch(peer);
+      // Connect ahead of need. Of two nodes that monitor each other, only one dials.
+      if (nodeId < peer || !isMeasuredToo) messenger.ping(peer, {}).catch(() => undefined);
+    }
+    for (const peer of this.#watched) if (!measured.has(peer)) paths.unwatch(peer);
+    this.#watched = measured;
+  }
+}
+
+function toEndpoint({ id, tags }: MemberView): Endpoint {
+  return {
+    nodeId: id,
+    weight: capacityOf(tags),
+    datacenter: tags[tagNames.datacenter] ?? '',
+    rack: tags[tagNames.rack] ?? '',
+  };
+}

@@ -1,0 +1,214 @@
+/** Queries at a running node: those of the application, and those that clients and other nodes send. */
+import { type CallOptions, failureOf, TokenBuckets } from '@cluster/core';
+import type { QueryResult } from '@cluster/transactions';
+import { mainParticipant } from '@cluster/transactions/internal';
+import { Deadline } from '../deadline.ts';
+import { askAnother, managerError } from '../errors.ts';
+import type { Callers } from '../messaging/callers.ts';
+import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
+import { type ClusterMessageInput, controlTypeIds, type MessageOf } from '../messaging/messages.ts';
+import type { PeerContext } from '../messaging/ports.ts';
+import { decodeWriterRequest, encodeWriterAnswer, identityOf } from '../messaging/writer-wire.ts';
+import type { ShardReplica } from '../replication/shard-logs.ts';
+import type { ClientGuard } from './client-permissions.ts';
+import { LogWrites } from './log-writes.ts';
+import type { RouteOptions } from './options.ts';
+import { QueryRouting, type QueryRoutingOptions } from './query-routing.ts';
+import type { QueryOptions } from './query-service.ts';
+import type { RouteRequest } from './replica-choice.ts';
+import { ReplicaReads } from './replica-reads.ts';
+import { RowStreams } from './row-streams.ts';
+
+export interface NodeQueriesOptions extends QueryRoutingOptions {
+  readonly guard: ClientGuard;
+  readonly callers: Callers;
+  readonly inFlight: InFlightCalls;
+  /** Calls wait until bootstrap has decided which Raft log the node uses. */
+  readonly bootstrap: { readonly isDecided: boolean; decided(deadline: Deadline): Promise<void> };
+  /** The node that serves a session, if the control store names one. */
+  readonly ownerOf: (sessionId: string) => string | null;
+  /** @throws ClusterError while the manager accepts no calls. */
+  readonly assertOpen: (what: string) => void;
+}
+
+export class NodeQueries {
+  routing: QueryRouting;
+  readonly reads: ReplicaReads;
+  readonly writes: LogWrites;
+  readonly #options: NodeQueriesOptions;
+  readonly #rowStreams: RowStreams;
+  readonly #writerOpens: TokenBuckets;
+
+  constructor(options: NodeQueriesOptions) {
+    this.#options = options;
+    const { context, replicas } = options;
+    const { perSecond, burst, clientsMax } = context.config.sessionOpens;
+    this.#writerOpens = new TokenBuckets({ perSecond, burst }, clientsMax);
+    this.routing = new QueryRouting(options);
+    replicas.onChange(() => {
+      this.routing.stop();
+      this.routing = new QueryRouting(options);
+    });
+    this.reads = new ReplicaReads(options);
+    this.writes = new LogWrites({
+      ...options,
+      afterBootstrap: (call, what) => this.#afterBootstrap(call, what),
+    });
+    this.#rowStreams = new RowStreams(context.clock, context.nodeId, (sql, params, reader) => {
+      options.assertOpen('rows');
+      return this.reads.rowsFor(sql, params, reader, this.#replicaFor(reader));
+    });
+    this.#handleMessages();
+  }
+
+  query(sql: string, options: QueryOptions): Promise<QueryResult> {
+    if (this.#options.bootstrap.isDecided) return this.#query(sql, options);
+    return this.#afterBootstrap(options, 'query').then((remaining) => this.#query(sql, remaining));
+  }
+
+  routeRequest(sql: string, { group = 0, key, readOnly, sessionId }: RouteOptions): RouteRequest {
+    const { context, replicas } = this.#options;
+    const database =
+      group === 0 ? context.database : replicas.databases.find((shard) => shard.group === group)?.database;
+    return {
+      key,
+      sql,
+      readOnly: readOnly ?? database?.classify(sql, []).readOnly ?? true,
+      sessionId,
+      ownerId: this.#ownerOf(sessionId),
+      shard: group === 0 ? undefined : replicas.shards.take(group).log.status(),
+    };
+  }
+
+  /** Opens a client session for writes that the application numbers itself. Resolves to its client id. */
+  openSession(group: number, deadline: Deadline): Promise<number> {
+    const { self, shards } = this.#options.replicas;
+    return (group === 0 ? this.routing : shards.take(group).proposer).openWriter(self, deadline);
+  }
+
+  /** Redirects further queries to other nodes, because this one is leaving. */
+  redirect(): void {
+    const {
+      context: { nodeId },
+      dispatcher,
+    } = this.#options;
+    if (this.#hasDatabase)
+      dispatcher.setBuiltIn('Query', () => ({
+        kind: 'QueryResult',
+        nodeId,
+        failure: failureOf(askAnother(nodeId)),
+      }));
+  }
+
+  stop(): void {
+    this.#rowStreams.close();
+    this.routing.stop();
+  }
+
+  get #hasDatabase(): boolean {
+    const { context, replicas } = this.#options;
+    return context.database !== null || replicas.databases.length > 0;
+  }
+
+  #query(sql: string, options: QueryOptions): Promise<QueryResult> {
+    const {
+      callers: { current: caller },
+      own,
+    } = this.#options;
+    return this.routing.main.query(sql, options, {
+      ownerId: this.#ownerOf(options.sessionId),
+      own,
+      actor: caller?.actor,
+      isRouted: caller?.isRouted,
+    });
+  }
+
+  #ownerOf(sessionId: string | undefined): string | null {
+    return sessionId === undefined ? null : this.#options.ownerOf(sessionId);
+  }
+
+  /** Waits for bootstrap, and returns the options of the call with its remaining time. */
+  async #afterBootstrap<Options extends CallOptions>(options: Options, what: string): Promise<Options> {
+    const {
+      assertOpen,
+      bootstrap,
+      context: { clock, config },
+    } = this.#options;
+    const deadline = new Deadline(clock, options.timeoutMs ?? config.queryTimeoutMs, options.signal);
+    await bootstrap.decided(deadline);
+    assertOpen(what);
+    return { ...options, timeoutMs: deadline.leftMs };
+  }
+
+  #handleMessages(): void {
+    const {
+      assertOpen,
+      balancer,
+      context: { nodeId },
+      dispatcher,
+      guard,
+      messenger,
+      replicas,
+    } = this.#options;
+    if (this.#hasDatabase)
+      dispatcher.setBuiltIn('Query', (message, _from, peer) => this.#serve(message, peer));
+    dispatcher.setBuiltIn('HeartBeat', ({ load }, from) => {
+      assertOpen('HeartBeat');
+      if (load !== null && from !== nodeId) balancer.report?.(from, load);
+      const { term = 0, commitIndex = 0 } = replicas.data?.log.status() ?? {};
+      return { kind: 'HeartBeat', nodeId, term, commitIndex, load: this.routing.load.report() };
+    });
+    messenger.handle(controlTypeIds.heartbeat, ['node'], async (bytes, { from }) =>
+      this.routing.heartbeats.receive(from, bytes),
+    );
+    messenger.handle(controlTypeIds.openSession, ['node', 'client'], (bytes, peer) =>
+      this.#openWriter(bytes, peer),
+    );
+    messenger.handle(controlTypeIds.leader, ['node', 'client'], async (_bytes, { role, from }) => {
+      const replica = this.#replicaFor(identityOf(role, from)) ?? replicas.data;
+      return new TextEncoder().encode(replica?.log.status().leaderId ?? '');
+    });
+    messenger.handle(controlTypeIds.rows, ['node', 'client'], async (bytes, peer) => {
+      const refusal = guard.refusalOfQuery(peer, 'read');
+      if (refusal !== null) throw refusal;
+      return this.#rowStreams.answer(bytes, identityOf(peer.role, peer.from));
+    });
+  }
+
+  /** The local replica of the shard that a sender uses. Null: it uses the main database. Undefined: this node has no such replica. */
+  #replicaFor(identity: string): ShardReplica | null | undefined {
+    const name = this.#options.guard.databaseOf(identity);
+    return name === mainParticipant ? null : this.#options.replicas.shards.named(name);
+  }
+
+  async #serve(message: MessageOf<'Query'>, peer: PeerContext): Promise<ClusterMessageInput> {
+    const sender = identityOf(peer.role, peer.from);
+    const actor = peer.role === 'node' ? (message.actor ?? sender) : sender;
+    const replica = this.#replicaFor(actor);
+    if (replica === null) return this.routing.main.serve(message, peer);
+    if (replica === undefined)
+      return this.routing.forward({ ...message, actor }, peer, this.#options.guard.databaseOf(actor));
+    return this.routing.ofShard(replica).serve({ ...message, routed: true }, peer);
+  }
+
+  async #openWriter(bytes: Uint8Array, { role, from, signal }: PeerContext): Promise<Uint8Array> {
+    const {
+      context: { clock, config },
+      metrics,
+    } = this.#options;
+    const sender = identityOf(role, from);
+    if (role === 'client' && !this.#writerOpens.take(sender, clock.nowMs())) {
+      metrics.add('session_opens_refused');
+      throw managerError(
+        'MANAGER_RATE_LIMITED',
+        `${sender} exceeds the limit of ${config.sessionOpens.perSecond} new client sessions per second.`,
+      );
+    }
+    // A node may open a client session on behalf of a client that it serves; a client only for itself.
+    const owner = role === 'node' ? (decodeWriterRequest(bytes) ?? sender) : sender;
+    const writer = this.#replicaFor(owner)?.proposer ?? this.routing;
+    return encodeWriterAnswer(
+      await writer.openWriter(owner, new Deadline(clock, config.queryTimeoutMs, signal)),
+    );
+  }
+}

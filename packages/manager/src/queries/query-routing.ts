@@ -1,0 +1,210 @@
+/** Query routing for one role of a node, replica or gateway. A change of role replaces it, so no client session or cached leader carries over. */
+import { type ClusterError, failureOf } from '@cluster/core';
+import type { ManagerMetrics } from '../base/metrics.ts';
+import type { NodeContext } from '../context.ts';
+import { Deadline } from '../deadline.ts';
+import { asClusterError, logMissing, managerError } from '../errors.ts';
+import type { Dispatcher, SendMessageOptions } from '../messaging/dispatcher.ts';
+import {
+  type ClusterMessage,
+  type ClusterMessageInput,
+  controlTypeIds,
+  type MessageOf,
+} from '../messaging/messages.ts';
+import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
+import { decodeWriterAnswer, encodeWriterRequest } from '../messaging/writer-wire.ts';
+import type { Proposer } from '../replication/proposer.ts';
+import type { Replicas } from '../replication/replicas.ts';
+import type { ShardReplica } from '../replication/shard-logs.ts';
+import { Heartbeats } from './heartbeats.ts';
+import { askLeader } from './known-leader.ts';
+import { LoadMeter } from './load.ts';
+import type { OwnWrites } from './own-writes.ts';
+import type { BalancerComponent } from './ports.ts';
+import { QueryService, type QueryServiceOptions } from './query-service.ts';
+import { RemoteQueries } from './remote.ts';
+import { RetryBudget } from './retry-budget.ts';
+import { SentQueries } from './sent-queries.ts';
+
+export interface QueryRoutingOptions {
+  readonly context: NodeContext;
+  readonly messenger: MessengerComponent;
+  readonly dispatcher: Dispatcher;
+  readonly balancer: BalancerComponent;
+  readonly replicas: Replicas;
+  readonly metrics: ManagerMetrics;
+  /** The writes of this node, including those in earlier roles. */
+  readonly own: OwnWrites;
+}
+
+export class QueryRouting {
+  /** Queries to the main database. */
+  readonly main: QueryService;
+  readonly load: LoadMeter;
+  readonly heartbeats: Heartbeats;
+  readonly #options: QueryRoutingOptions;
+  readonly #serviceOptions: QueryServiceOptions;
+  /** Created when a client first queries the shard. */
+  readonly #ofShards = new Map<ShardReplica, QueryService>();
+  readonly #remote: RemoteQueries;
+  readonly #writer: Proposer | RemoteQueries;
+  readonly #sentQueries: SentQueries;
+
+  constructor(options: QueryRoutingOptions) {
+    this.#options = options;
+    const { balancer, context, dispatcher, messenger, metrics, own, replicas } = options;
+    const { clock, config, database, nodeId } = context;
+    const { data, main } = replicas;
+    const send: QueryServiceOptions['send'] = (to, message, call) => this.#send(to, message, call);
+    this.#remote = new RemoteQueries({
+      clock,
+      attemptTimeoutMs: config.attemptTimeoutMs,
+      port: {
+        targets: () => replicas.hosts().filter((id) => messenger.isConnected(id)),
+        query: send,
+        openWriter: async (to, owner, call) =>
+          decodeWriterAnswer(
+            await messenger.request(to, controlTypeIds.openSession, encodeWriterRequest(owner), call),
+          ),
+        leader: (to) => askLeader(messenger, to),
+      },
+    });
+    this.#writer = data?.proposer ?? this.#remote;
+    this.#sentQueries = new SentQueries({
+      own,
+      database,
+      send: (to, message, call) => dispatcher.send(to, message, call),
+      holdsData: (id) => replicas.hosts().includes(id),
+      withMark: (deadline, work) => this.#writer.withMark(deadline, work),
+    });
+    this.load = new LoadMeter(database, context.utilization);
+    this.#serviceOptions = {
+      nodeId,
+      clock,
+      database,
+      log: data?.log ?? null,
+      proposer: data?.proposer ?? null,
+      remote: this.#remote,
+      balancer,
+      metrics,
+      send,
+      budget: new RetryBudget(
+        { ratio: config.retryRatio, perSecond: config.retriesPerSecond },
+        clock.nowMs(),
+      ),
+      load: this.load,
+      queryTimeoutMs: config.queryTimeoutMs,
+      attemptTimeoutMs: config.attemptTimeoutMs,
+      maxPending: config.maxPendingQueries,
+      noVoters: (what) => this.#noVoters(what),
+      onRouted: () => this.heartbeats.routed(),
+      replicas: () => replicas.hosts(),
+      isFresh: () => data?.freshness.isFresh ?? false,
+      released: async (deadline) => void (await main?.released(deadline)),
+      decided: (deadline) => main?.decided(deadline),
+    };
+    this.main = new QueryService(this.#serviceOptions);
+    this.heartbeats = new Heartbeats({
+      nodeId,
+      clock,
+      messenger,
+      // Without a database, the manager does not know which queries the nodes serve.
+      replicas: () => (database === null ? [] : replicas.hosts()),
+      read: () => ({
+        replica: this.main.replicaReport(),
+        demand: balancer.demand?.() ?? { queriesPerSecond: 0, keys: [] },
+      }),
+      onHeartbeat: (from, { replica, demand }) => {
+        if (replica === null) return;
+        this.main.reported(from, replica);
+        balancer.reportDemand?.(from, demand);
+      },
+    });
+  }
+
+  /** Queries to the local replica of a shard. */
+  ofShard(replica: ShardReplica): QueryService {
+    const { shard, log, proposer, freshness } = replica;
+    const known = this.#ofShards.get(replica);
+    if (known !== undefined) return known;
+    const queries = new QueryService({
+      ...this.#serviceOptions,
+      database: shard.database,
+      log,
+      proposer,
+      isFresh: () => freshness.isFresh,
+      released: async (deadline) => void (await shard.released(deadline)),
+      decided: (deadline) => shard.decided(deadline),
+    });
+    this.#ofShards.set(replica, queries);
+    return queries;
+  }
+
+  /** Forwards a query to a node that has a replica of the database. */
+  async forward(
+    { timeoutMs, ...message }: MessageOf<'Query'>,
+    { signal }: PeerContext,
+    database: string,
+  ): Promise<ClusterMessageInput> {
+    const {
+      context: { nodeId },
+      messenger,
+      replicas,
+    } = this.#options;
+    const to = replicas.hosts().find((id) => id !== nodeId && messenger.isConnected(id));
+    try {
+      if (message.routed || to === undefined)
+        throw managerError(
+          'MANAGER_NO_ENDPOINT',
+          `${nodeId} has no replica of database ${database}, and is not connected to one.`,
+        );
+      return await this.#send(to, { ...message, timeoutMs, routed: true }, { timeoutMs, signal });
+    } catch (error) {
+      return { kind: 'QueryResult', nodeId, failure: failureOf(asClusterError(error)) };
+    }
+  }
+
+  /** Sends a `Query` message that the application has built. */
+  sendMessage(
+    to: string,
+    message: Extract<ClusterMessageInput, { kind: 'Query' }>,
+    options: SendMessageOptions,
+  ): Promise<ClusterMessage | undefined> {
+    const { clock, config } = this.#options.context;
+    const deadline = new Deadline(clock, options.timeoutMs ?? config.queryTimeoutMs, options.signal);
+    return this.#sentQueries.send(to, message, options, deadline);
+  }
+
+  /** Opens a client session in the data group. */
+  openWriter(owner: string, deadline: Deadline): Promise<number> {
+    if (this.#writer === this.#remote && this.#options.replicas.hosts().length === 0)
+      throw this.#noVoters('openSession');
+    return this.#writer.openWriter(owner, deadline);
+  }
+
+  stop(): void {
+    this.heartbeats.stop();
+  }
+
+  #noVoters(what: string): ClusterError {
+    const { failure } = this.#options.replicas;
+    if (failure !== null) return logMissing(what, failure);
+    return managerError(
+      'MANAGER_VOTERS_REQUIRED',
+      `${what} failed: this node has no Raft log and knows no voters.`,
+    );
+  }
+
+  async #send(
+    to: string,
+    message: ClusterMessageInput,
+    options: Parameters<QueryServiceOptions['send']>[2],
+  ): Promise<MessageOf<'QueryResult'>> {
+    const response = await this.#options.dispatcher.send(to, message, { failFast: true, ...options });
+    if (response?.kind === 'QueryResult') return response;
+    throw managerError(
+      'MANAGER_MESSAGE_REFUSED',
+      `${to} responded to a query with ${response?.kind ?? 'no message'} instead of QueryResult.`,
+    );
+  }
+}
