@@ -11,6 +11,7 @@ import { workspacePackages } from './workspace.ts';
 
 /** What this needs of JSON's schemas, with the notes of core's `ConfigMeta`. */
 interface Setting {
+  readonly type?: string;
   readonly properties?: Readonly<Record<string, Setting>>;
   readonly anyOf?: readonly Setting[];
   readonly required?: readonly string[];
@@ -94,7 +95,12 @@ function typeOf(setting: Setting, member: string, isRequired: boolean, depth: nu
   const objects = (setting.anyOf ?? []).filter(({ properties }) => properties !== undefined);
   const [object] = objects;
   if (object === undefined || objects.length > 1) return member;
-  return `Exclude<${member}, object> | ${objectOf(object, `Extract<${member}, object>`, depth)}`;
+  // An array is an object too, but it stays one of the other choices.
+  const hasArray = setting.anyOf?.some(({ type }) => type === 'array') === true;
+  const spelled = hasArray
+    ? `Exclude<${member}, readonly unknown[] | undefined>`
+    : `Extract<${member}, object>`;
+  return `Exclude<${member}, ${hasArray ? spelled : 'object'}> | ${objectOf(object, spelled, depth)}`;
 }
 
 function commentOf(setting: Setting, indent: string): string {

@@ -54,11 +54,11 @@ export type ManagerConfigInput = {
   /** Folder of all that the node keeps over a restart. A node that comes back without it gets everything from the others. Default: `log` in the folder of `sqlite()`, and without that memory only. */
   dataDir?: ManagerConfigInputValues['dataDir'];
   /** The Raft voters: `{ expect: 3 }` bootstraps once three nodes have met and then keeps three voters; a list names the initial voters. The same on every node. Three voters tolerate one failure, five tolerate two. `{ expect, replaceAfterMs }` replaces a voter that has been down for that long (default 60000). An empty list: a replica that waits for addNode(). Default: this node alone, until it joins a cluster. The stored Raft configuration takes precedence over a list. */
-  voters?: Exclude<ManagerConfigInputValues['voters'], object> | {
+  voters?: Exclude<ManagerConfigInputValues['voters'], Exclude<ManagerConfigInputValues['voters'], readonly unknown[] | undefined>> | {
     /** Number of voters to bootstrap with and to keep. 1 to 31. */
-    expect: Extract<ManagerConfigInputValues['voters'], object>['expect'];
+    expect: Exclude<ManagerConfigInputValues['voters'], readonly unknown[] | undefined>['expect'];
     /** How long a voter may be down before a spare node replaces it. Default `60000` ms, 100 to 604800000. */
-    replaceAfterMs?: Extract<ManagerConfigInputValues['voters'], object>['replaceAfterMs'];
+    replaceAfterMs?: Exclude<ManagerConfigInputValues['voters'], readonly unknown[] | undefined>['replaceAfterMs'];
   };
   /** Whether a node with an empty data directory may bootstrap a new cluster. `auto` (default): as `voters` says, unless a cluster answers at `join`. `never`: it only joins an existing cluster. `alone`: with `voters.expect`, it starts as a single voter and grows when enough nodes have joined. Set `never` on every node once the cluster exists, so that a lost disk cannot cause a split brain. */
   bootstrap?: ManagerConfigInputValues['bootstrap'];
@@ -154,40 +154,40 @@ export type ManagerConfigInput = {
   quorum?: ManagerConfigInputValues['quorum'];
   /** Settings of sessions, transactions and failover. `false` switches them off. The same on every node. `lifeTtlMs` (4000): how long a silent node keeps what it owns; 300 suits local networks. `leases` (`needed`): with `always`, each death is told and counted as a failover. `etcd` ({endpoints, user, password, tls}): keeps the records in an etcd cluster. */
   coordination?: Exclude<ManagerConfigInputValues['coordination'], object> | {
-    /** How long a silent node keeps what it owns. 300 suits local networks. Default `4000` ms, 200 to 600000. */
+    /** TTL of a node lease: how long an unresponsive node keeps its sessions and locks. 300 suits a LAN. Default `4000` ms, 200 to 600000. */
     lifeTtlMs?: Extract<ManagerConfigInputValues['coordination'], object>['lifeTtlMs'];
-    /** `always`: every death is reported and counted as a failover, even if the node owned nothing. Default `"needed"`. */
+    /** `always`: every node holds a lease, so every node failure is reported as a failover, even if the node owned nothing. Default `"needed"`. */
     lives?: Extract<ManagerConfigInputValues['coordination'], object>['lives'];
-    /** Keeps the records in an etcd cluster (3.4 or newer). */
+    /** Uses an etcd cluster (3.4 or newer) as the control store. */
     etcd?: {
-      /** Addresses of etcd, such as `https://10.0.0.1:2379`. */
+      /** etcd client URLs, such as `https://10.0.0.1:2379`. */
       endpoints: NonNullable<Extract<ManagerConfigInputValues['coordination'], object>['etcd']>['endpoints'];
-      /** Needed where etcd has roles. */
+      /** User name. Required if etcd authentication is enabled. */
       user?: NonNullable<Extract<ManagerConfigInputValues['coordination'], object>['etcd']>['user'];
-      /** Of the user. */
+      /** Password of that user. */
       password?: NonNullable<Extract<ManagerConfigInputValues['coordination'], object>['etcd']>['password'];
       /** PEM text, or paths of PEM files. */
       tls?: {
-        /** Authority of the servers. */
+        /** CA certificate that signed the server certificates. */
         ca?: NonNullable<NonNullable<Extract<ManagerConfigInputValues['coordination'], object>['etcd']>['tls']>['ca'];
         /** Client certificate. */
         cert?: NonNullable<NonNullable<Extract<ManagerConfigInputValues['coordination'], object>['etcd']>['tls']>['cert'];
-        /** Its private key. */
+        /** Private key of the client certificate. */
         key?: NonNullable<NonNullable<Extract<ManagerConfigInputValues['coordination'], object>['etcd']>['tls']>['key'];
       } | undefined;
     } | undefined;
   };
   /** How many sessions this node serves, and for how long. The same on every node. */
   sessions?: {
-    /** Sessions that may be open at this node. Calls that would open more are refused. Default `250000`, 1 to 10000000. */
+    /** Maximum open sessions on this node. Calls that would open more are rejected. Default `250000`, 1 to 10000000. */
     max?: NonNullable<ManagerConfigInputValues['sessions']>['max'];
-    /** Bytes of all sessions and copies at this node. Beyond it, it opens no further sessions. Default `536870912` bytes, 1000000 to 68719476736. */
+    /** Memory limit for sessions and backup replicas on this node. Above it, the node opens no new sessions. Default `536870912` bytes, 1000000 to 68719476736. */
     bytesMax?: NonNullable<ManagerConfigInputValues['sessions']>['bytesMax'];
-    /** How long a session stays open without a request. Default `3600000` ms, 60000 to 604800000. */
+    /** Idle timeout: a session without requests for this long is closed. Default `3600000` ms, 60000 to 604800000. */
     idleMs?: NonNullable<ManagerConfigInputValues['sessions']>['idleMs'];
-    /** Moves sessions to the datacenter from which they are called most. Default: true. */
+    /** Migrates sessions to the datacenter that calls them most. Default: true. */
     followCallers?: NonNullable<ManagerConfigInputValues['sessions']>['followCallers'];
-    /** Whether the copy of such a session is in that datacenter. Default: only if it was beside its owner before. `home`: calls stay in the datacenter. `elsewhere`: sessions survive its loss. */
+    /** Where the backup replica of a migrated session goes. Default: to the same datacenter only if it shared the owner's before. `home`: calls stay within the datacenter. `elsewhere`: sessions survive the loss of the datacenter. */
     copyAt?: NonNullable<ManagerConfigInputValues['sessions']>['copyAt'];
   } | undefined;
   /** Settings of the replicated log, see its reference. Default `{}`. */
