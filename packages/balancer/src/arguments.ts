@@ -1,13 +1,42 @@
-/** The arguments of the balancer's calls, checked before anything happens. */
-import { CallChecks, rules } from '@cluster/core';
+/** Validates the arguments of the balancer's calls before they have any effect. */
+import { CallChecks, rules, type ValueRule } from '@cluster/core';
+
+const object: ValueRule = {
+  accepts: (value) => typeof value === 'object' && value !== null && !Array.isArray(value),
+  expected: 'an object',
+};
 
 export const calls = new CallChecks('BALANCER_ARGUMENT_INVALID', {
   arguments: {
     clock: rules.supplied('nowMs', 'setTimer'),
     endpoints: rules.list,
-    load: { accepts: (value: unknown) => typeof value === 'object', expected: 'the load of a node' },
+    load: { accepts: (value: unknown) => typeof value === 'object', expected: 'a load report' },
     nodeId: rules.name,
-    seed: { accepts: Number.isSafeInteger, expected: 'a whole number' },
+    options: object,
+    ports: object,
+    seed: { accepts: Number.isSafeInteger, expected: 'an integer' },
+    send: rules.callable,
   },
-  options: {},
+  options: {
+    coalesce: { signal: rules.signal },
+    hedge: { signal: rules.signal },
+    run: {
+      attempts: rules.whole(1),
+      attemptTimeoutMs: {
+        accepts: (value: unknown) => typeof value === 'number' && value > 0,
+        expected: 'a positive number of milliseconds',
+      },
+      isEndpointError: rules.callable,
+      signal: rules.signal,
+      // Validated by `pick`. Listed here so that a misspelt name is refused.
+      candidates: rules.any,
+      exclude: rules.any,
+      key: rules.any,
+      preferred: rules.any,
+      prefersReplicas: rules.any,
+      readOnly: rules.any,
+      sessionId: rules.any,
+      statement: rules.any,
+    },
+  },
 });

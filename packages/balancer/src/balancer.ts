@@ -6,17 +6,22 @@
  */
 import { calls } from './arguments.ts';
 import { AffinityTable } from './affinity.ts';
-import type { HotKey } from './busy-keys.ts';
+import type { HotKey } from './heavy-hitters.ts';
 import {
   argumentError,
+  askUser,
   type Clock,
-  type ClusterError,
+  ClusterError,
   describeError,
   Driver,
+  type DumpTraceOptions,
   EventHub,
   type EventsOverflow,
+  guardedLogger,
   type Logger,
-  silentLogger,
+  noRecording,
+  rateLimitedLogger,
+  type Recording,
   type Tracer,
 } from '@cluster/core';
 import { type BalancerConfig, parseBalancerConfig, type StrategyName, strategyNames } from './config.ts';
@@ -29,21 +34,22 @@ import type { BalancerEffect, BalancerInput, EndpointChange, Restrictions } from
 import { placeIn, routeId, usesIn } from './core/open-routes.ts';
 import type { PickRequest } from './core/pickers.ts';
 import { type Demand, DemandMeter } from './demand.ts';
-import { balancerBroken, endpointInvalid, tooManyEndpoints } from './errors.ts';
+import { balancerBroken, balancerStopped, endpointInvalid, tooManyEndpoints } from './errors.ts';
 import { type Ask, hedge, Hedging } from './hedging.ts';
 import { HotKeys } from './hot-keys.ts';
 import { type HotKeyRelief, type HotspotEvent, Hotspots } from './hotspots.ts';
 import { BalancerMetrics, type TotalName, totalNames } from './metrics.ts';
 import type { BalancerPorts } from './ports.ts';
 import { type Close, type Outcome, Route } from './route.ts';
+import { abortable, type Attempt, Runner, type RunOptions } from './run.ts';
 
-/** What the balancer does about endpoints, hot keys and sessions. */
+/** A change of an endpoint, a hot spot, a hot key or a session. */
 export type BalancerEvent =
   | EndpointChange
   | HotspotEvent
-  /** A measure for a hot key. Each is reported once for as long as the key is hot. */
+  /** A mitigation was applied to a hot key. Each kind is reported once while the key stays hot. */
   | { readonly type: 'HotKeyRelieved'; readonly key: string; readonly by: HotKeyRelief }
-  /** A session continues at another node: its own is gone, or out of use. */
+  /** A session moved because its endpoint was removed or ejected. */
   | {
       readonly type: 'SessionMoved';
       readonly nodeId: string;
@@ -51,14 +57,14 @@ export type BalancerEvent =
       readonly to: string;
     };
 
-/** An endpoint as the router sees it now. */
+/** The current state of an endpoint, as this balancer sees it. */
 export interface EndpointStatus {
   readonly nodeId: string;
   readonly state: EndpointMode;
   readonly weight: number;
-  /** Own routes not reported yet. */
+  /** Requests of this balancer that are in flight. */
   readonly inFlight: number;
-  /** Averaged; null where nothing is known. */
+  /** Moving averages; null if unknown. */
   readonly latencyMs: number | null;
   readonly queueDepth: number | null;
   readonly utilization: number | null;
@@ -84,12 +90,12 @@ const noRequest: PickRequest = {};
 
 function checkNames(name: string, value: readonly string[] | undefined): void {
   if (value !== undefined && !Array.isArray(value))
-    throw argumentError('BALANCER_ARGUMENT_INVALID', `pick({${name}}) must be a list of node ids`, value);
+    throw argumentError('BALANCER_ARGUMENT_INVALID', `pick({${name}}) must be an array of node IDs`, value);
 }
 
 function checkText(name: string, value: string | undefined): void {
   if (value !== undefined && typeof value !== 'string')
-    throw argumentError('BALANCER_ARGUMENT_INVALID', `pick({${name}}) must be a text`, value);
+    throw argumentError('BALANCER_ARGUMENT_INVALID', `pick({${name}}) must be a string`, value);
 }
 
 /** Without what is absent, and with lists of its own: a recorded input must not change with those of the caller. */
@@ -112,10 +118,31 @@ function preferredOf(
   return both.length === 0 ? byCaller : both;
 }
 
+/** A hedged request is optional, so a rate-limited key is no error. */
+function unlessOverloaded<T>(prepare: () => T): T | null {
+  try {
+    return prepare();
+  } catch (error) {
+    if (ClusterError.is(error) && error.code === 'BALANCER_KEY_OVERLOADED') return null;
+    throw error;
+  }
+}
+
 /** Decides about second requests, for tools that send requests without promises. */
 export let hedgingOf: (balancer: Balancer) => Hedging;
 
-/** Chooses a node for each query, and learns from how queries went. */
+/** What the operator is told about input that cannot be used. A late outcome is not logged, because its expiry was. */
+const ignoredWarnings = {
+  report: 'ignoring load report with invalid values',
+  session: 'session table is full (affinity.sessionsMax): new sessions are hashed, but not pinned',
+} as const;
+
+const expiryWarnings = {
+  time: 'route expired without an outcome: call done(), or raise routeTtlMs',
+  overflow: 'too many open routes (routesMax): closing the oldest',
+} as const;
+
+/** Picks an endpoint for each request, and learns from the outcomes. */
 export class Balancer {
   static {
     hedgingOf = (balancer) => balancer.#hedging;
@@ -126,7 +153,10 @@ export class Balancer {
   readonly #driver: Driver<BalancerInput, BalancerEffect>;
   readonly #clock: Clock;
   readonly #metrics: BalancerMetrics | null;
+  /** Rate-limited, because its messages can recur with every request. */
   readonly #logger: Logger;
+  readonly #recording: Recording;
+  readonly #runner: Runner;
   readonly #tracer: Tracer | undefined;
   readonly #events: EventHub<BalancerEvent, EventsOverflow>;
   readonly #unpublished: BalancerEvent[] = [];
@@ -163,9 +193,12 @@ export class Balancer {
       },
     });
     this.#metrics = ports.metrics ? new BalancerMetrics(ports.metrics, this.config.endpointsMax) : null;
-    this.#logger = ports.logger ?? silentLogger;
+    const logger = guardedLogger(ports.logger);
+    this.#logger = rateLimitedLogger(logger, ports.clock);
+    this.#recording = ports.recording ?? noRecording;
+    this.#runner = new Runner(ports.clock, (request) => this.pick(request));
     this.#events = new EventHub({
-      logger: this.#logger,
+      logger,
       onOverflow: (dropped) => ({ type: 'Overflow', dropped }),
     });
     this.#hotKeys = new HotKeys(this.config.hotspots, {
@@ -192,27 +225,30 @@ export class Balancer {
   }
 
   /**
-   * Sets the endpoints. Endpoints that stay keep their record. The open routes of removed endpoints end.
+   * Replaces the list of endpoints; a string is short for `{ nodeId }`. Endpoints that stay keep their statistics. Open routes to removed
+   * endpoints are closed.
    * @throws ClusterError `BALANCER_ENDPOINT_INVALID`, `BALANCER_TOO_MANY_ENDPOINTS`
    */
-  setEndpoints(endpoints: readonly EndpointInput[]): void {
-    calls.check('setEndpoints', { endpoints });
+  setEndpoints(list: readonly (string | EndpointInput)[]): void {
+    calls.check('setEndpoints', { endpoints: list });
+    const endpoints = list.map((one) => (typeof one === 'string' ? { nodeId: one } : { ...one }));
     if (endpoints.length > this.config.endpointsMax)
       throw tooManyEndpoints(endpoints.length, this.config.endpointsMax);
     const seen = new Set<string>();
     for (const { nodeId, weight = 1 } of endpoints) {
-      if (typeof nodeId !== 'string' || nodeId === '') throw endpointInvalid(nodeId, 'it has no name');
+      if (typeof nodeId !== 'string' || nodeId === '')
+        throw endpointInvalid(nodeId, 'its nodeId must be a non-empty string');
       if (seen.has(nodeId)) throw endpointInvalid(nodeId, 'it is listed twice');
       if (!(weight > 0 && Number.isFinite(weight)))
-        throw endpointInvalid(nodeId, `its weight ${weight} is not above 0`);
+        throw endpointInvalid(nodeId, `its weight ${weight} is not a positive number`);
       seen.add(nodeId);
     }
     const changes = this.#hotspots.setNodes(endpoints.map(({ nodeId }) => nodeId));
-    this.#dispatch({ type: 'SET_ENDPOINTS', endpoints: endpoints.map((endpoint) => ({ ...endpoint })) });
+    this.#dispatch({ type: 'SET_ENDPOINTS', endpoints });
     this.#hotspotsChanged(changes);
   }
 
-  /** The bug that has stopped the balancer; null while it works. */
+  /** The internal error that stopped the balancer, or null. */
   get failure(): ClusterError | null {
     return this.#bug;
   }
@@ -230,16 +266,29 @@ export class Balancer {
     this.#dispatch({ type: 'SET_STRATEGY', strategy });
   }
 
-  /** Takes the load of a node from another source than its answers, such as gossip. Ignored for an unknown node. */
+  /** Reports the load of an endpoint from a source other than its responses, such as gossip. Ignored for an unknown endpoint. */
   report(nodeId: string, load: LoadReport): void {
     calls.check('report', { nodeId, load });
-    this.#dispatch({ type: 'REPORT', nodeId, load: { ...load } });
+    if (this.#core.has(nodeId)) this.#dispatch({ type: 'REPORT', nodeId, load: { ...load } });
+    else this.#ignoredReport(nodeId);
   }
 
   /**
-   * Chooses an endpoint; null when there is none. Report how it went with `route.done(…)`, or close the route by `using`.
-   * @throws ClusterError `BALANCER_ARGUMENT_INVALID`, `BALANCER_KEY_OVERLOADED` where `hotspots.keyQueriesMax` says so, or
-   * `BALANCER_BROKEN` after a bug in the balancer.
+   * Sends one request: picks an endpoint, calls `send`, and records the latency and outcome. If `send` throws, it is retried on another
+   * endpoint, so it must be idempotent unless `attempts` is 1. A `ClusterError` with `retry: 'unsafe'` is never retried.
+   * @returns what `send` returns.
+   * @throws the error of the last attempt; ClusterError `BALANCER_NO_ENDPOINT`, `BALANCER_ABORTED` or `BALANCER_STOPPED`; or what `pick` throws.
+   */
+  async run<T>(send: (attempt: Attempt) => T | PromiseLike<T>, options: RunOptions = {}): Promise<T> {
+    calls.check('run', { send }, options);
+    if (this.#isStopped) throw balancerStopped();
+    return this.#runner.run(send, options);
+  }
+
+  /**
+   * Picks an endpoint, or returns null if there is none. Report the outcome with `route.done(…)`, or close the route with `using`.
+   * @throws ClusterError `BALANCER_ARGUMENT_INVALID`, `BALANCER_KEY_OVERLOADED` above `hotspots.keyQueriesMax`, or
+   * `BALANCER_BROKEN` after an internal error.
    */
   pick(request: PickRequest = noRequest): Route | null {
     const nowMs = this.#restrict(request);
@@ -271,22 +320,22 @@ export class Balancer {
     return this.#explanation;
   }
 
-  /** Counts a query that this process has answered, whichever router sent it. */
+  /** Counts a request that this process has served, whichever balancer sent it. */
   countServed(key?: string): void {
     this.#served.count(key, this.#nowMs());
   }
 
-  /** The queries that this process answers. Send it to the other routers, for `reportDemand`. */
+  /** The request rate that this process serves. Send it to the other balancers, which pass it to `reportDemand`. */
   demand(): Demand {
     return this.#served.read(this.#nowMs());
   }
 
-  /** Takes the `demand()` of a node: its queries from all routers. It finds hot spots and hot keys. The strategies do not use it. */
+  /** Reports the `demand()` of an endpoint, to detect hot spots and hot keys across all balancers. Strategies do not use it. */
   reportDemand(nodeId: string, demand: Demand): void {
-    if (!this.#hotspots.reported(nodeId, demand, this.#nowMs())) this.#metrics?.ignored('report');
+    if (!this.#hotspots.reported(nodeId, demand, this.#nowMs())) this.#ignoredReport(nodeId);
   }
 
-  /** The keys asked for most in the last seconds, the hottest first; only queries with a key count. */
+  /** The most requested keys of the last few seconds, hottest first. */
   hotKeys(count = 10): readonly HotKey[] {
     return this.#hotspots.keys(count);
   }
@@ -296,36 +345,52 @@ export class Balancer {
   }
 
   /**
-   * Asks a question about a key by `ask`. While the key is hot, equal questions that arrive together are asked once, and all callers
-   * get the answer.
+   * Request coalescing (single flight): while the key is hot, concurrent calls with the same `request` share one call of `send`.
+   * @param options `signal` ends only this caller's wait, with `BALANCER_ABORTED`.
    */
-  coalesce<T>(key: string, question: string, ask: () => Promise<T>): Promise<T> {
-    return this.#hotKeys.coalesce(key, question, ask);
+  coalesce<T>(
+    key: string,
+    request: string,
+    send: () => Promise<T>,
+    options?: Pick<RunOptions, 'signal'>,
+  ): Promise<T> {
+    calls.check('coalesce', { send }, options);
+    return abortable(options?.signal, () => this.#hotKeys.coalesce(key, request, send));
   }
 
   /**
-   * Asks a node by `ask`. When the answer is late, it asks another by what `askAnother` returns (null: there is none). The first answer
-   * counts, and the signal of the other request aborts. Use it for requests that may run twice, such as reads.
-   * @param nodeId the node that `ask` asks. If its answers are often late, another node is asked sooner.
-   * @param statement as for `pick`. A heavy one does not count against its node.
+   * Sends a hedged request. Calls `send`, and if the response is late, also the function that `sendToAnother` returns (null: no other
+   * endpoint). The first response wins, and the other request's signal aborts. Use it only for idempotent requests.
+   * @param nodeId the endpoint that `send` uses. If it is often late, its requests are hedged sooner.
+   * @param statement as for `pick`. An expensive statement does not count against its endpoint.
    */
-  hedge<T>(ask: Ask<T>, askAnother: () => Ask<T> | null, nodeId?: string, statement?: string): Promise<T> {
+  hedge<T>(
+    send: Ask<T>,
+    sendToAnother: () => Ask<T> | null,
+    nodeId?: string,
+    statement?: string,
+    options?: Pick<RunOptions, 'signal'>,
+  ): Promise<T> {
+    calls.check('hedge', {}, options);
+    const signal = options?.signal;
     const isHeavy = statement !== undefined && this.#core.isHeavy(statement);
     const another = (): Ask<T> | null => {
-      const asked = askAnother();
-      if (asked !== null) this.#add('hedged_requests');
-      return asked;
+      const second = askUser(this.#logger, 'hedge callback', () => unlessOverloaded(sendToAnother)) ?? null;
+      if (second !== null) this.#add('hedged_requests');
+      return second;
     };
-    return hedge(this.#hedging, this.#clock, ask, another, isHeavy ? undefined : nodeId);
+    return abortable(signal, () =>
+      hedge(this.#hedging, this.#clock, send, another, isHeavy ? undefined : nodeId, signal),
+    );
   }
 
-  /** All totals since the start, by the names of the metrics. */
+  /** Counters since the start, by metric name. */
   totals(): Readonly<Record<TotalName | 'queries_routed', number>> {
     return { queries_routed: this.#queriesRouted, ...this.#totals };
   }
 
   /**
-   * Takes the quality of the path to each node, from 0 to 1; null: unknown. `adaptive` sends fewer queries over bad paths.
+   * Sets the quality of the network path to each endpoint, from 0 to 1, or null if unknown. `adaptive` sends fewer requests over bad paths.
    */
   setPaths(qualities: Iterable<readonly [nodeId: string, quality: number | null]>): void {
     const checked = Array.from(qualities, ([nodeId, quality]) => {
@@ -335,13 +400,13 @@ export class Balancer {
     this.#dispatch({ type: 'SET_PATHS', qualities: checked });
   }
 
-  /** Sends no new queries to the node, until `resume`. Those under way finish. */
+  /** Sends no new requests to the endpoint until `resume`. Requests in flight and existing sessions continue. */
   drain(nodeId: string): void {
     calls.check('drain', { nodeId });
     this.#dispatch({ type: 'DRAIN', nodeId });
   }
 
-  /** Ends a drain: the node is in use again once one query has succeeded there. */
+  /** Ends a drain. The endpoint is back in service after one successful request. */
   resume(nodeId: string): void {
     calls.check('resume', { nodeId });
     this.#dispatch({ type: 'RESUME', nodeId });
@@ -351,23 +416,34 @@ export class Balancer {
     return Array.from(this.#core.endpoints(), statusOf);
   }
 
-  /** From now on: what the balancer does about its endpoints and hot keys. A reader that is more than 1,024 events behind gets one `Overflow` instead of those it missed. */
+  /** Streams events from now on. A consumer that falls more than 1,024 events behind gets one `Overflow` in place of those it missed. */
   events(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncIterableIterator<BalancerEvent | EventsOverflow> {
     return this.#events.subscribe(options);
   }
 
-  /** Calls the listener with each event from now on, after the step that made it. @returns a function that ends it. */
-  onEvent(listener: (event: BalancerEvent) => void): () => void {
+  /** Calls the listener with each event from now on. Its errors are logged. @returns a function that unsubscribes. */
+  onEvent(listener: (event: BalancerEvent) => unknown): () => void {
     return this.#events.listen(listener);
   }
 
-  /** Cancels the timers; every later pick gives null. Idempotent. */
+  /** Writes the recent steps to a file for `cluster-lab`, or returns them without a path. Needs `trace: true` in `startBalancer`. */
+  dumpTrace(path?: string, options?: DumpTraceOptions): Promise<string> {
+    return this.#recording.dump(path, options);
+  }
+
+  /** The URL for `cluster-lab --live`; null unless started with `inspect: true`. */
+  get inspectUrl(): string | null {
+    return this.#recording.inspectUrl;
+  }
+
+  /** Cancels the timers. Attempts in flight finish but are not retried, and `pick` returns null from now on. Idempotent. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#driver.stop();
     this.#events.close();
+    await this.#recording.close();
   }
 
   [Symbol.dispose](): void {
@@ -414,7 +490,7 @@ export class Balancer {
     restrictions.preferred = replicas === undefined ? preferredOf(request.preferred, holders) : undefined;
     restrictions.pinned = pinned;
     restrictions.isStrict = pinned === undefined ? undefined : this.config.affinity.strict;
-    restrictions.newSession = pinned === undefined ? sessionId : undefined;
+    restrictions.newSession = sessionId;
     restrictions.statement = statement;
     return nowMs;
   }
@@ -449,6 +525,17 @@ export class Balancer {
     this.#metrics?.add(name);
   }
 
+  #ignored(what: keyof typeof ignoredWarnings): void {
+    this.#metrics?.ignored(what);
+    this.#logger.log('warn', ignoredWarnings[what]);
+  }
+
+  /** A report can race with the removal of its endpoint, which deserves no warning. */
+  #ignoredReport(nodeId: string): void {
+    if (this.#core.has(nodeId)) this.#ignored('report');
+    else this.#metrics?.ignored('report');
+  }
+
   #relieved(key: string, by: HotKeyRelief): void {
     this.#add('rebalance_operations');
     this.#unpublished.push({ type: 'HotKeyRelieved', key, by });
@@ -462,7 +549,7 @@ export class Balancer {
   }
 
   #assign(sessionId: string, from: string | undefined, to: string, nowMs: number): void {
-    if (!this.#affinity.assign(sessionId, to, nowMs)) this.#metrics?.ignored('session');
+    if (!this.#affinity.assign(sessionId, to, nowMs)) this.#ignored('session');
     if (from === undefined) return;
     this.#add('rebalance_operations');
     this.#unpublished.push({ type: 'SessionMoved', nodeId: from, sessionId, to });
@@ -501,7 +588,10 @@ export class Balancer {
       this.#explanation = effect.explanation;
       return;
     }
+    if (effect.type === 'ignored' && effect.what === 'report') return this.#ignored('report');
     this.#metrics?.count(effect);
+    if (effect.type === 'expired')
+      this.#logger.log('warn', expiryWarnings[effect.cause], { nodeId: effect.nodeId });
     if (effect.type === 'notify') this.#unpublished.push(effect.event);
   }
 
@@ -518,7 +608,7 @@ export class Balancer {
     if (place !== -1 && core.isOrdinary(route, place)) {
       const isUsable = core.succeed(route, place, latencyMs, load, this.#nowMs());
       this.#metrics?.setInFlight(core.nameAt(place), core.inFlightAt(place));
-      if (!isUsable) this.#metrics?.ignored('report');
+      if (!isUsable) this.#ignored('report');
       return;
     }
     this.#dispatch({

@@ -20,7 +20,7 @@ const exponent = (value: number, of: string) =>
     .default(value)
     .meta({
       description: `Exponent of ${of} in the adaptive score.`,
-      advice: '0 leaves it out of the decision.',
+      advice: '0 disables this factor.',
     });
 
 const weights = z.strictObject({
@@ -33,45 +33,44 @@ const weights = z.strictObject({
 const ejection = z
   .strictObject({
     consecutiveErrors: z.int().min(1).max(1000).default(5).meta({
-      description: 'Errors in a row that eject an endpoint.',
-      advice: 'Raise it where single callers send bad queries.',
+      description: 'Consecutive errors that eject an endpoint.',
+      advice: 'Raise it if individual callers send bad requests.',
     }),
     baseMs: z.number().min(1).max(3_600_000).default(5000).meta({
       unit: 'ms',
-      description: 'The n-th ejection in a row lasts n times this.',
-      advice: '30 s where load is light and errors are dear.',
+      description: 'Base ejection time. The n-th consecutive ejection lasts n times as long.',
+      advice: 'Use 30 s if load is light and errors are costly.',
     }),
     maxMs: z.number().min(1).max(3_600_000).default(30_000).meta({
       unit: 'ms',
-      description: 'No ejection lasts longer.',
-      advice: 'The most a recovered node waits for traffic.',
+      description: 'Maximum ejection time.',
+      advice: 'The longest that a recovered endpoint waits for traffic.',
     }),
     forgetMs: z.number().min(1).max(86_400_000).default(30_000).meta({
       unit: 'ms',
-      description: 'After each such time in good health, one former ejection is forgotten.',
+      description: 'Each healthy period of this length decrements the ejection count.',
       advice: 'Raise it for nodes that flap slowly.',
     }),
     ejectedRatioMax: z.number().min(0).max(1).default(0.5).meta({
-      description:
-        'Share of the endpoints that may be ejected at once. One always may, and one always stays.',
+      description: 'Maximum share of ejected endpoints. One can always be ejected, but never the last.',
       advice: 'Lower it in large pools.',
     }),
     intervalMs: z.number().min(100).max(3_600_000).default(10_000).meta({
       unit: 'ms',
-      description: 'How often endpoints are compared, by their answers since the last time. Each needs 20.',
-      advice: 'Lower it where queries are many.',
+      description:
+        'Interval of outlier detection. It needs three endpoints with at least 20 responses each per interval.',
+      advice: 'Lower it at high request rates.',
     }),
     errorShare: z.number().min(0).max(1).default(0.1).meta({
-      description:
-        'An endpoint is ejected when its share of errors is above this, added to three times the median.',
-      advice: '1: only errors in a row count.',
+      description: 'An endpoint is ejected if its error rate exceeds three times the median plus this value.',
+      advice: '1 disables ejection by error rate.',
     }),
     latencyTimes: z.number().min(1).max(1e6).default(5).meta({
-      description: 'An endpoint is ejected when its answers take so many times as long as the median.',
-      advice: 'Raise it for nodes that are unequal by intention.',
+      description: 'An endpoint is ejected if its mean latency exceeds this multiple of the median.',
+      advice: 'Raise it if endpoints differ in speed by design.',
     }),
     utilizationMax: z.number().min(0).default(0.9).meta({
-      description: 'Nobody is ejected when the others would become busier than this.',
+      description: 'No endpoint is ejected if the utilisation of the others would exceed this.',
       advice: 'Above 0.9 queues grow without bound.',
     }),
   })
@@ -80,15 +79,16 @@ const ejection = z
 const affinity = z.strictObject({
   idleMs: z.number().min(1000).max(604_800_000).default(3_600_000).meta({
     unit: 'ms',
-    description: 'A session keeps its node until it has not been used for so long.',
-    advice: 'As long as the node keeps data of the session.',
+    description: 'Idle timeout of a sticky session.',
+    advice: 'Match how long endpoints keep session state.',
   }),
   strict: z.boolean().default(false).meta({
-    description: 'A session stays with its node even when the node fails.',
-    advice: 'Only where no other node could serve the session.',
+    description: 'Keeps a session on its endpoint even while that is ejected.',
+    advice: 'Use it only if no other endpoint can serve the session.',
   }),
   sessionsMax: z.int().min(1).max(10_000_000).default(1_000_000).meta({
-    description: 'Sessions that are remembered. Others are routed without affinity.',
+    description:
+      'Maximum number of pinned sessions. Further sessions are hashed, and may move when the endpoints change.',
     advice: 'A million takes 29 MB.',
   }),
 });
@@ -96,150 +96,153 @@ const affinity = z.strictObject({
 const hotspots = z.strictObject({
   queriesPerSecond: z.number().min(1).max(1e9).default(1000).meta({
     description:
-      'A node with so many queries a second may be a hot spot: those of this router, or of all where nodes report them.',
-    advice: 'What a node serves easily.',
+      'Minimum request rate of a hot spot: from this balancer, or from all if endpoints report their demand.',
+    advice: 'Use a rate that one endpoint serves easily.',
   }),
   timesMedian: z.number().min(1).max(1000).default(2).meta({
-    description: 'A hot spot gets at least so many times the median of the nodes.',
-    advice: '1: every busy node is told.',
+    description: 'Minimum request rate of a hot spot, as a multiple of the median.',
+    advice: '1 reports every busy endpoint.',
   }),
   spread: z.boolean().default(true).meta({
     description: 'Reads of a hot key may go to its spare replicas, too.',
     advice: 'Needs a replica map with `spareReplicasOf`.',
   }),
   coalesce: z.boolean().default(true).meta({
-    description: 'Equal reads of a hot key that arrive together are executed once.',
-    advice: 'It concerns reads given to `coalesce`. The manager does so where a stale answer is enough.',
+    description: 'Coalesces identical concurrent reads of a hot key.',
+    advice: 'Applies to reads passed to `coalesce`. The manager passes those that may be stale.',
   }),
   keyQueriesMax: z.number().min(1).max(1e9).nullable().default(null).meta({
-    description: 'Largest number of queries a second from this router for one hot key; more are refused.',
-    advice: 'null refuses none.',
+    description: 'Rate limit per hot key and balancer, in requests per second.',
+    advice: 'null disables the limit.',
   }),
 });
 
 const hedging = z.strictObject({
   ratio: z.number().min(0).max(1).default(0.02).meta({
-    description: 'Largest share of requests that `hedge` may send to a second node.',
-    advice: 'Raise it where nodes hang often and the others have time to spare.',
+    description: 'Maximum share of requests that are hedged.',
+    advice: 'Raise it if endpoints often hang and there is spare capacity.',
   }),
   quantile: z.number().min(0.5).max(0.99).default(0.95).meta({
     description: 'Quantile of the latencies that `times` refers to.',
-    advice: 'Leave it.',
+    advice: 'Rarely needs tuning.',
   }),
   times: z.number().min(1).max(100).default(4).meta({
     description:
-      'A second node is asked when an answer takes so many times the quantile; at a node that often hangs, the quantile itself.',
-    advice: '1 where the nodes have time to spare, and all queries cost about the same.',
+      'Hedging delay, as a multiple of the latency quantile. For an endpoint that often hangs, the multiple is 1.',
+    advice: 'Use 1 if there is spare capacity and all requests cost about the same.',
   }),
   delayMinMs: z.number().min(0).max(3_600_000).default(10).meta({
     unit: 'ms',
-    description: 'No second node is asked sooner.',
-    advice: 'Above what a pause of the process takes.',
+    description: 'Minimum hedging delay.',
+    advice: 'Set it above typical GC pauses.',
   }),
 });
 
 /** The settings of a balancer, as a schema of zod. */
 export const balancerConfigSchema = z.strictObject({
   nodeId: z.string().min(1).optional().meta({
-    description: 'Name of this router in traces.',
-    advice: 'Set it where traces of several nodes meet.',
+    description: 'Name of this balancer in traces.',
+    advice: 'Set it if you merge the traces of several nodes.',
   }),
   datacenter: z
     .string()
     .optional()
-    .meta({ description: 'Where the router is.', advice: 'Without it every endpoint counts as near.' }),
+    .meta({
+      description: 'Datacenter of this balancer.',
+      advice: 'Without it, every endpoint counts as local.',
+    }),
   rack: z.string().optional().meta({
-    description: 'Where the router is within its datacenter.',
-    advice: 'Set it where traffic between racks is scarce.',
+    description: 'Rack of this balancer.',
+    advice: 'Set it if bandwidth between racks is limited.',
   }),
   strategy: z.enum(strategyNames).default('adaptive').meta({
-    description: 'How an endpoint is chosen.',
-    advice: 'adaptive is within a quarter of the best rival everywhere and breaks nowhere.',
+    description: 'Load balancing strategy.',
+    advice: 'In our simulations, adaptive is within 25 % of the best alternative in every scenario.',
   }),
   routers: z
     .union([z.literal('endpoints'), z.int().min(1).max(10_000)])
     .default('endpoints')
     .meta({
       description:
-        'How many routers share the endpoints. Each assumes that the others send as much as it does.',
-      advice: '`endpoints`: every node routes. Give the number of clients where only they route.',
+        'Number of balancers that share the endpoints. Each assumes that the others send as much traffic as it does.',
+      advice: '`endpoints` assumes one balancer per endpoint. If only clients route, give their number.',
     }),
   learning: z.boolean().optional().meta({
     description:
-      'false: adaptive does not learn what each statement costs. Default true; it chooses by that only while its own trial shows a gain.',
-    advice: 'Leave it.',
+      'Lets adaptive learn the cost of each statement, and route by it while an A/B test shows a gain. Default: true.',
+    advice: 'Rarely needs tuning.',
   }),
-  weights: weights.prefault({}).describe('What the adaptive strategy looks at, and how much each counts.'),
+  weights: weights.prefault({}).describe('Weights of the factors in the adaptive score.'),
   queueExponent: z.number().min(1).max(10).default(3).meta({
-    description: 'Makes long queues count more than in proportion, as in C3.',
-    advice: 'Leave it.',
+    description: 'Penalises long queues superlinearly, as in C3.',
+    advice: 'Rarely needs tuning.',
   }),
   queueAlpha: z.number().gt(0).max(1).default(0.05).meta({
-    description: 'Share of the newest report in the averaged queue and utilisation.',
-    advice: 'A fresh report also counts by itself.',
+    description: 'EWMA smoothing factor for reported queue depth and utilisation.',
+    advice: 'The latest report also has a brief direct effect.',
   }),
   latencyAlpha: z.number().gt(0).max(1).default(0.1).meta({
-    description: 'Share of the newest sample in the averaged latency.',
-    advice: 'Raise it to leave a slowing node sooner.',
+    description: 'EWMA smoothing factor for latency.',
+    advice: 'Raise it to react sooner when an endpoint slows down.',
   }),
   loadMemoryMs: z.number().min(1).max(3_600_000).default(1000).meta({
     unit: 'ms',
-    description: 'A reported queue or utilisation fades with this time constant.',
+    description: 'Decay time constant of reported queue depth and utilisation.',
     advice: 'At least a few report intervals.',
   }),
   latencyMemoryMs: z.number().min(1).max(3_600_000).default(10_000).meta({
     unit: 'ms',
-    description: 'A latency that nothing refreshes fades with this time constant.',
+    description: 'Decay time constant of a latency estimate that gets no new samples.',
     advice: 'Raise it to retry slow nodes more rarely.',
   }),
   errorLatencyMs: z.number().min(0).max(3_600_000).default(1000).meta({
     unit: 'ms',
-    description: 'An error counts as an answer at least this slow, but at most five times as slow as usual.',
-    advice: 'Several times the slowest good answer.',
+    description: 'Latency penalty of an error, capped at five times the usual latency.',
+    advice: 'Use several times the slowest successful response.',
   }),
   subsetSize: z.int().min(1).max(10_000).default(50).meta({
     description:
-      'How many endpoints a router uses when there are more: near ones first, the rest at random. Under load it uses more.',
-    advice: 'Lower it where connections are expensive. endpointsMax uses all.',
+      'Subsetting: how many endpoints one balancer uses, near ones first and the rest at random. The subset grows under load.',
+    advice: 'Lower it if connections are expensive. Set it to endpointsMax to disable subsetting.',
   }),
   slowStartMs: z.number().min(0).max(3_600_000).default(2000).meta({
     unit: 'ms',
-    description: 'adaptive: over this time, one router after another begins to use a new endpoint.',
-    advice: 'As long as the caches of an endpoint take to warm up.',
+    description:
+      'adaptive: slow start. Each balancer starts using a new endpoint at a random point in this period.',
+    advice: 'Match the cache warm-up time of an endpoint.',
   }),
   otherRackCost: z.number().min(1).max(1000).default(1).meta({
-    description: 'How many times more a node in another rack costs, at the default weight of distance.',
-    advice: 'At least 2 where links between racks are scarce.',
+    description: 'Cost multiplier for an endpoint in another rack, at the default distance weight.',
+    advice: 'Use at least 2 if bandwidth between racks is limited.',
   }),
   otherDatacenterCost: z.number().min(1).max(1000).default(3).meta({
-    description: 'How many times more a node in another datacenter costs, at the default weight of distance.',
+    description: 'Cost multiplier for an endpoint in another datacenter, at the default distance weight.',
     advice: 'Raise it to keep queries in the datacenter for longer.',
   }),
   spillUtilization: z.number().gt(0).max(1).default(0.85).meta({
-    description: 'locality-aware: an endpoint that is busier than this is skipped for a more distant one.',
-    advice: 'Lower it to keep more headroom at home.',
+    description: 'locality-aware: above this utilisation, requests spill over to more distant endpoints.',
+    advice: 'Lower it to keep more local headroom.',
   }),
   spillInFlight: z.int().min(1).max(1_000_000).default(64).meta({
-    description:
-      'locality-aware: an endpoint with so many own requests in flight, by unit of weight, is skipped.',
-    advice: 'Matters where endpoints report no utilisation.',
+    description: 'locality-aware: at this many requests in flight per unit of weight, requests spill over.',
+    advice: 'It matters if endpoints do not report utilisation.',
   }),
-  ejection: ejection.prefault({}).describe('When a failing node gets no more requests, and for how long.'),
-  affinity: affinity.prefault({}).describe('How requests with one `sessionId` stay at one node.'),
-  hotspots: hotspots.prefault({}).describe('When a node or a key counts as hot, and what happens then.'),
-  hedging: hedging.prefault({}).describe('When a second node is asked because an answer is late.'),
+  ejection: ejection.prefault({}).describe('Outlier detection and ejection (circuit breaking).'),
+  affinity: affinity.prefault({}).describe('Sticky sessions.'),
+  hotspots: hotspots.prefault({}).describe('Detection and mitigation of hot spots and hot keys.'),
+  hedging: hedging.prefault({}).describe('Hedged requests.'),
   routeTtlMs: z.number().min(1).max(3_600_000).default(30_000).meta({
     unit: 'ms',
-    description: 'A route that nobody closes ends after this time.',
-    advice: 'Longer than the slowest query.',
+    description: 'A route without a reported outcome expires after this time.',
+    advice: 'Set it above the slowest request.',
   }),
   routesMax: z.int().min(1).max(1_000_000).default(65_536).meta({
-    description: 'Open routes. Beyond it, the oldest is closed early.',
-    advice: 'Above the queries in flight at peak.',
+    description: 'Maximum number of open routes. Beyond it, the oldest is closed.',
+    advice: 'Set it above the peak number of requests in flight.',
   }),
   endpointsMax: z.int().min(1).max(10_000).default(1024).meta({
-    description: 'Largest number of endpoints; more are refused.',
-    advice: 'A pick looks at each of them.',
+    description: 'Maximum number of endpoints.',
+    advice: 'The cost of a pick grows with their number.',
   }),
 });
 

@@ -3,7 +3,7 @@
  * be hot although no single router sends much. The strategies do not use these reports: all routers get the same ones, and would avoid the
  * node all at once.
  */
-import { BusyKeys, busiest, type HotKey } from './busy-keys.ts';
+import { HeavyHitters, busiest, type HotKey } from './heavy-hitters.ts';
 import { QueryWindow } from './query-window.ts';
 
 /** Number of keys in a report. */
@@ -20,7 +20,7 @@ export interface Demand {
 /** Counts the queries that this process has answered, from all routers. */
 export class DemandMeter {
   readonly #window = new QueryWindow();
-  readonly #keys = new BusyKeys();
+  readonly #keys = new HeavyHitters();
   #second = -1;
   #firstSecond = -1;
 

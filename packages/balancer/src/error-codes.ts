@@ -2,12 +2,16 @@ import { ClusterError as AnyClusterError, type ClusterErrorClass, type CoreError
 
 /** Every code of an error of this package, and what it means. */
 export const balancerErrors = {
-  BALANCER_ARGUMENT_INVALID: 'An argument of the call is wrong, and nothing has changed.',
-  BALANCER_BROKEN: 'The balancer has stopped after a bug in it.',
-  BALANCER_CONFIG_INVALID: 'A setting is wrong.',
-  BALANCER_ENDPOINT_INVALID: 'An endpoint has no name, stands twice, or has no weight.',
-  BALANCER_KEY_OVERLOADED: 'A hot key is asked for more often than its nodes can answer.',
-  BALANCER_TOO_MANY_ENDPOINTS: 'There are more endpoints than `endpointsMax`.',
+  BALANCER_ABORTED: 'The call was aborted by its signal.',
+  BALANCER_ARGUMENT_INVALID: 'An argument is invalid. Nothing has changed.',
+  BALANCER_ATTEMPT_TIMEOUT: 'An endpoint did not respond within `attemptTimeoutMs`.',
+  BALANCER_BROKEN: 'The balancer stopped because of an internal error.',
+  BALANCER_CONFIG_INVALID: 'A setting is invalid.',
+  BALANCER_ENDPOINT_INVALID: 'An endpoint has no ID, is listed twice, or has a weight that is not positive.',
+  BALANCER_KEY_OVERLOADED: 'A hot key exceeds the rate limit `hotspots.keyQueriesMax`.',
+  BALANCER_NO_ENDPOINT: 'No endpoint is available for the request.',
+  BALANCER_STOPPED: 'The balancer is stopped.',
+  BALANCER_TOO_MANY_ENDPOINTS: 'The number of endpoints exceeds `endpointsMax`.',
 } as const;
 
 /** A code of balancerErrors. */

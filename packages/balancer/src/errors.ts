@@ -4,24 +4,24 @@ export const endpointInvalid = (nodeId: string, problem: string): ClusterError =
   new ClusterError({
     code: 'BALANCER_ENDPOINT_INVALID',
     fault: 'caller',
-    message: `The endpoint ${JSON.stringify(nodeId)} cannot be routed to: ${problem}.`,
-    advice: 'Correct it and set the endpoints again; the former ones are still in use.',
+    message: `Endpoint ${JSON.stringify(nodeId)} is invalid: ${problem}.`,
+    advice: 'Correct it and call setEndpoints() again. The previous endpoints are still in use.',
   });
 
 export const tooManyEndpoints = (count: number, max: number): ClusterError =>
   new ClusterError({
     code: 'BALANCER_TOO_MANY_ENDPOINTS',
     fault: 'caller',
-    message: `${count} endpoints are more than the configured ${max}.`,
-    advice: 'Raise endpointsMax, or hand over a subset; the former endpoints are still in use.',
+    message: `The list of ${count} endpoints exceeds the limit of ${max}.`,
+    advice: 'Raise endpointsMax, or pass a subset. The previous endpoints are still in use.',
   });
 
 export const balancerBroken = (cause: unknown): ClusterError =>
   new ClusterError({
     code: 'BALANCER_BROKEN',
     fault: 'bug',
-    message: 'The balancer has stopped after a bug in it.',
-    advice: 'Please report it with the trace and the cause of this error; a new balancer may be made.',
+    message: 'The balancer stopped because of an internal error.',
+    advice: 'Create a new balancer, and report the bug with the trace and the cause of this error.',
     cause,
   });
 
@@ -29,7 +29,40 @@ export const keyOverloaded = (key: string, max: number): ClusterError =>
   new ClusterError({
     code: 'BALANCER_KEY_OVERLOADED',
     fault: 'environment',
-    message: `The key ${JSON.stringify(key)} is asked for more than ${max} times a second, and its nodes are overloaded.`,
-    advice: 'Ask again later, keep its value for a moment, or give it more replicas.',
+    message: `Hot key ${JSON.stringify(key)} exceeds the rate limit of ${max} requests per second.`,
+    advice: 'Retry later, cache its value, or add replicas.',
     retry: 'safe',
+  });
+
+export const noEndpoint = (): ClusterError =>
+  new ClusterError({
+    code: 'BALANCER_NO_ENDPOINT',
+    fault: 'environment',
+    message: 'No endpoint is available for the request.',
+    advice: 'Check that endpoints are set, and that they are not all draining or excluded.',
+  });
+
+export const balancerStopped = (): ClusterError =>
+  new ClusterError({
+    code: 'BALANCER_STOPPED',
+    fault: 'caller',
+    message: 'The balancer is stopped.',
+    advice: 'Start a new one.',
+  });
+
+export const attemptTimedOut = (nodeId: string, timeoutMs: number): ClusterError =>
+  new ClusterError({
+    code: 'BALANCER_ATTEMPT_TIMEOUT',
+    fault: 'environment',
+    message: `Endpoint ${JSON.stringify(nodeId)} did not respond within ${timeoutMs} ms.`,
+    advice: 'It may still execute the request. Check the endpoint, or raise attemptTimeoutMs.',
+  });
+
+export const aborted = (signal: AbortSignal | undefined): ClusterError =>
+  new ClusterError({
+    code: 'BALANCER_ABORTED',
+    fault: 'caller',
+    message: 'The call was aborted.',
+    advice: 'A request that was already sent may still be executed.',
+    cause: signal?.reason as unknown,
   });

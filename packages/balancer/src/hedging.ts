@@ -8,10 +8,10 @@
  *
  * It is different at a node that has often been late recently. There, a request without an answer at the 95th percentile probably hangs.
  */
-import { type Clock, ClusterError, type TimerHandle } from '@cluster/core';
+import { type Clock, ClusterError, onAbort, type TimerHandle } from '@cluster/core';
 import { LatencyHistogram } from './latency-histogram.ts';
 
-/** When an answer counts as late, and how many requests may be sent twice. */
+/** When a request is hedged, and how many may be. */
 export interface HedgingOptions {
   /** Second requests for each first one, at most. */
   readonly ratio: number;
@@ -20,7 +20,7 @@ export interface HedgingOptions {
   readonly delayMinMs: number;
 }
 
-/** Asks one node; the signal aborts when another node has answered. */
+/** Sends the request to one endpoint. The signal aborts when another endpoint has responded. */
 export type Ask<T> = (signal: AbortSignal) => Promise<T>;
 
 /** Second requests that may be made at once after a quiet time. */
@@ -94,18 +94,10 @@ export class Hedging {
   }
 }
 
-/** Calls `askAnother` from a timer, where its error would be uncaught, e.g. when the key is overloaded. */
-function anotherOrNull<T>(askAnother: () => Ask<T> | null): Ask<T> | null {
-  try {
-    return askAnother();
-  } catch {
-    return null;
-  }
-}
-
 /**
  * @param nodeId the node that `ask` asks, where it is known.
- * @param askAnother called when the first answer is late; null = there is no other node to ask.
+ * @param askAnother called when the first answer is late; null = there is no other node to ask. It runs in a timer, and must not throw.
+ * @param signal aborts the requests in flight.
  * @returns the first answer. An error that is the caller's fault counts as an answer: every node would return it.
  */
 export function hedge<T>(
@@ -114,6 +106,7 @@ export function hedge<T>(
   ask: Ask<T>,
   askAnother: () => Ask<T> | null,
   nodeId?: string,
+  signal?: AbortSignal,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const open = new Set<AbortController>();
@@ -121,11 +114,13 @@ export function hedge<T>(
     let firstError: unknown;
     const end = (): void => {
       timer?.cancel();
+      removeListener();
       for (const stop of open) {
         open.delete(stop);
         stop.abort();
       }
     };
+    const removeListener = onAbort(signal, end);
     const start = async (work: Ask<T>): Promise<void> => {
       const stop = new AbortController();
       const startMs = clock.nowMs();
@@ -156,7 +151,7 @@ export function hedge<T>(
     // A request that throws at once has ended already.
     if (delayMs === null || open.size === 0) return;
     timer = clock.setTimer(delayMs, () => {
-      const another = hedging.hasBudget ? anotherOrNull(askAnother) : null;
+      const another = hedging.hasBudget ? askAnother() : null;
       if (another === null) return;
       hedging.withdraw();
       void start(another);

@@ -2,7 +2,7 @@
  * What is done about a hot key: its queries go to more replicas, equal questions that arrive together are asked once, and queries above a
  * configured limit are refused. Each measure can be switched off, and is reported once for as long as the key is hot.
  */
-import { describeError, type Logger } from '@cluster/core';
+import { callUser, type Logger } from '@cluster/core';
 import type { BalancerConfig } from './config.ts';
 import { keyOverloaded } from './errors.ts';
 import type { HotKeyRelief, HotKeyState, Hotspots } from './hotspots.ts';
@@ -16,6 +16,8 @@ export interface HotKeysPorts {
   /** Called when the replica map fails or returns no list. */
   readonly onBadReplicas: () => void;
 }
+
+const threw = Symbol('threw');
 
 export class HotKeys {
   readonly #config: BalancerConfig['hotspots'];
@@ -78,13 +80,14 @@ export class HotKeys {
   #replicasOf(key: string, areSpare: boolean): readonly string[] | undefined {
     const { replicas: map, logger, onBadReplicas } = this.#ports;
     if (map === undefined) return undefined;
-    try {
-      const replicas = areSpare ? map.spareReplicasOf?.(key) : map.replicasOf(key);
-      if (replicas === undefined || Array.isArray(replicas)) return replicas;
-      logger.log('error', 'the replica map gave no list of node ids', { key });
-    } catch (error) {
-      logger.log('error', 'the replica map failed', { key, error: describeError(error) });
-    }
+    let replicas: unknown = threw;
+    callUser(
+      logger,
+      'replica map',
+      () => (replicas = areSpare ? map.spareReplicasOf?.(key) : map.replicasOf(key)),
+    );
+    if (replicas === undefined || Array.isArray(replicas)) return replicas as readonly string[] | undefined;
+    if (replicas !== threw) logger.log('error', 'replica map did not return an array of node IDs', { key });
     // Treat the key as unknown: any node is better than none.
     onBadReplicas();
     return undefined;

@@ -7,7 +7,7 @@
  * A key is hot when it causes a large share of a hot node's queries. It stays hot while it is queried that often, even when its queries
  * have been spread and no node is hot any more: otherwise they would return to one node at once.
  */
-import { BusyKeys, busiest, type HotKey } from './busy-keys.ts';
+import { HeavyHitters, busiest, type HotKey } from './heavy-hitters.ts';
 import { type Demand, ReportedDemand } from './demand.ts';
 import { QueryWindow } from './query-window.ts';
 
@@ -19,16 +19,16 @@ const keyShare = 0.5;
 const reportMemoryMs = 5000;
 const keysNamed = 5;
 
-/** Reads go to more replicas; equal reads that arrive together are asked once; queries above the limit are refused. */
+/** A mitigation for a hot key: spreading reads over spare replicas, coalescing identical reads, or rate limiting. */
 export type HotKeyRelief = 'spread' | 'coalescing' | 'refusal';
 
-/** A node gets far more queries than the others, or does not any more. */
+/** A node became a hot spot, or stopped being one. */
 export type HotspotEvent =
   | {
       readonly type: 'HotspotDetected';
       readonly nodeId: string;
       readonly queriesPerSecond: number;
-      /** The keys asked for most: at this node if it has reported them, else over all nodes. */
+      /** The most requested keys: of this node if it reported them, otherwise of all nodes. */
       readonly keys: readonly HotKey[];
     }
   | { readonly type: 'HotspotCleared'; readonly nodeId: string };
@@ -55,7 +55,7 @@ const none: readonly HotspotEvent[] = [];
 export class Hotspots {
   readonly #options: HotspotOptions;
   readonly #nodes = new Map<string, Node>();
-  readonly #keys = new BusyKeys();
+  readonly #keys = new HeavyHitters();
   readonly #reported = new ReportedDemand();
   /** In queries a second, of the keys asked for most. */
   #keyRates: ReadonlyMap<string, number> = new Map();

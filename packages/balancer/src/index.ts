@@ -1,4 +1,4 @@
-/** @packageDocumentation Where a query goes: five strategies, ejection of failing endpoints, routes that close themselves. */
+/** @packageDocumentation Client-side load balancing: five strategies, retries, outlier ejection, sticky sessions and hedging. */
 export { ClusterError, type BalancerErrorCode, balancerErrors } from './error-codes.ts';
 export { Balancer, type BalancerEvent, type EndpointStatus } from './balancer.ts';
 export {
@@ -8,7 +8,7 @@ export {
   type StrategyName,
   strategyNames,
 } from './config.ts';
-export type { HotKey } from './busy-keys.ts';
+export type { HotKey } from './heavy-hitters.ts';
 export type { Demand } from './demand.ts';
 export type { BalancerConfigInput } from './generated/options.ts';
 export type { EjectionCause } from './core/endpoint.machine.ts';
@@ -20,4 +20,5 @@ export type { PickRequest } from './core/pickers.ts';
 export type { HotKeyRelief, HotspotEvent } from './hotspots.ts';
 export type { BalancerPorts, ReplicaMap } from './ports.ts';
 export { type Outcome, Route } from './route.ts';
+export type { Attempt, RunOptions } from './run.ts';
 export * from './deprecated.ts';

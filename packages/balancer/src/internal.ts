@@ -1,4 +1,4 @@
-/** @packageDocumentation What this package is made of, for tests and tools. It may change with every release. */
+/** @packageDocumentation Internals, for tests and tools. They may change in any release. */
 export { BalancerCore } from './core/balancer-core.ts';
 export type { Endpoint, Estimate, Tier } from './core/endpoint.ts';
 export type { BalancerEffect, BalancerInput } from './core/messages.ts';

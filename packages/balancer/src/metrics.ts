@@ -18,12 +18,12 @@ function counters<K extends string>(
 }
 
 const totals = {
-  routing_failures: 'Queries that no endpoint could take',
-  locality_hits: 'Queries that went to a holder of their data or, without a key, stayed in the datacenter',
-  cross_dc_queries: 'Queries that went to another datacenter',
-  hotspots_detected: 'Nodes that got far more queries than the others',
-  hedged_requests: 'Requests made to a second node because the first was late',
-  rebalance_operations: 'Times load was moved away from a hot spot or a session from its node',
+  routing_failures: 'Requests for which no endpoint was available',
+  locality_hits: 'Requests routed to a replica of their key or, without a key, within the datacenter',
+  cross_dc_queries: 'Requests routed to another datacenter',
+  hotspots_detected: 'Hot spots detected',
+  hedged_requests: 'Hedged requests sent',
+  rebalance_operations: 'Hot-key mitigations and session moves',
 } as const;
 export type TotalName = keyof typeof totals;
 export const totalNames = Object.keys(totals) as readonly TotalName[];
@@ -45,14 +45,8 @@ export class BalancerMetrics {
   constructor(metrics: Metrics, labelsMax: number) {
     this.#metrics = metrics;
     this.#labelsMax = labelsMax;
-    this.#routed = counters(
-      metrics,
-      'queries_routed',
-      'Queries given an endpoint',
-      'strategy',
-      strategyNames,
-    );
-    this.#reasons = counters(metrics, 'routes', 'Why the endpoint was chosen', 'reason', [
+    this.#routed = counters(metrics, 'queries_routed', 'Requests routed', 'strategy', strategyNames);
+    this.#reasons = counters(metrics, 'routes', 'Routes, by the reason for the pick', 'reason', [
       'strategy',
       'probe',
       'panic',
@@ -64,25 +58,29 @@ export class BalancerMetrics {
     this.#ignored = counters(
       metrics,
       'balancer_ignored',
-      'Late outcomes, and reports, lists of replicas and sessions that could not be used',
+      'Ignored input: late outcomes, invalid load reports, invalid replica lists, and sessions over the limit',
       'what',
       ['outcome', 'report', 'replicas', 'session'],
     );
     this.#events = {
-      Ejected: metrics.counter('ejections', { help: 'Endpoints taken out of use after repeated errors' }),
+      Ejected: metrics.counter('ejections', { help: 'Endpoint ejections' }),
       EjectionRefused: metrics.counter('ejections_refused', {
-        help: 'Errors of endpoints the pool could not do without',
+        help: 'Ejections skipped because the remaining endpoints could not carry the load',
       }),
       Probing: metrics.counter('endpoint_probes_opened', {
-        help: 'Times an endpoint was put on trial again',
+        help: 'Times an endpoint became half-open',
       }),
-      Restored: metrics.counter('endpoints_restored', { help: 'Endpoints back in use after a good probe' }),
-      Draining: metrics.counter('endpoints_drained', { help: 'Drains begun' }),
+      Restored: metrics.counter('endpoints_restored', {
+        help: 'Endpoints back in service after a successful probe',
+      }),
+      Draining: metrics.counter('endpoints_drained', { help: 'Drains started' }),
     };
     this.#totals = Object.fromEntries(
       totalNames.map((name) => [name, metrics.counter(name, { help: totals[name] })]),
     ) as Counts<TotalName>;
-    this.#notRouted = metrics.counter('queries_not_routed', { help: 'Queries no endpoint could take' });
+    this.#notRouted = metrics.counter('queries_not_routed', {
+      help: 'Requests for which no endpoint was available',
+    });
   }
 
   count(effect: Exclude<BalancerEffect, { type: 'routed' | 'explained' }>): void {
@@ -123,7 +121,7 @@ export class BalancerMetrics {
     if (gauge === undefined) {
       if (this.#inFlight.size >= this.#labelsMax) return;
       gauge = this.#metrics.gauge('endpoint_in_flight', {
-        help: 'Own requests in flight',
+        help: 'Requests of this balancer in flight',
         labels: { node: nodeId },
       });
       this.#inFlight.set(nodeId, gauge);

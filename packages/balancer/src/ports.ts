@@ -1,10 +1,10 @@
-import type { Clock, Logger, Metrics, Tracer } from '@cluster/core';
+import type { Clock, Logger, Metrics, Recording, Tracer } from '@cluster/core';
 
 /** The nodes that hold the data of a key, for data locality. */
 export interface ReplicaMap {
-  /** The nodes that can answer for the key; undefined = not known, any node will do; empty = no node can. */
+  /** The nodes that can serve the key. Undefined: unknown, so any node may be used. Empty: no node can. */
   replicasOf(key: string): readonly string[] | undefined;
-  /** Further nodes that can answer for the key, and are asked only while it is hot. */
+  /** Additional replicas, used only while the key is hot. */
   spareReplicasOf?(key: string): readonly string[] | undefined;
 }
 
@@ -17,4 +17,6 @@ export interface BalancerPorts {
   readonly metrics?: Metrics | undefined;
   readonly logger?: Logger | undefined;
   readonly tracer?: Tracer | undefined;
+  /** Backs `dumpTrace()` and `inspectUrl`. Set by `startBalancer`. */
+  readonly recording?: Recording | undefined;
 }

@@ -1,16 +1,16 @@
 import type { LoadReport } from './core/endpoint.ts';
 import type { RouteReason } from './core/explanation.ts';
 
-/** How a routed query went. */
+/** The outcome of a routed request. */
 export interface Outcome {
-  /** False for what is the endpoint's fault (refused, timed out, broken); an answer that says "no such table" is ok. null: not known. */
+  /** False if the endpoint failed (connection refused, timeout, server error). An application error such as "no such table" is ok. Null: unknown. */
   readonly ok: boolean | null;
   /**
-   * Default, and where it is no sensible number: the time since the pick. Where `ok` is null the answer was given up after this time, and counts
-   * as a slow one.
+   * Default, also for an invalid value: the time since the pick. If `ok` is null, the request was cancelled after this time, and counts as
+   * slow.
    */
   readonly latencyMs?: number | undefined;
-  /** The load that the endpoint reported in its answer. */
+  /** The load that the endpoint reported in its response. */
   readonly load?: LoadReport | undefined;
 }
 
@@ -19,10 +19,10 @@ export type Close = (outcome: Outcome, place: number, uses: number) => void;
 
 const unknownOutcome: Outcome = { ok: null };
 
-/** A query's endpoint. Holds one request in flight there until `done`, disposal or expiry, whichever is first. */
+/** The endpoint picked for a request. It counts as one request in flight until `done`, disposal or expiry. */
 export class Route {
   readonly nodeId: string;
-  /** `probe`: it has failed before and is on trial; `panic`: no candidate is healthy. */
+  /** `probe`: the request tests an endpoint after an ejection; `panic`: no candidate is healthy. */
   readonly reason: RouteReason;
   // Two small integers: one number would be too large to be stored without an object of its own.
   readonly #place: number;

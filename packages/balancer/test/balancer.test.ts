@@ -113,12 +113,12 @@ describe('numbers that are none', () => {
   it('restrictions that are no lists are refused, and nothing has happened', () => {
     const { balancer } = workbench(['a']);
     for (const name of ['candidates', 'exclude', 'preferred'])
-      expect(() => balancer.pick({ [name]: 'a' })).toThrow(/BALANCER_ARGUMENT_INVALID|must be a list/);
-    expect(() => balancer.pick({ sessionId: 5 as never })).toThrow(/must be a text/);
+      expect(() => balancer.pick({ [name]: 'a' })).toThrow(/BALANCER_ARGUMENT_INVALID|must be an array/);
+    expect(() => balancer.pick({ sessionId: 5 as never })).toThrow(/must be a string/);
     expect(() => balancer.setStrategy('fastest' as never)).toThrow(/round-robin/);
     expect(() => balancer.setEndpoints('a' as never)).toThrow('setEndpoints(endpoints) must be an array');
     expect(() => balancer.drain(undefined as never)).toThrow('drain(nodeId) must be text');
-    expect(() => balancer.report('a', 5 as never)).toThrow('report(load) must be the load of a node');
+    expect(() => balancer.report('a', 5 as never)).toThrow('report(load) must be a load report');
     expect(() => new Balancer({}, {} as never)).toThrow('Balancer(clock) must be an object with nowMs()');
     expect(balancer.pick()?.nodeId).toBe('a');
   });

@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { explanationLine, type LoadReport, parseBalancerConfig } from '../src/index.ts';
 import { BalancerCore } from '../src/internal.ts';
 import { StatementCosts } from '../src/core/statement-costs.ts';
-import { Trial } from '../src/core/trial.ts';
+import { Learning } from '../src/core/learning.ts';
 import { workbench } from './support/bench.ts';
 
 const nodes = ['n1', 'n2', 'n3'];
@@ -65,7 +65,7 @@ describe('adaptive, told the text of each statement', () => {
     expect(ask(off, 5000)).toBeLessThan(0.6);
     expect(explained(off)).toMatch(/^n\d: chosen by adaptive$/);
     // In the shadow, no choice belongs to a side of the trial.
-    const side = vi.spyOn(Trial.prototype, 'side');
+    const side = vi.spyOn(Learning.prototype, 'assign');
     onTestFinished(() => side.mockRestore());
     const hasTrialBegun = (): boolean => side.mock.results.some(({ value }) => value !== 0);
     ask(fooled, 5000, nonsense);
@@ -100,9 +100,9 @@ describe('adaptive, told the text of each statement', () => {
     expect(explained(bench, 'SELECT 1')).toMatch(/^n\d: chosen by adaptive$/);
     bench.balancer.pick({ sessionId: 's', candidates: ['n2'] })?.done({ ok: true });
     const explanation = bench.balancer.explain({ sessionId: 's' });
-    expect(explanation && explanationLine(explanation)).toBe('n2: the only one that may get it');
+    expect(explanation && explanationLine(explanation)).toBe('n2: the only eligible endpoint');
     const only = bench.balancer.explain({ statement: heavy, candidates: ['n1'] });
-    expect(only && explanationLine(only)).toBe('n1: the only one that may get it');
+    expect(only && explanationLine(only)).toBe('n1: the only eligible endpoint');
     for (const nodeId of nodes) bench.balancer.drain(nodeId);
     expect(explained(bench)).toBe('nowhere');
   });
@@ -134,49 +134,4 @@ it('a statement in use is remembered, whatever the number of others', () => {
   }
   expect(seen).toEqual({ others: 1000, heavy: new Set([number]) });
   expect(costs.numberOf('x'.repeat(10_000))).toBe(0);
-});
-
-describe('the trial of learned costs', () => {
-  /** Answers, as many of each side. `gainMs`: how much less the learned costs promise. */
-  const answer = (
-    trial: Trial,
-    count: number,
-    learnedMs: number,
-    { usualMs = 10, nowMs = 0, gainMs = 5, expectedMs = 10 } = {},
-  ): void => {
-    for (let i = 0; i < count; i++) {
-      const side = trial.side(10, 10 - gainMs, { below: () => (i % 2 === 0 ? 0 : 9) });
-      trial.answered(side, (side === 2 ? learnedMs : usualMs) + (i % 3), expectedMs, 10, nowMs);
-    }
-  };
-
-  it('begins when they promise a gain, and lets them choose when their answers are faster', () => {
-    const [useless, wrong, trial] = [new Trial(), new Trial(), new Trial()];
-    answer(useless, 5000, 5, { gainMs: 0 });
-    answer(wrong, 5000, 5, { expectedMs: 100 });
-    expect([useless.mode, wrong.mode]).toEqual(['shadow', 'shadow']);
-    answer(trial, 500, 5);
-    expect(trial.mode).toBe('trial');
-    answer(trial, 200, 5);
-    expect(trial.mode).toBe('on');
-  });
-
-  it('ends when their answers are slower, also later, and pauses then', () => {
-    const trial = new Trial();
-    answer(trial, 700, 5);
-    answer(trial, 400, 15);
-    expect(trial.mode).toBe('shadow');
-    answer(trial, 2000, 5, { nowMs: 9000 });
-    expect(trial.mode).toBe('shadow');
-    answer(trial, 500, 5, { nowMs: 11_000 });
-    expect(trial.mode).toBe('trial');
-  });
-
-  it('ends when all answers become much slower, whoever chose', () => {
-    const trial = new Trial();
-    answer(trial, 700, 5);
-    expect(trial.mode).toBe('on');
-    answer(trial, 1000, 80, { usualMs: 160 });
-    expect(trial.mode).toBe('shadow');
-  });
 });

@@ -23,6 +23,7 @@ import { drainingMode, EndpointTable, healthyMode, probingMode } from './endpoin
 import { nextEjection, remainingPool } from './ejection.ts';
 import { type Explanation, explanationLine } from './explanation.ts';
 import type { RouteReason } from './explanation.ts';
+import { type Arm, Learning, type LearningCheckpoint, learnedArm, untraced } from './learning.ts';
 import type { BalancerEffect, BalancerInput, Restrictions } from './messages.ts';
 import { hangingShare, isLatency, observeLateness, observeLatency, observeLoad } from './observations.ts';
 import { takeOutliers } from './outliers.ts';
@@ -33,7 +34,6 @@ import { takeSubset } from './subset.ts';
 import { choose, lowest, PlaceList, type PickView, rate } from './strategy.ts';
 import { adaptive, derive } from './strategies/adaptive.ts';
 import { strategies } from './strategies/index.ts';
-import { type Side, Trial } from './trial.ts';
 
 type Out = Sink<BalancerEffect>;
 type Input<T extends BalancerInput['type']> = Extract<BalancerInput, { type: T }>;
@@ -59,7 +59,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   readonly #table = new EndpointTable();
   readonly #routes = new OpenRoutes();
   readonly #costs = new StatementCosts();
-  readonly #trial = new Trial();
+  readonly #learning = new Learning();
   readonly #view: { -readonly [K in keyof PickView]: PickView[K] };
   #strategy: StrategyName;
   #picks = 0;
@@ -79,9 +79,9 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #among = this.#healthy;
   /** Why the last endpoint was chosen. */
   #reason: RouteReason = 'strategy';
-  /** The statement of the last pick, 0 = none, who chose its endpoint, and how long the answer should take there. */
+  /** The statement of the last pick, 0 = none, its arm of the A/B test, and its predicted latency. */
   #statement = 0;
-  #side: Side = 0;
+  #arm: Arm = 0;
   #expectedMs = 0;
   /** Places of the endpoints whose figures have changed since the last view; null while nobody looks. */
   #changed: Set<number> | null = null;
@@ -130,7 +130,9 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     for (const place of this.#changed ?? []) view[`endpoint ${this.#table.nameOf(place)}`] = null;
     this.#changed = new Set();
     for (const key in view) view[key] = this.#describe(key.slice('endpoint '.length));
-    return { strategy: this.#strategy, pick: this.#picked, ...view };
+    // `adaptive` has nothing to learn until a pick names a statement.
+    const learning = this.#picked === null ? {} : { learning: this.#learning.mode };
+    return { strategy: this.#strategy, pick: this.#picked, ...learning, ...view };
   }
 
   #describe(nodeId: string): string | null {
@@ -185,11 +187,11 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   /** Chooses an endpoint and opens a route to it. @returns the place of the route; -1 when none may take the query. */
   pick(restrictions: Restrictions, nowMs: number): number {
     this.#statement = this.#numberOf(restrictions.statement);
-    this.#side = this.#expectedMs = 0;
+    this.#arm = this.#expectedMs = 0;
     const place = this.#choose(restrictions, nowMs);
     if (place === -1) return -1;
     const { inFlight, probe } = this.#table.columns;
-    const route = this.#routes.open(place, nowMs, this.#statement, this.#side, this.#expectedMs);
+    const route = this.#routes.open(place, nowMs, this.#statement, this.#arm, this.#expectedMs);
     inFlight[place] = (inFlight[place] as number) + 1;
     this.#changed?.add(place);
     if (this.#reason === 'probe') probe[place] = route + 1;
@@ -236,9 +238,10 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     latencyMs: number | undefined,
     load: LoadReport | undefined,
     nowMs: number,
+    out: Sink<never> = untraced,
   ): boolean {
     const tookMs = isLatency(latencyMs) ? latencyMs : nowMs - this.#routes.openedAtMs(route);
-    const usualMs = this.#learn(route, place, tookMs, nowMs, load?.queueDepth);
+    const usualMs = this.#learn(route, place, tookMs, nowMs, out, load?.queueDepth);
     this.#close(route, place);
     this.#countAnswer(place, usualMs);
     const isUsable = load === undefined || observeLoad(this.#table, place, load, nowMs, this.#config, true);
@@ -314,7 +317,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     if (this.#strategy !== 'adaptive' || !this.#costs.knows(this.#statement))
       return { nodeId: name(usual), by: this.#strategy, nodes: [] };
     this.#costs.weigh(this.#statement, this.#table, this.#among, this.#view, costs);
-    const isOn = this.#trial.mode === 'on';
+    const isOn = this.#learning.mode === 'active';
     return {
       nodeId: name(isOn ? lowestNow() : usual),
       by: isOn ? 'learned' : this.#strategy,
@@ -353,7 +356,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     let among = this.#healthy;
     if (!isFree || this.#probing > 0 || this.#allFail(among)) {
       const probe = this.#sortCandidates(restrictions);
-      if (probe !== -1) {
+      if (probe !== -1 && (newSession === undefined || this.#isHome(probe, newSession))) {
         this.#reason = 'probe';
         return probe;
       }
@@ -374,20 +377,30 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return undecided;
   }
 
-  /** Chooses by what the statement costs at each endpoint, as far as the trial of that allows. */
+  /** Whether a session would hash to the probing endpoint if that were healthy. No other session may be pinned to it by a probe. */
+  #isHome(probe: number, session: string): boolean {
+    const candidates = new PlaceList();
+    for (let i = 0; i < this.#usable.count; i++) candidates.add(this.#usable.list[i] as number);
+    if (this.#allFail(candidates)) return true;
+    candidates.add(probe);
+    this.#keepPreferred(candidates);
+    return homeOf(session, this.#table, candidates) === probe;
+  }
+
+  /** Chooses by what the statement costs at each endpoint, if the A/B test assigns the request to the learned costs. */
   #chooseByCosts(among: PlaceList): number {
     const { count, list } = among;
     const costs = rate(adaptive, this.#table, among, this.#view);
     const usual = lowest(costs, count, this.#view);
     this.#costs.weigh(this.#statement, this.#table, among, this.#view, costs);
     const learned = lowest(costs, count, this.#view);
-    this.#side = this.#trial.side(costs[usual] as number, costs[learned] as number, this.#view);
-    const chosen = this.#side === 2 ? learned : usual;
+    this.#arm = this.#learning.assign(costs[usual] as number, costs[learned] as number, this.#view);
+    const chosen = this.#arm === learnedArm ? learned : usual;
     this.#expectedMs = this.#costs.expectedMs(chosen);
     const place = list[chosen] as number;
     if (this.#changed !== null) {
       const nodeId = this.#table.nameOf(place);
-      const by = this.#trial.mode === 'on' ? 'learned' : 'adaptive';
+      const by = this.#learning.mode === 'active' ? 'learned' : 'adaptive';
       this.#picked = explanationLine({ nodeId, by, nodes: [{ nodeId, ...this.#costs.termsOf(chosen) }] });
     }
     adaptive.chosen?.(this.#table, place, among, this.#view);
@@ -395,14 +408,25 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   }
 
   /** @returns how long an average statement would have taken: a node that gets heavy ones is not slow. */
-  #learn(route: number, place: number, tookMs: number, nowMs: number, queue?: number): number {
+  #learn(
+    route: number,
+    place: number,
+    tookMs: number,
+    nowMs: number,
+    out: Sink<never>,
+    queue?: number,
+  ): number {
     const statement = this.#routes.statementOf(route);
     if (statement === 0) return tookMs;
     const usualMs = this.#costs.knows(statement) ? tookMs / this.#costs.weightOf(statement) : tookMs;
     const expectedMs = this.#routes.expectedMsOf(route);
     if (expectedMs > 0) {
-      const side = this.#routes.sideOf(route) as Side;
-      this.#trial.answered(side, tookMs, expectedMs, this.#costs.meanMsOf(statement), nowMs);
+      const arm = this.#routes.sideOf(route) as Arm;
+      this.#learning.observe(
+        { arm, tookMs, expectedMs, meanMs: this.#costs.meanMsOf(statement) },
+        nowMs,
+        out,
+      );
     }
     this.#costs.answered(statement, place, tookMs, nowMs, queue);
     return usualMs;
@@ -532,7 +556,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     if (ok === true) {
       // Its latency from before the ejection is out of date.
       if (wasProbe) this.#table.forgetLatency(place);
-      isUsable = this.succeed(route, place, latencyMs, load, nowMs);
+      isUsable = this.succeed(route, place, latencyMs, load, nowMs, out);
     } else {
       this.#close(route, place);
       if (load !== undefined) isUsable = observeLoad(this.#table, place, load, nowMs, this.#config, true);
@@ -701,7 +725,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       machines: this.#machines.checkpoint(),
       routes: this.#routes.checkpoint(),
       costs: this.#costs.checkpoint(),
-      trial: this.#trial.checkpoint(),
+      trial: this.#learning.checkpoint(),
     };
     return packPlain(state);
   }
@@ -719,7 +743,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#machines.restore(state.machines);
     this.#routes.restore(state.routes);
     if (state.costs !== undefined) this.#costs.restore(state.costs);
-    if (state.trial !== undefined) this.#trial.restore(state.trial);
+    if (state.trial !== undefined) this.#learning.restore(state.trial);
     this.#refreshModes();
   }
 }
@@ -737,5 +761,5 @@ interface CoreState {
   readonly routes: ReturnType<OpenRoutes['checkpoint']>;
   /** Absent in what earlier versions wrote. */
   readonly costs?: ReturnType<StatementCosts['checkpoint']>;
-  readonly trial?: ReturnType<Trial['checkpoint']>;
+  readonly trial?: LearningCheckpoint;
 }

@@ -7,7 +7,7 @@
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
-/** Errors in a row, far more errors than the others have, answers far slower than theirs, or a probe that failed. */
+/** Consecutive errors, an outlier by error rate, an outlier by latency, or a failed probe. */
 export type EjectionCause = 'errors' | 'errorShare' | 'latency' | 'probe';
 
 /** The n-th ejection in a row, how long it lasts and why. */
@@ -67,7 +67,7 @@ export const endpointMachine = setup({
   initial: 'healthy',
   states: {
     healthy: {
-      description: 'In use: the strategy may choose it.',
+      description: 'In service: the strategy may pick it.',
       on: {
         ERRORS_REPEATED: [
           {
@@ -81,7 +81,7 @@ export const endpointMachine = setup({
       },
     },
     ejected: {
-      description: 'Out of use after repeated errors, for a time that grows with each ejection in a row.',
+      description: 'Out of service as an outlier. Each consecutive ejection lasts longer.',
       after: { ejectionTime: 'probing' },
       on: {
         // ERRORS_REPEATED: queries routed before the ejection are still failing; that is known already.
@@ -89,7 +89,7 @@ export const endpointMachine = setup({
       },
     },
     probing: {
-      description: 'Half open: one query at a time is let through, and its outcome decides.',
+      description: 'Half-open: one request at a time is let through, and its outcome decides.',
       entry: 'awaitProbe',
       on: {
         // ERRORS_REPEATED: only the probe decides, not what was routed before the ejection.
@@ -99,7 +99,7 @@ export const endpointMachine = setup({
       },
     },
     draining: {
-      description: 'Gets no new queries; those under way may finish.',
+      description: 'Gets no new requests. Requests in flight may finish.',
       entry: 'reportDrain',
       on: {
         // ERRORS_REPEATED, PROBE_SUCCEEDED, PROBE_FAILED: it is out of use whatever its last queries come to.

@@ -1,20 +1,20 @@
 /** An endpoint as its owner describes it, the load that it reports, and a copy of its figures. */
 import type { BalancerConfig } from '../config.ts';
 
-/** An endpoint as its owner describes it. */
+/** An endpoint to route requests to. */
 export interface EndpointInput {
   readonly nodeId: string;
-  /** Relative capacity; default 1. Used by weighted-round-robin, least-connections and locality-aware. */
+  /** Relative capacity; default 1. Used by weighted-round-robin, least-connections, locality-aware and session hashing; not by adaptive or round-robin. */
   readonly weight?: number | undefined;
   readonly datacenter?: string | undefined;
   readonly rack?: string | undefined;
 }
 
-/** The load that an endpoint reports, with each answer (best) or by gossip. */
+/** The load that an endpoint reports, with each response (preferred) or by gossip. */
 export interface LoadReport {
   /** Operations waiting. */
   readonly queueDepth?: number | undefined;
-  /** Operations under way; stands in for `queueDepth` where that is absent. */
+  /** Operations in flight; used if `queueDepth` is absent. */
   readonly inFlight?: number | undefined;
   /** 0 idle … 1 fully busy. */
   readonly utilization?: number | undefined;
@@ -22,7 +22,7 @@ export interface LoadReport {
   readonly latencyMs?: number | undefined;
 }
 
-/** Whether an endpoint gets queries: all, none, or a few to find out how it does. */
+/** Whether an endpoint is in service, ejected, being probed after an ejection, or draining. */
 export type EndpointMode = 'healthy' | 'ejected' | 'probing' | 'draining';
 
 /** 0 the same rack (or not known), 1 the same datacenter, 2 another datacenter. */

@@ -1,7 +1,7 @@
 /** Why a query goes where it goes, as data and as a line. */
 import type { StrategyName } from '../config.ts';
 
-/** Why an endpoint was chosen: by the strategy, to find out whether it works again, or because none is healthy. */
+/** Why an endpoint was picked: by the strategy, as a probe after an ejection, or in panic mode because none is healthy. */
 export type RouteReason = 'strategy' | 'probe' | 'panic';
 
 /** What a node would cost for a statement, in parts. Only their sum matters. */
@@ -25,9 +25,9 @@ export interface Explanation {
 const inMs = (ms: number): string => `${Math.abs(ms) < 10 ? Number(ms.toFixed(1)) : Math.round(ms)} ms`;
 
 const reasons: Readonly<Partial<Record<Explanation['by'], string>>> = {
-  strategy: 'the only one that may get it',
-  probe: 'tried again after its errors',
-  panic: 'no other one works either',
+  strategy: 'the only eligible endpoint',
+  probe: 'probe after an ejection',
+  panic: 'panic mode, no endpoint is healthy',
 };
 
 /** Like `n3: 0 ms wait, 210 ms run, 12 ms spreading`. */

@@ -16,7 +16,7 @@ export interface Restrictions {
   readonly pinned?: string | undefined;
   /** The node gets the query in every state. */
   readonly isStrict?: boolean | undefined;
-  /** The query's session, where that has no node yet. */
+  /** The query's session. It is hashed to an endpoint unless `pinned` can take the query. */
   readonly newSession?: string | undefined;
   /** Its text: adaptive learns what it costs at each node. */
   readonly statement?: string | undefined;

@@ -5,27 +5,27 @@ import { EndpointTable } from './endpoint-table.ts';
 import { choose, PlaceList, type PickView } from './strategy.ts';
 import { strategies } from './strategies/index.ts';
 
-/** The query to route. */
+/** The request to route. */
 export interface PickRequest {
-  /** The key whose data the query touches; a replica map turns it into the nodes that can answer. */
+  /** The key that the request accesses. The replica map resolves it to the nodes that can serve it. */
   readonly key?: string | undefined;
   /**
-   * Every node can answer for the key, but those that hold its data do it best. Adaptive chooses others while these have far more to do.
-   * Default false: no other node can answer.
+   * Treats the key's replicas as a preference: `adaptive` picks other nodes while the replicas are much busier.
+   * Default false: only the replicas may be picked.
    */
   readonly prefersReplicas?: boolean | undefined;
   readonly readOnly?: boolean | undefined;
   /** Only these nodes. */
   readonly candidates?: readonly string[] | undefined;
-  /** Preferred nodes: adaptive chooses others while these have far more to do. Without effect where only some can answer for the key. */
+  /** Preferred nodes: `adaptive` picks others only while these are much busier. Ignored if the key restricts the request to its replicas. */
   readonly preferred?: readonly string[] | undefined;
-  /** Not these nodes: a retry goes elsewhere or nowhere. */
+  /** Never these nodes, e.g. those that a retry has already tried. */
   readonly exclude?: readonly string[] | undefined;
-  /** Queries of one session go to one node for as long as it can take them. */
+  /** Sticky sessions: requests with the same ID go to the same endpoint while it is in service. */
   readonly sessionId?: string | undefined;
   /**
-   * The text of the query, without its values, or any other name for queries that cost about the same. Adaptive learns what it costs at each
-   * node.
+   * The SQL statement without its parameters, or any other label for requests of similar cost. `adaptive` learns its cost on each
+   * endpoint.
    */
   readonly statement?: string | undefined;
 }

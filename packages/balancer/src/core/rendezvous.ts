@@ -1,17 +1,19 @@
 /**
- * Rendezvous hashing (Thaler and Ravishankar, 1996): every router finds the same endpoint for a new session, without talking to the others, as long
- * as they see the same endpoints in use.
+ * Weighted rendezvous hashing (Thaler and Ravishankar, 1996; Schindelhauer and Schomaker, 2005). Balancers that see the same endpoints in
+ * service map a session to the same one without coordination, and each endpoint gets sessions in proportion to its weight.
  */
 import type { EndpointTable } from './endpoint-table.ts';
 import type { PlaceList } from './strategy.ts';
 
-/** The place of the endpoint whose name has the highest hash together with the session's. The list is never empty. */
+/** The endpoint with the highest score for the session. The list is never empty. */
 export function homeOf(session: string, table: EndpointTable, { list, count }: PlaceList): number {
   const seed = hash(session, 0x811c9dc5);
   let [home, highest] = [-1, -1];
   for (let i = 0; i < count; i++) {
     const place = list[i] as number;
-    const rank = mixed(hash(table.nameOf(place), seed));
+    const uniform = (mixed(hash(table.nameOf(place), seed)) + 0.5) / 2 ** 32;
+    // The score rises with the hash, so equal weights give the same mapping as unweighted hashing.
+    const rank = (table.columns.weight[place] as number) / -Math.log(uniform);
     if (rank <= highest) continue;
     home = place;
     highest = rank;

@@ -5,111 +5,111 @@ import type { balancerConfigSchema } from '../config.ts';
 type BalancerConfigInputValues = z.input<typeof balancerConfigSchema>;
 
 export type BalancerConfigInput = {
-  /** Name of this router in traces. Set it where traces of several nodes meet. */
+  /** Name of this balancer in traces. Set it if you merge the traces of several nodes. */
   nodeId?: BalancerConfigInputValues['nodeId'];
-  /** Where the router is. Without it every endpoint counts as near. */
+  /** Datacenter of this balancer. Without it, every endpoint counts as local. */
   datacenter?: BalancerConfigInputValues['datacenter'];
-  /** Where the router is within its datacenter. Set it where traffic between racks is scarce. */
+  /** Rack of this balancer. Set it if bandwidth between racks is limited. */
   rack?: BalancerConfigInputValues['rack'];
-  /** How an endpoint is chosen. adaptive is within a quarter of the best rival everywhere and breaks nowhere. Default `"adaptive"`. */
+  /** Load balancing strategy. In our simulations, adaptive is within 25 % of the best alternative in every scenario. Default `"adaptive"`. */
   strategy?: BalancerConfigInputValues['strategy'];
-  /** How many routers share the endpoints. Each assumes that the others send as much as it does. `endpoints`: every node routes. Give the number of clients where only they route. Default `"endpoints"`. */
+  /** Number of balancers that share the endpoints. Each assumes that the others send as much traffic as it does. `endpoints` assumes one balancer per endpoint. If only clients route, give their number. Default `"endpoints"`. */
   routers?: BalancerConfigInputValues['routers'];
-  /** false: adaptive does not learn what each statement costs. Default true; it chooses by that only while its own trial shows a gain. Leave it. */
+  /** Lets adaptive learn the cost of each statement, and route by it while an A/B test shows a gain. Default: true. Rarely needs tuning. */
   learning?: BalancerConfigInputValues['learning'];
-  /** What the adaptive strategy looks at, and how much each counts. */
+  /** Weights of the factors in the adaptive score. */
   weights?: {
-    /** Exponent of the queue estimate in the adaptive score. 0 leaves it out of the decision. Default `0.3`, 0 to 10. */
+    /** Exponent of the queue estimate in the adaptive score. 0 disables this factor. Default `0.3`, 0 to 10. */
     connections?: NonNullable<BalancerConfigInputValues['weights']>['connections'];
-    /** Exponent of the latency in the adaptive score. 0 leaves it out of the decision. Default `0.3`, 0 to 10. */
+    /** Exponent of the latency in the adaptive score. 0 disables this factor. Default `0.3`, 0 to 10. */
     latency?: NonNullable<BalancerConfigInputValues['weights']>['latency'];
-    /** Exponent of the utilisation in the adaptive score. 0 leaves it out of the decision. Default `0.2`, 0 to 10. */
+    /** Exponent of the utilisation in the adaptive score. 0 disables this factor. Default `0.2`, 0 to 10. */
     utilization?: NonNullable<BalancerConfigInputValues['weights']>['utilization'];
-    /** Exponent of the distance in the adaptive score. 0 leaves it out of the decision. Default `0.2`, 0 to 10. */
+    /** Exponent of the distance in the adaptive score. 0 disables this factor. Default `0.2`, 0 to 10. */
     distance?: NonNullable<BalancerConfigInputValues['weights']>['distance'];
   } | undefined;
-  /** Makes long queues count more than in proportion, as in C3. Leave it. Default `3`, 1 to 10. */
+  /** Penalises long queues superlinearly, as in C3. Rarely needs tuning. Default `3`, 1 to 10. */
   queueExponent?: BalancerConfigInputValues['queueExponent'];
-  /** Share of the newest report in the averaged queue and utilisation. A fresh report also counts by itself. Default `0.05`. */
+  /** EWMA smoothing factor for reported queue depth and utilisation. The latest report also has a brief direct effect. Default `0.05`. */
   queueAlpha?: BalancerConfigInputValues['queueAlpha'];
-  /** Share of the newest sample in the averaged latency. Raise it to leave a slowing node sooner. Default `0.1`. */
+  /** EWMA smoothing factor for latency. Raise it to react sooner when an endpoint slows down. Default `0.1`. */
   latencyAlpha?: BalancerConfigInputValues['latencyAlpha'];
-  /** A reported queue or utilisation fades with this time constant. At least a few report intervals. Default `1000` ms, 1 to 3600000. */
+  /** Decay time constant of reported queue depth and utilisation. At least a few report intervals. Default `1000` ms, 1 to 3600000. */
   loadMemoryMs?: BalancerConfigInputValues['loadMemoryMs'];
-  /** A latency that nothing refreshes fades with this time constant. Raise it to retry slow nodes more rarely. Default `10000` ms, 1 to 3600000. */
+  /** Decay time constant of a latency estimate that gets no new samples. Raise it to retry slow nodes more rarely. Default `10000` ms, 1 to 3600000. */
   latencyMemoryMs?: BalancerConfigInputValues['latencyMemoryMs'];
-  /** An error counts as an answer at least this slow, but at most five times as slow as usual. Several times the slowest good answer. Default `1000` ms, 0 to 3600000. */
+  /** Latency penalty of an error, capped at five times the usual latency. Use several times the slowest successful response. Default `1000` ms, 0 to 3600000. */
   errorLatencyMs?: BalancerConfigInputValues['errorLatencyMs'];
-  /** How many endpoints a router uses when there are more: near ones first, the rest at random. Under load it uses more. Lower it where connections are expensive. endpointsMax uses all. Default `50`, 1 to 10000. */
+  /** Subsetting: how many endpoints one balancer uses, near ones first and the rest at random. The subset grows under load. Lower it if connections are expensive. Set it to endpointsMax to disable subsetting. Default `50`, 1 to 10000. */
   subsetSize?: BalancerConfigInputValues['subsetSize'];
-  /** adaptive: over this time, one router after another begins to use a new endpoint. As long as the caches of an endpoint take to warm up. Default `2000` ms, 0 to 3600000. */
+  /** adaptive: slow start. Each balancer starts using a new endpoint at a random point in this period. Match the cache warm-up time of an endpoint. Default `2000` ms, 0 to 3600000. */
   slowStartMs?: BalancerConfigInputValues['slowStartMs'];
-  /** How many times more a node in another rack costs, at the default weight of distance. At least 2 where links between racks are scarce. Default `1`, 1 to 1000. */
+  /** Cost multiplier for an endpoint in another rack, at the default distance weight. Use at least 2 if bandwidth between racks is limited. Default `1`, 1 to 1000. */
   otherRackCost?: BalancerConfigInputValues['otherRackCost'];
-  /** How many times more a node in another datacenter costs, at the default weight of distance. Raise it to keep queries in the datacenter for longer. Default `3`, 1 to 1000. */
+  /** Cost multiplier for an endpoint in another datacenter, at the default distance weight. Raise it to keep queries in the datacenter for longer. Default `3`, 1 to 1000. */
   otherDatacenterCost?: BalancerConfigInputValues['otherDatacenterCost'];
-  /** locality-aware: an endpoint that is busier than this is skipped for a more distant one. Lower it to keep more headroom at home. Default `0.85`. */
+  /** locality-aware: above this utilisation, requests spill over to more distant endpoints. Lower it to keep more local headroom. Default `0.85`. */
   spillUtilization?: BalancerConfigInputValues['spillUtilization'];
-  /** locality-aware: an endpoint with so many own requests in flight, by unit of weight, is skipped. Matters where endpoints report no utilisation. Default `64`, 1 to 1000000. */
+  /** locality-aware: at this many requests in flight per unit of weight, requests spill over. It matters if endpoints do not report utilisation. Default `64`, 1 to 1000000. */
   spillInFlight?: BalancerConfigInputValues['spillInFlight'];
-  /** When a failing node gets no more requests, and for how long. */
+  /** Outlier detection and ejection (circuit breaking). */
   ejection?: {
-    /** Errors in a row that eject an endpoint. Raise it where single callers send bad queries. Default `5`, 1 to 1000. */
+    /** Consecutive errors that eject an endpoint. Raise it if individual callers send bad requests. Default `5`, 1 to 1000. */
     consecutiveErrors?: NonNullable<BalancerConfigInputValues['ejection']>['consecutiveErrors'];
-    /** The n-th ejection in a row lasts n times this. 30 s where load is light and errors are dear. Default `5000` ms, 1 to 3600000. */
+    /** Base ejection time. The n-th consecutive ejection lasts n times as long. Use 30 s if load is light and errors are costly. Default `5000` ms, 1 to 3600000. */
     baseMs?: NonNullable<BalancerConfigInputValues['ejection']>['baseMs'];
-    /** No ejection lasts longer. The most a recovered node waits for traffic. Default `30000` ms, 1 to 3600000. */
+    /** Maximum ejection time. The longest that a recovered endpoint waits for traffic. Default `30000` ms, 1 to 3600000. */
     maxMs?: NonNullable<BalancerConfigInputValues['ejection']>['maxMs'];
-    /** After each such time in good health, one former ejection is forgotten. Raise it for nodes that flap slowly. Default `30000` ms, 1 to 86400000. */
+    /** Each healthy period of this length decrements the ejection count. Raise it for nodes that flap slowly. Default `30000` ms, 1 to 86400000. */
     forgetMs?: NonNullable<BalancerConfigInputValues['ejection']>['forgetMs'];
-    /** Share of the endpoints that may be ejected at once. One always may, and one always stays. Lower it in large pools. Default `0.5`, 0 to 1. */
+    /** Maximum share of ejected endpoints. One can always be ejected, but never the last. Lower it in large pools. Default `0.5`, 0 to 1. */
     ejectedRatioMax?: NonNullable<BalancerConfigInputValues['ejection']>['ejectedRatioMax'];
-    /** How often endpoints are compared, by their answers since the last time. Each needs 20. Lower it where queries are many. Default `10000` ms, 100 to 3600000. */
+    /** Interval of outlier detection. It needs three endpoints with at least 20 responses each per interval. Lower it at high request rates. Default `10000` ms, 100 to 3600000. */
     intervalMs?: NonNullable<BalancerConfigInputValues['ejection']>['intervalMs'];
-    /** An endpoint is ejected when its share of errors is above this, added to three times the median. 1: only errors in a row count. Default `0.1`, 0 to 1. */
+    /** An endpoint is ejected if its error rate exceeds three times the median plus this value. 1 disables ejection by error rate. Default `0.1`, 0 to 1. */
     errorShare?: NonNullable<BalancerConfigInputValues['ejection']>['errorShare'];
-    /** An endpoint is ejected when its answers take so many times as long as the median. Raise it for nodes that are unequal by intention. Default `5`, 1 to 1000000. */
+    /** An endpoint is ejected if its mean latency exceeds this multiple of the median. Raise it if endpoints differ in speed by design. Default `5`, 1 to 1000000. */
     latencyTimes?: NonNullable<BalancerConfigInputValues['ejection']>['latencyTimes'];
-    /** Nobody is ejected when the others would become busier than this. Above 0.9 queues grow without bound. Default `0.9`. */
+    /** No endpoint is ejected if the utilisation of the others would exceed this. Above 0.9 queues grow without bound. Default `0.9`. */
     utilizationMax?: NonNullable<BalancerConfigInputValues['ejection']>['utilizationMax'];
   } | undefined;
-  /** How requests with one `sessionId` stay at one node. */
+  /** Sticky sessions. */
   affinity?: {
-    /** A session keeps its node until it has not been used for so long. As long as the node keeps data of the session. Default `3600000` ms, 1000 to 604800000. */
+    /** Idle timeout of a sticky session. Match how long endpoints keep session state. Default `3600000` ms, 1000 to 604800000. */
     idleMs?: NonNullable<BalancerConfigInputValues['affinity']>['idleMs'];
-    /** A session stays with its node even when the node fails. Only where no other node could serve the session. Default `false`. */
+    /** Keeps a session on its endpoint even while that is ejected. Use it only if no other endpoint can serve the session. Default `false`. */
     strict?: NonNullable<BalancerConfigInputValues['affinity']>['strict'];
-    /** Sessions that are remembered. Others are routed without affinity. A million takes 29 MB. Default `1000000`, 1 to 10000000. */
+    /** Maximum number of pinned sessions. Further sessions are hashed, and may move when the endpoints change. A million takes 29 MB. Default `1000000`, 1 to 10000000. */
     sessionsMax?: NonNullable<BalancerConfigInputValues['affinity']>['sessionsMax'];
   } | undefined;
-  /** When a node or a key counts as hot, and what happens then. */
+  /** Detection and mitigation of hot spots and hot keys. */
   hotspots?: {
-    /** A node with so many queries a second may be a hot spot: those of this router, or of all where nodes report them. What a node serves easily. Default `1000`, 1 to 1000000000. */
+    /** Minimum request rate of a hot spot: from this balancer, or from all if endpoints report their demand. Use a rate that one endpoint serves easily. Default `1000`, 1 to 1000000000. */
     queriesPerSecond?: NonNullable<BalancerConfigInputValues['hotspots']>['queriesPerSecond'];
-    /** A hot spot gets at least so many times the median of the nodes. 1: every busy node is told. Default `2`, 1 to 1000. */
+    /** Minimum request rate of a hot spot, as a multiple of the median. 1 reports every busy endpoint. Default `2`, 1 to 1000. */
     timesMedian?: NonNullable<BalancerConfigInputValues['hotspots']>['timesMedian'];
     /** Reads of a hot key may go to its spare replicas, too. Needs a replica map with `spareReplicasOf`. Default `true`. */
     spread?: NonNullable<BalancerConfigInputValues['hotspots']>['spread'];
-    /** Equal reads of a hot key that arrive together are executed once. It concerns reads given to `coalesce`. The manager does so where a stale answer is enough. Default `true`. */
+    /** Coalesces identical concurrent reads of a hot key. Applies to reads passed to `coalesce`. The manager passes those that may be stale. Default `true`. */
     coalesce?: NonNullable<BalancerConfigInputValues['hotspots']>['coalesce'];
-    /** Largest number of queries a second from this router for one hot key; more are refused. null refuses none. Default `null`. */
+    /** Rate limit per hot key and balancer, in requests per second. null disables the limit. Default `null`. */
     keyQueriesMax?: NonNullable<BalancerConfigInputValues['hotspots']>['keyQueriesMax'];
   } | undefined;
-  /** When a second node is asked because an answer is late. */
+  /** Hedged requests. */
   hedging?: {
-    /** Largest share of requests that `hedge` may send to a second node. Raise it where nodes hang often and the others have time to spare. Default `0.02`, 0 to 1. */
+    /** Maximum share of requests that are hedged. Raise it if endpoints often hang and there is spare capacity. Default `0.02`, 0 to 1. */
     ratio?: NonNullable<BalancerConfigInputValues['hedging']>['ratio'];
-    /** Quantile of the latencies that `times` refers to. Leave it. Default `0.95`, 0.5 to 0.99. */
+    /** Quantile of the latencies that `times` refers to. Rarely needs tuning. Default `0.95`, 0.5 to 0.99. */
     quantile?: NonNullable<BalancerConfigInputValues['hedging']>['quantile'];
-    /** A second node is asked when an answer takes so many times the quantile; at a node that often hangs, the quantile itself. 1 where the nodes have time to spare, and all queries cost about the same. Default `4`, 1 to 100. */
+    /** Hedging delay, as a multiple of the latency quantile. For an endpoint that often hangs, the multiple is 1. Use 1 if there is spare capacity and all requests cost about the same. Default `4`, 1 to 100. */
     times?: NonNullable<BalancerConfigInputValues['hedging']>['times'];
-    /** No second node is asked sooner. Above what a pause of the process takes. Default `10` ms, 0 to 3600000. */
+    /** Minimum hedging delay. Set it above typical GC pauses. Default `10` ms, 0 to 3600000. */
     delayMinMs?: NonNullable<BalancerConfigInputValues['hedging']>['delayMinMs'];
   } | undefined;
-  /** A route that nobody closes ends after this time. Longer than the slowest query. Default `30000` ms, 1 to 3600000. */
+  /** A route without a reported outcome expires after this time. Set it above the slowest request. Default `30000` ms, 1 to 3600000. */
   routeTtlMs?: BalancerConfigInputValues['routeTtlMs'];
-  /** Open routes. Beyond it, the oldest is closed early. Above the queries in flight at peak. Default `65536`, 1 to 1000000. */
+  /** Maximum number of open routes. Beyond it, the oldest is closed. Set it above the peak number of requests in flight. Default `65536`, 1 to 1000000. */
   routesMax?: BalancerConfigInputValues['routesMax'];
-  /** Largest number of endpoints; more are refused. A pick looks at each of them. Default `1024`, 1 to 10000. */
+  /** Maximum number of endpoints. The cost of a pick grows with their number. Default `1024`, 1 to 10000. */
   endpointsMax?: BalancerConfigInputValues['endpointsMax'];
 };

@@ -2,11 +2,15 @@
 
 /** Every code that a manager or a client throws; a database has codes of its own. */
 export type ClusterErrorCode =
+  | 'BALANCER_ABORTED'
   | 'BALANCER_ARGUMENT_INVALID'
+  | 'BALANCER_ATTEMPT_TIMEOUT'
   | 'BALANCER_BROKEN'
   | 'BALANCER_CONFIG_INVALID'
   | 'BALANCER_ENDPOINT_INVALID'
   | 'BALANCER_KEY_OVERLOADED'
+  | 'BALANCER_NO_ENDPOINT'
+  | 'BALANCER_STOPPED'
   | 'BALANCER_TOO_MANY_ENDPOINTS'
   | 'CORE_ARGUMENT_INVALID'
   | 'CORE_ASSERTION_FAILED'

@@ -1,23 +1,32 @@
 /**
- * Smooth weighted round-robin, as NGINX has it: every candidate earns its weight, the richest is chosen and pays what all
- * earned. Over a round each gets exactly its share, and turns are spread: weights 5, 1, 1 give a a b a c a a, not aaaaabc.
+ * Smooth weighted round-robin, as in NGINX: every candidate earns its share of one request, and the one with the most credit is chosen and
+ * pays for the request. Over a round each gets exactly its share, interleaved: weights 5, 1, 1 give a a b a c a a, not aaaaabc.
+ *
+ * Deviation: credit is counted in requests, not in units of weight. Otherwise credit earned beside a heavy endpoint would be paid out as a
+ * burst of hundreds of requests once that endpoint is removed, ejected or reweighted.
  */
-import type { Strategy } from '../strategy.ts';
+import type { PlaceList, Strategy } from '../strategy.ts';
+
+function totalOf(weight: Float64Array, { list, count }: PlaceList): number {
+  let total = 0;
+  for (let i = 0; i < count; i++) total += weight[list[i] as number] as number;
+  return total;
+}
 
 export const weightedRoundRobin: Strategy = {
-  rate({ columns: { credit, weight } }, { list, count }, _view, costs) {
-    for (let i = 0; i < count; i++) {
-      const place = list[i] as number;
-      costs[i] = -(credit[place] as number) - (weight[place] as number);
+  rate({ columns: { credit, weight } }, candidates, _view, costs) {
+    const total = totalOf(weight, candidates);
+    for (let i = 0; i < candidates.count; i++) {
+      const place = candidates.list[i] as number;
+      costs[i] = -(credit[place] as number) - (weight[place] as number) / total;
     }
   },
-  chosen({ columns: { credit, weight } }, chosen, { list, count }) {
-    let earned = 0;
-    for (let i = 0; i < count; i++) {
-      const place = list[i] as number;
-      credit[place] = (credit[place] as number) + (weight[place] as number);
-      earned += weight[place] as number;
+  chosen({ columns: { credit, weight } }, chosen, candidates) {
+    const total = totalOf(weight, candidates);
+    for (let i = 0; i < candidates.count; i++) {
+      const place = candidates.list[i] as number;
+      credit[place] = (credit[place] as number) + (weight[place] as number) / total;
     }
-    credit[chosen] = (credit[chosen] as number) - earned;
+    credit[chosen] = (credit[chosen] as number) - 1;
   },
 };

@@ -1,19 +1,19 @@
 /**
- * The keys asked for most, by the algorithm of Misra and Gries (1982): 64 counters are enough for any number of keys. Each key with more than a 65th
- * of the queries is among them, and no count is too high.
+ * Finds the most requested keys with the Misra-Gries heavy hitters algorithm (1982). 64 counters suffice for any number of keys: every key
+ * with more than 1/65 of the requests is tracked, and no count is overestimated.
  */
 const countersMax = 64;
 /** Share of the newest second in the rate of a key. */
 const newestShare = 0.5;
 
-/** A key that many queries ask for. */
+/** A frequently requested key. */
 export interface HotKey {
   readonly key: string;
   /** A lower bound, averaged over the last seconds. */
   readonly queriesPerSecond: number;
 }
 
-export class BusyKeys {
+export class HeavyHitters {
   /** Queries by key in the current second. */
   readonly #counts = new Map<string, number>();
   #rates: ReadonlyMap<string, number> = new Map();

@@ -1,0 +1,127 @@
+/** `Balancer.run`: picks an endpoint, calls the user's function, reports the outcome, and retries on another endpoint. */
+import { type Clock, ClusterError, onAbort } from '@cluster/core';
+import type { LoadReport } from './core/endpoint.ts';
+import type { PickRequest } from './core/pickers.ts';
+import { aborted, attemptTimedOut, noEndpoint } from './errors.ts';
+import type { Route } from './route.ts';
+
+/** One attempt of {@link Balancer.run}. */
+export interface Attempt {
+  /** The endpoint to send the request to. */
+  readonly nodeId: string;
+  /** 1 for the first attempt. */
+  readonly number: number;
+  /** Aborts if the attempt times out, or if the caller's signal aborts while the attempt is in flight. */
+  readonly signal: AbortSignal;
+  /** Passes on the load that the endpoint reported in its response. */
+  readonly reportLoad: (load: LoadReport) => void;
+}
+
+/** How {@link Balancer.run} routes and retries a request. */
+export interface RunOptions extends PickRequest {
+  /** The maximum number of attempts, each on another endpoint. Use 1 for a request that is not idempotent. Default: 3. */
+  readonly attempts?: number | undefined;
+  /** An attempt that takes longer fails with `BALANCER_ATTEMPT_TIMEOUT`, and is retried. Default: no timeout. */
+  readonly attemptTimeoutMs?: number | undefined;
+  /**
+   * Whether an error is the endpoint's fault. If not, it is rethrown without a retry and does not count towards ejection.
+   * Default: every error except a `ClusterError` with `fault: 'caller'`.
+   */
+  readonly isEndpointError?: ((error: unknown) => boolean) | undefined;
+  /** Cancels the call with `BALANCER_ABORTED`, which does not count against the endpoint. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+const attemptsDefault = 3;
+/** Failed retries that are allowed in a burst, and that each request earns. */
+const [budgetMax, budgetPerRequest] = [100, 0.1];
+
+const isEndpointErrorByDefault = (error: unknown): boolean =>
+  !(ClusterError.is(error) && error.fault === 'caller');
+
+/** Rejects with `BALANCER_ABORTED` as soon as the signal aborts, even if the work ignores it. */
+export function abortable<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+  if (signal === undefined) return work();
+  if (signal.aborted) return Promise.reject(aborted(signal));
+  return new Promise<T>((resolve, reject) => {
+    const removeListener = onAbort(signal, () => reject(aborted(signal)));
+    void new Promise<T>((started) => started(work())).then(resolve, reject).finally(removeListener);
+  });
+}
+
+export class Runner {
+  readonly #clock: Clock;
+  readonly #pick: (request: PickRequest) => Route | null;
+  /**
+   * The retry budget prevents a retry storm when all endpoints fail. Only a failed retry spends from it, so any number of requests can fail
+   * over from one dead endpoint.
+   */
+  #budget = budgetMax;
+
+  constructor(clock: Clock, pick: (request: PickRequest) => Route | null) {
+    this.#clock = clock;
+    this.#pick = pick;
+  }
+
+  async run<T>(send: (attempt: Attempt) => T | PromiseLike<T>, options: RunOptions): Promise<T> {
+    const { attempts = attemptsDefault, signal } = options;
+    if (signal?.aborted) throw aborted(signal);
+    this.#budget = Math.min(budgetMax, this.#budget + budgetPerRequest);
+    let route = this.#pick(options);
+    if (route === null) throw noEndpoint();
+    const exclude = [...(options.exclude ?? [])];
+    for (let number = 1; ; number++) {
+      const result = await this.#attempt(route, number, send, options);
+      if (result.ok) return result.value;
+      const { error } = result;
+      if (number > 1) this.#budget = Math.max(0, this.#budget - 1);
+      const mayHaveApplied = ClusterError.is(error) && error.retry === 'unsafe';
+      if (number >= attempts || mayHaveApplied || this.#budget < 1) throw error;
+      exclude.push(route.nodeId);
+      route = this.#pick({ ...options, exclude });
+      if (route === null) throw error;
+    }
+  }
+
+  /** Always closes the route. Returns the error of a failed endpoint, and throws any other. */
+  async #attempt<T>(
+    route: Route,
+    number: number,
+    send: (attempt: Attempt) => T | PromiseLike<T>,
+    { attemptTimeoutMs, isEndpointError = isEndpointErrorByDefault, signal }: RunOptions,
+  ): Promise<{ readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: unknown }> {
+    const { nodeId } = route;
+    const controller = new AbortController();
+    let load: LoadReport | undefined;
+    let interrupt: (error: ClusterError) => void;
+    const interrupted = new Promise<never>((_resolve, reject) => {
+      interrupt = (error) => {
+        reject(error);
+        controller.abort(error);
+      };
+    });
+    const removeListener = onAbort(signal, () => interrupt(aborted(signal)));
+    const timer =
+      attemptTimeoutMs === undefined || attemptTimeoutMs === Infinity
+        ? undefined
+        : this.#clock.setTimer(attemptTimeoutMs, () => interrupt(attemptTimedOut(nodeId, attemptTimeoutMs)));
+    const reportLoad = (reported: LoadReport): void => void (load = reported);
+    const start = async (): Promise<T> => send({ nodeId, number, signal: controller.signal, reportLoad });
+    try {
+      const value = await Promise.race([interrupted, start()]);
+      route.done({ ok: true, load });
+      return { ok: true, value };
+    } catch (error) {
+      if (signal?.aborted) throw aborted(signal);
+      const hasFailed = controller.signal.aborted || isEndpointError(error);
+      route.done({ ok: !hasFailed, load });
+      if (hasFailed) return { ok: false, error };
+      throw error;
+    } finally {
+      // Has no effect if an outcome was reported.
+      route.done();
+      timer?.cancel();
+      removeListener();
+    }
+  }
+}

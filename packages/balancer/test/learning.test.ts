@@ -1,0 +1,77 @@
+import { describe, expect, it } from 'vitest';
+import { Learning, untraced } from '../src/core/learning.ts';
+
+describe('the A/B test of learned costs', () => {
+  /** Answers, as many of each side. `gainMs`: how much less the learned costs promise. */
+  const answer = (
+    learning: Learning,
+    count: number,
+    learnedMs: number,
+    { usualMs = 10, nowMs = 0, gainMs = 5, expectedMs = 10 } = {},
+  ): void => {
+    for (let i = 0; i < count; i++) {
+      const arm = learning.assign(10, 10 - gainMs, { below: () => (i % 2 === 0 ? 0 : 9) });
+      const tookMs = (arm === 2 ? learnedMs : usualMs) + (i % 3);
+      learning.observe({ arm, tookMs, expectedMs, meanMs: 10 }, nowMs, untraced);
+    }
+  };
+
+  it('begins when they promise a gain, and lets them choose when their answers are faster', () => {
+    const [useless, wrong, learning] = [new Learning(), new Learning(), new Learning()];
+    answer(useless, 5000, 5, { gainMs: 0 });
+    answer(wrong, 5000, 5, { expectedMs: 100 });
+    expect([useless.mode, wrong.mode]).toEqual(['shadow', 'shadow']);
+    answer(learning, 500, 5);
+    expect(learning.mode).toBe('testing');
+    answer(learning, 200, 5);
+    expect(learning.mode).toBe('active');
+  });
+
+  it('ends when their answers are slower, also later, and pauses then', () => {
+    const learning = new Learning();
+    answer(learning, 700, 5);
+    answer(learning, 400, 15);
+    expect(learning.mode).toBe('paused');
+    answer(learning, 2000, 5, { nowMs: 9000 });
+    expect(learning.mode).toBe('paused');
+    answer(learning, 500, 5, { nowMs: 11_000 });
+    expect(learning.mode).toBe('testing');
+  });
+
+  it('ends when all answers become much slower, whoever chose', () => {
+    const learning = new Learning();
+    answer(learning, 700, 5);
+    expect(learning.mode).toBe('active');
+    answer(learning, 1000, 80, { usualMs: 160 });
+    expect(learning.mode).toBe('paused');
+  });
+
+  it.each([
+    ['slower in the learned arm', 15, 10],
+    ['much slower in both arms', 5000, 5000],
+  ])('pauses during the test if responses are %s', (_name, learnedMs, usualMs) => {
+    const learning = new Learning();
+    answer(learning, 500, 5);
+    answer(learning, 200, learnedMs, { usualMs });
+    expect(learning.mode).toBe('paused');
+  });
+
+  it('judges each shadow phase by its own responses', () => {
+    const learning = new Learning();
+    answer(learning, 500, 5, { expectedMs: 1000 });
+    answer(learning, 499, 5);
+    expect(learning.mode).toBe('shadow');
+    answer(learning, 1, 5);
+    expect(learning.mode).toBe('testing');
+  });
+
+  it.each([
+    ['trial', 'testing'],
+    ['on', 'active'],
+    ['paused', 'paused'],
+  ] as const)('restores a checkpoint in mode %s as %s', (mode, restored) => {
+    const learning = new Learning();
+    learning.restore({ ...learning.checkpoint(), mode });
+    expect(learning.mode).toBe(restored);
+  });
+});

@@ -1,0 +1,153 @@
+import { ClusterError } from '@cluster/core';
+import { failure, rejection, settle } from '@cluster/sim/testing';
+import { getEventListeners } from 'node:events';
+import { describe, expect, it } from 'vitest';
+import type { Attempt } from '../src/index.ts';
+import { workbench } from './support/bench.ts';
+
+const nodes = ['a', 'b', 'c', 'd'];
+const never = (): Promise<never> => new Promise(() => undefined);
+
+function failOn(tried: string[], ...failing: readonly string[]): (attempt: Attempt) => Promise<string> {
+  return async ({ nodeId }) => {
+    tried.push(nodeId);
+    if (failing.includes(nodeId)) throw new Error(`${nodeId} is down`);
+    return nodeId;
+  };
+}
+
+describe('run', () => {
+  it('returns the result, and records latency and load', async () => {
+    const { balancer, clock } = workbench(['a']);
+    const result = await balancer.run(({ nodeId, number, reportLoad }) => {
+      clock.advance(40);
+      reportLoad({ queueDepth: 7 });
+      return [nodeId, number];
+    });
+    expect(result).toEqual(['a', 1]);
+    expect(balancer.endpoints()).toMatchObject([
+      { inFlight: 0, latencyMs: expect.closeTo(40) as number, queueDepth: 7 },
+    ]);
+  });
+
+  it.each([
+    [undefined, 3],
+    [1, 1],
+    [10, 4],
+  ])('with attempts: %s, tries %i different endpoints and throws the last error', async (attempts, count) => {
+    const { balancer } = workbench(nodes);
+    const tried: string[] = [];
+    const error = await rejection(balancer.run(failOn(tried, ...nodes), { attempts }));
+    expect([tried.length, new Set(tried).size]).toEqual([count, count]);
+    expect(error).toEqual(new Error(`${tried.at(-1)} is down`));
+    expect(balancer.endpoints().filter(({ errorStreak }) => errorStreak === 1)).toHaveLength(count);
+  });
+
+  it('fails 5,000 concurrent requests over from a dead endpoint, and ejects it', async () => {
+    const { balancer, state } = workbench(['a', 'b']);
+    const results = await Promise.all(Array.from({ length: 5000 }, () => balancer.run(failOn([], 'a'))));
+    expect(new Set(results)).toEqual(new Set(['b']));
+    expect(state('a')).toBe('ejected');
+    expect(balancer.endpoints().map(({ inFlight }) => inFlight)).toEqual([0, 0]);
+  });
+
+  it('retries one request in ten while all endpoints fail, and all again after they recover', async () => {
+    const { balancer } = workbench(nodes);
+    const attemptsOf = async (requests: number, ...failing: readonly string[]): Promise<number> => {
+      const tried: string[] = [];
+      for (let i = 0; i < requests; i++) await rejection(balancer.run(failOn(tried, ...failing)));
+      return tried.length;
+    };
+    await attemptsOf(100, ...nodes);
+    expect(await attemptsOf(1000, ...nodes)).toBeCloseTo(1100, -1);
+    await attemptsOf(100);
+    expect(await attemptsOf(1, ...nodes)).toBe(3);
+  });
+
+  it('retries on an endpoint that was added while the request was in flight', async () => {
+    const { balancer } = workbench(['a']);
+    const result = balancer.run(failOn([], 'a'));
+    balancer.setEndpoints(['b']);
+    expect(await result).toBe('b');
+  });
+
+  it('does not move a session by a retry', async () => {
+    const { balancer } = workbench(nodes);
+    const options = { sessionId: 'cart' };
+    const home = await balancer.run(failOn([]), options);
+    expect(await balancer.run(failOn([], home), options)).not.toBe(home);
+    expect(await balancer.run(failOn([]), options)).toBe(home);
+  });
+
+  it.each([
+    ['that isEndpointError rejects', new Error('no such table'), { isEndpointError: () => false }, 0],
+    ['of the caller', failure('BAD_SQL', 'useless', 'caller'), {}, 0],
+    ['whose outcome is unknown', failure('OUTCOME_UNKNOWN', 'unsafe'), {}, 1],
+  ])('does not retry an error %s', async (_name, error, options, blamed) => {
+    const { balancer } = workbench(nodes);
+    expect(await rejection(balancer.run(() => Promise.reject(error), options))).toBe(error);
+    expect(balancer.totals().queries_routed).toBe(1);
+    expect(balancer.endpoints().filter(({ errorStreak }) => errorStreak > 0)).toHaveLength(blamed);
+  });
+
+  it('aborts an attempt that times out, and retries even if it ignores its signal', async () => {
+    const { balancer, clock } = workbench(nodes);
+    const signals: AbortSignal[] = [];
+    const send = ({ number, signal }: Attempt): Promise<string> => {
+      signals.push(signal);
+      return number === 1 ? never() : Promise.resolve('second');
+    };
+    const result = balancer.run(send, { attemptTimeoutMs: 100 });
+    clock.advance(100);
+    expect(await result).toBe('second');
+    clock.advance(1000);
+    expect(signals.map(({ reason }) => (ClusterError.is(reason) ? reason.code : null))).toEqual([
+      'BALANCER_ATTEMPT_TIMEOUT',
+      null,
+    ]);
+  });
+
+  it('ends with its signal, without blaming the endpoint or leaving a listener', async () => {
+    const { balancer } = workbench(['a']);
+    const controller = new AbortController();
+    const { signal } = controller;
+    await balancer.run(() => 1, { signal });
+    expect(getEventListeners(signal, 'abort')).toEqual([]);
+    const pending = rejection(balancer.run(never, { signal }));
+    controller.abort('shutdown');
+    const error = { name: 'AbortError', code: 'BALANCER_ABORTED', cause: 'shutdown' };
+    expect(await pending).toMatchObject(error);
+    expect(await rejection(balancer.run(never, { signal }))).toMatchObject(error);
+    expect(balancer.endpoints()).toMatchObject([{ inFlight: 0, errorStreak: 0 }]);
+  });
+
+  it('rejects with a typed error if it cannot start', async () => {
+    const { balancer } = workbench([]);
+    await expect(balancer.run(never)).rejects.toMatchObject({ code: 'BALANCER_NO_ENDPOINT' });
+    for (const options of [{ attempts: 0 }, { attemptTimeoutMs: -1 }, { sesionId: 'x' }, { exclude: 'a' }])
+      await expect(balancer.run(never, options as object)).rejects.toMatchObject({
+        code: 'BALANCER_ARGUMENT_INVALID',
+      });
+    await balancer.stop();
+    await expect(balancer.run(never)).rejects.toMatchObject({ code: 'BALANCER_STOPPED' });
+  });
+});
+
+it('hedge and coalesce end with their signal', async () => {
+  const { balancer } = workbench(nodes);
+  const controller = new AbortController();
+  const { signal } = controller;
+  let sent: AbortSignal | undefined;
+  const send = (own: AbortSignal): Promise<never> => ((sent = own), never());
+  const calls = [
+    rejection(balancer.hedge(send, () => null, 'a', undefined, { signal })),
+    rejection(balancer.coalesce('key', 'get', never, { signal })),
+  ];
+  await settle();
+  controller.abort();
+  expect(await Promise.all(calls)).toMatchObject([
+    { code: 'BALANCER_ABORTED' },
+    { code: 'BALANCER_ABORTED' },
+  ]);
+  expect(sent?.aborted).toBe(true);
+});
