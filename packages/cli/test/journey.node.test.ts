@@ -94,10 +94,10 @@ it('makes three nodes again of the one folder that is left of that cluster', asy
   await vi.waitFor(() => askRunning('shop-new', '/readyz'), { timeout: 40_000, interval: 100 });
   for (const id of ['n1', 'n2'])
     expect((await type(atN3(step(`cluster add ${id}`)))).said).toContain(
-      `${id} has a copy of the data, and votes`,
+      `${id} has caught up and is a voter`,
     );
   await ready('new-1', 3);
-  expect((await type('cluster status --data new-1')).said).toContain('writes go on without any one voter');
+  expect((await type('cluster status --data new-1')).said).toContain('writes survive the loss of any one voter');
   expect((await type('cluster sql --data new-1 "SELECT name FROM towns"')).said).toContain('Bern');
   process.emit('SIGTERM', 'SIGTERM');
   await new Promise(setImmediate);

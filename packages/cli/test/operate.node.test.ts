@@ -52,8 +52,8 @@ it('`add` gives a node a vote, and `remove` takes it away', async () => {
   await (await start('b', [])).joinCluster(`127.0.0.1:${a.gossipAddress.port}`);
   expect(await added).toEqual({
     code: 0,
-    out: 'b has a copy of the data, and votes\n',
-    err: 'b is no member yet: start it with --join\n',
+    out: 'b has caught up and is a voter\n',
+    err: 'b is not a member yet: start it with --join\n',
   });
   const { out } = await cluster('status', '--json', '--data', dataOf('b'));
   const status = JSON.parse(out) as ClusterStatus;
@@ -175,7 +175,7 @@ it('`remove --bar` shuts a node out for good, and `revoke` a client', async () =
     await expect(b.query(sql, { timeoutMs: 500 })).rejects.toMatchObject({ name: 'ClusterError' });
   expect(await cluster('revoke', 'client/web', '--data', dataOf('a'))).toMatchObject({
     code: 0,
-    out: 'client/web is refused from now on\n',
+    out: 'client/web is revoked\n',
   });
   expect(a.revoked()).toEqual(['client/web', 'node/b']);
   expect(await cluster('revoke', 'web', '--data', dataOf('a'))).toMatchObject({ code: 2 });

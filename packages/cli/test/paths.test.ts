@@ -33,16 +33,16 @@ it('`paths` prints who reaches whom, how well, and who does not', () => {
   });
   expect(text).toBe(
     [
-      String.raw`from \ to  n1                           n2           n3`,
-      'n1         ·                            32 ms 2.1 %  down over n2',
-      'n2         412 ms over n3 saves 380 ms  ·            0.43 ms fails its work',
-      'n3         -                            -            ·',
+      String.raw`from \ to  n1                          n2           n3`,
+      'n1         ·                           32 ms 2.1 %  down via n2',
+      'n2         412 ms via n3 saves 380 ms  ·            0.43 ms requests failing',
+      'n3         -                           -            ·',
       '',
-      'do not reach each other: n1 – n3',
+      'disconnected: n1 – n3',
       '',
-      'reach each other one way only: n2 → n3',
+      'reachable in one direction only: n2 → n3',
       '',
-      'did not answer: n3',
+      'no response: n3',
       '',
     ].join('\n'),
   );

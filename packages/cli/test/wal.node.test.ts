@@ -47,7 +47,7 @@ it('says of a sound log that it is, and cuts nothing off it', async () => {
   await fill();
   for (const args of [[], ['--cut']]) {
     const { code, said, report } = await wal(...args);
-    expect(said).toContain('The log is sound.');
+    expect(said).toContain('The WAL is intact.');
     expect([code, report]).toMatchObject([0, { ok: true, cut: false, segments: [{ frames: 5 }] }]);
   }
   const { log, recovered } = await open();
@@ -60,7 +60,7 @@ it('says of a damaged log where, exits with 1, changes nothing, and with --cut m
   damage();
   await expect(open()).rejects.toMatchObject({ code: 'RAFT_LOG_DAMAGED' });
   const found = await wal();
-  expect(found.said).toMatch(/1 sound frames? in .*DAMAGED: .*0000000000000001\.wal at offset \d+/);
+  expect(found.said).toMatch(/1 valid frames? in .*CORRUPT: .*0000000000000001\.wal at offset \d+/);
   expect([found.code, found.report]).toMatchObject([1, { ok: false, cut: false }]);
   await expect(open()).rejects.toMatchObject({ code: 'RAFT_LOG_DAMAGED' });
   const cut = await wal('--cut');

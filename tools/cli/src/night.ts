@@ -1,4 +1,4 @@
-/** What takes hours, in commands that each say by their exit code whether all held. */
+/** The nightly tests, as commands that each report success by their exit code. */
 import { spawn } from 'node:child_process';
 import { createWriteStream } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
@@ -8,7 +8,7 @@ export const nightParts = ['sim', 'nemesis', 'kills', 'mutation'] as const;
 export type NightPart = (typeof nightParts)[number];
 
 export interface NightOptions {
-  /** Of the worlds of raft and of the manager: so many, from 1 on. */
+  /** Seeds per world, starting at 1. */
   readonly seeds: number;
   /** Of each scenario of the nemesis. */
   readonly seconds: number;
@@ -20,7 +20,7 @@ export interface NightCommand {
   readonly name: string;
   readonly part: NightPart;
   readonly args: readonly string[];
-  /** Real processes have real timeouts: whatever runs beside them takes their time away. */
+  /** Runs with nothing else: real processes have real timeouts, which CPU contention would trigger. */
   readonly alone: boolean;
 }
 
@@ -32,7 +32,7 @@ export interface NightResult {
   readonly log: string;
 }
 
-/** Few enough that a night that is ended early has something to show, enough that everything happens that has to. */
+/** Small enough that an interrupted run has results, large enough to reach every coverage goal. */
 const seedsAtOnce = 1000;
 
 export function nightCommands({ seeds, seconds, kills }: NightOptions, out: string): NightCommand[] {
@@ -107,7 +107,7 @@ export async function runNight(
       const ok = (await run(next.args, log)) === 0;
       const seconds = Math.round((performance.now() - beganMs) / 1000);
       results.set(next, { command, ok, seconds, log });
-      say(`${ok ? 'held' : 'DID NOT HOLD'}: ${command} (${seconds} s; ${log})`);
+      say(`${ok ? 'passed' : 'FAILED'}: ${command} (${seconds} s; ${log})`);
     }
   };
   const together = commands.filter(({ alone }) => !alone);

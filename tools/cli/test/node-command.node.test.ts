@@ -205,14 +205,14 @@ describe('two nodes with files that `certs` has made', () => {
 
   it('go on when a trace cannot be written', async () => {
     process.emit('SIGUSR2');
-    expect(await until(/^the trace cannot be written/)).toContain('ENOENT');
+    expect(await until(/^failed to write the trace/)).toContain('ENOENT');
   });
 
   it('take renewed certificates at SIGHUP, and go on with the old ones while they do not fit', async () => {
     process.emit('SIGHUP');
-    await until(/^the certificates were read and taken/);
+    await until(/^reloaded the certificates/);
     copyFileSync(path('b.crt'), path('a.crt'));
     process.emit('SIGHUP');
-    expect(await until(/^the old certificates stay in use/)).toContain('TRANSPORT_CERTIFICATE_KEY_MISMATCH');
+    expect(await until(/^failed to reload the certificates/)).toContain('TRANSPORT_CERTIFICATE_KEY_MISMATCH');
   });
 });

@@ -1,14 +1,14 @@
-/** What a command gets from the process: where to write, and whether somebody watches. */
+/** The output streams and terminal of a command. */
 import type { ReadStream, WriteStream } from 'node:tty';
 import type { Command } from 'commander';
 
 /** What a command writes to. */
 export interface Context {
-  /** Data. */
+  /** Standard output: results. */
   readonly out: (text: string) => void;
-  /** Chatter. */
+  /** Standard error: progress and errors. */
   readonly err: (text: string) => void;
-  /** Null unless both ends are terminals. */
+  /** Null unless standard input and output are both terminals. */
   readonly terminal: { readonly input: ReadStream; readonly output: WriteStream } | null;
   /** Whether to colour what goes to `out`. */
   readonly colour: boolean;

@@ -1,4 +1,4 @@
-/** What the `node` command makes of its options, of variables and of its configuration file. */
+/** Merges the flags, environment variables and config file of the `node` command. */
 import { ClusterError, describeError } from '@cluster/core';
 import { readJsonFile, readTextFile } from '@cluster/core/node';
 import type { CreateOptions } from '@cluster/manager/node';
@@ -65,7 +65,7 @@ async function readFile<T>(path: string, read: (path: string) => Promise<T>): Pr
     throw new ClusterError({
       code: 'CLI_FILE_UNREADABLE',
       fault: 'caller',
-      message: `${path} cannot be used: ${describeError(cause)}.`,
+      message: `Cannot read ${path}: ${describeError(cause)}.`,
       advice: 'Check the path, its permissions and its content.',
       cause,
     });

@@ -50,6 +50,6 @@ async function readConnectionFile(path: string): Promise<Partial<ConnectOptions>
 
 function parseNode(text: string): { readonly nodeId: string; readonly address: string } {
   const at = text.indexOf('=');
-  if (at < 1) throw usageError(`'${text}' names no node: write its id and address, such as n1=10.0.0.1:7947`);
+  if (at < 1) throw usageError(`Invalid node '${text}': expected id=host:port, such as n1=10.0.0.1:7947`);
   return { nodeId: text.slice(0, at), address: text.slice(at + 1) };
 }

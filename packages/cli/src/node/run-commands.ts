@@ -15,7 +15,7 @@ export interface Program {
  * Runs one command line.
  *
  * @param args without node and the script.
- * @returns the exit code: 0 = every expectation held, 1 = some did not, 2 = wrong usage.
+ * @returns the exit code: 0 = success, 1 = failure, 2 = usage error.
  */
 export async function runCommands(
   { description, commands }: Program,
@@ -29,7 +29,7 @@ export async function runCommands(
   };
   const program = new Command('cluster')
     .description(description)
-    .option('--no-color', 'no colours, as with NO_COLOR in the environment')
+    .option('--no-color', 'disable colours, like the NO_COLOR environment variable')
     .showSuggestionAfterError(true);
   for (const make of commands) program.addCommand(make(context, done));
   for (const command of [program, ...program.commands]) {
@@ -39,7 +39,7 @@ export async function runCommands(
   try {
     if (args.length === 0)
       throw usageError(
-        `No command was given; there are ${program.commands.map((one) => one.name()).join(', ')}`,
+        `Missing command: choose from ${program.commands.map((one) => one.name()).join(', ')}`,
       );
     await program.parseAsync(args, { from: 'user' });
     return exitCode;

@@ -1,13 +1,13 @@
 import { ClusterError, describeError } from '@cluster/core';
 import { CommanderError, InvalidArgumentError } from 'commander';
 
-/** The call was wrong: exit code 2. `what` without the full stop. */
+/** A usage error: exit code 2. `what` without the full stop. */
 export const usageError = (what: string, command = ''): ClusterError =>
   new ClusterError({
     code: 'CLI_USAGE',
     fault: 'caller',
     message: `${what}.`,
-    advice: `Run \`cluster ${command === '' ? '' : `${command} `}--help\` to see what it takes.`,
+    advice: `Run \`cluster ${command === '' ? '' : `${command} `}--help\` for usage.`,
   });
 
 /** Parses an option that is an integer of a range. */
@@ -16,7 +16,7 @@ export const integer =
   (text: string): number => {
     const value = Number(text);
     if (!/^-?\d+$/.test(text) || value < low || value > high) {
-      throw new InvalidArgumentError(`Give a whole number from ${low} to ${high}.`);
+      throw new InvalidArgumentError(`Expected an integer from ${low} to ${high}.`);
     }
     return value;
   };
@@ -38,7 +38,7 @@ export function chosenFrom(
   what: string,
 ): readonly string[] {
   const wrong = chosen.find((one) => !all.includes(one));
-  if (wrong !== undefined) throw usageError(`There is no ${what} '${wrong}': choose from ${all.join(', ')}`);
+  if (wrong !== undefined) throw usageError(`Unknown ${what} '${wrong}': choose from ${all.join(', ')}`);
   return chosen;
 }
 
@@ -60,7 +60,7 @@ export function failureOf(error: unknown, command: string): Failure {
   if (error instanceof RangeError && !isStackOverflow(error)) {
     return { exitCode: 2, line: usageError(capital(error.message), command).line };
   }
-  const line = `CLI_FAILED: ${describeError(error)} This is a bug: please report it with the command that you gave.`;
+  const line = `CLI_FAILED: ${describeError(error)} This is a bug: please report it with your command line.`;
   return { exitCode: 1, line };
 }
 

@@ -42,40 +42,40 @@ interface Options {
 
 export const benchCommand: MakeCommand = ({ out, err }, done) =>
   new Command('bench')
-    .description('measure the packages beside the bare limit and other projects, in one run')
+    .description('benchmark the packages against a baseline and other projects, in one run')
     .argument(
       '[benchmarks...]',
-      'stepper, balancer, transport, raft, manager, sql, swim, sim, sim-cost, cluster; without a name, a short round of all, on one page with plots',
+      'stepper, balancer, transport, raft, manager, sql, swim, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
     )
     .option('--rounds <n>', 'number of rounds for each contender', integer(1, 1000))
-    .option('--quick', 'short runs that show whether it works; their figures are worth little')
+    .option('--quick', 'smoke test: short runs with unreliable figures')
     .option(
       '--failover <n>',
-      'raft: kill so many leaders, and silence the network of as many, of ours and of etcd',
+      'raft: number of leaders to kill, and to partition, for ours and etcd',
       integer(0, 1000),
       0,
     )
     .option(
       '--steady <minutes>',
-      'raft: keep ours under full load for so long; an election fails the run',
+      'raft: duration of a sustained full load; a leader election fails the run',
       integer(0, 10_000),
       0,
     )
     .option(
       '--away <entries>',
-      'raft: measure the return of a follower that missed so many entries',
+      'raft: measure the catch-up of a follower that missed this many entries',
       integer(0, 100_000_000),
       0,
     )
     .option(
       '--restart <entries>',
-      'raft: measure a start with so many entries in the log',
+      'raft: measure startup with this many entries in the Raft log',
       integer(0, 100_000_000),
       0,
     )
     .option(
       '--beside <checkout>',
-      'balancer (costs of statements), transport, raft, manager (proposals), sql: compare with another checkout, instead of the limit and the peers',
+      'balancer (statement costs), transport, raft, manager (proposals), sql: compare with another checkout, instead of the baseline and the peers',
     )
     .option('--clients <list>', 'raft, manager: numbers of clients, e.g. 1,8,64', integers(1, 10_000))
     .option(
@@ -101,7 +101,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--minutes <n>',
-      'swim: how long the pool is idle (10); sim: how long members are half cut off (10)',
+      'swim: how long the pool is idle (10); sim: duration of the asymmetric partitions (10)',
       integer(1, 10_000),
     )
     .option('--kills <n>', 'number of members killed in each pool: swim (20), sim (700)', integer(0, 10_000))
@@ -116,7 +116,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--sessions <n>',
-      'manager: how many are opened to see what they take in memory (50000)',
+      'manager: number of sessions opened to measure their memory (50000)',
       integer(1, 1_000_000),
     )
     .option(
@@ -125,20 +125,20 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
       words,
     )
     .option(
-      '--dir <folder>',
-      'raft, manager, sql: folder for the logs; balancer: folder for the picture',
+      '--dir <directory>',
+      'raft, manager, sql: directory for the Raft logs; balancer: directory for the plot',
       tmpdir(),
     )
     .option(
-      '--profile <folder>',
-      'transport, raft, manager, sql, cluster: write CPU profiles into this folder',
+      '--profile <directory>',
+      'transport, raft, manager, sql, cluster: write CPU profiles to this directory',
     )
     .option('--json', 'print one line of JSON for each benchmark; tables go to standard error')
-    .option('--write', 'put the tables on the pages in docs/benchmarks, each in the place of its last one')
+    .option('--write', 'update the tables in docs/benchmarks')
     .action(async (names: string[], options: Options, command: Command) => {
       const { rounds, failover, steady, away, restart, beside, clients, dir, profile, json } = options;
       const quick = options.quick === true || names.length === 0;
-      if (options.write && quick) throw usageError('Figures of short runs are worth little', 'bench');
+      if (options.write && quick) throw usageError('--write requires a benchmark name and cannot be combined with --quick', 'bench');
       const bench = await import('@cluster/bench');
       const say = (line: string): void => err(`${line}\n`);
       const chosen = rounds === undefined ? {} : { rounds };
@@ -219,7 +219,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
       };
       const wanted = names.length === 0 ? Object.keys(benches) : names;
       for (const name of wanted) {
-        if (!Object.hasOwn(benches, name)) throw usageError(`There is no benchmark '${name}'`, 'bench');
+        if (!Object.hasOwn(benches, name)) throw usageError(`Unknown benchmark '${name}'`, 'bench');
       }
       let allHeld = true;
       for (const name of wanted) {

@@ -4,7 +4,7 @@ import type { MakeCommand } from '@cluster/cli/internal';
 export const checkCommand: MakeCommand = ({ out, err }, done) =>
   new Command('check')
     .description('check format, lint, import rules, types, and that generated docs are up to date')
-    .argument('[steps...]', 'run only these steps; a wrong name lists them')
+    .argument('[steps...]', 'run only these steps; an unknown name lists them')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .action(async (steps: string[], { json }: { json?: boolean }) => {
       const { runCheck } = await import('@cluster/check');

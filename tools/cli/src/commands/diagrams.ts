@@ -13,7 +13,7 @@ interface Options {
 export const diagramsCommand: MakeCommand = ({ out }, done) =>
   new Command('diagrams')
     .description(
-      'write the generated docs: diagrams of the machines, the reference, and the types of all settings; or export machines',
+      'generate the statechart diagrams, the reference and the option types; or export machines',
     )
     .argument('[machines...]', 'export only these machines, such as raft.role')
     .addOption(
@@ -24,16 +24,16 @@ export const diagramsCommand: MakeCommand = ({ out }, done) =>
         'scxml',
       ]),
     )
-    .option('--out <folder>', 'folder for exported machines', '.cluster/diagrams')
+    .option('--out <directory>', 'directory for exported machines', '.cluster/diagrams')
     .option('--json', 'print what was written as one line of JSON')
     .action(async (machines: string[], { format, out: folder, json }: Options) => {
       if (format === undefined) {
-        if (machines.length > 0) throw usageError('Machines are named with --format only', 'diagrams');
+        if (machines.length > 0) throw usageError('Naming machines requires --format', 'diagrams');
         const written = await writeDocs();
         if (json) out(`${JSON.stringify({ written })}\n`);
         else {
           for (const { file, problem } of written) out(`${file} (was ${problem})\n`);
-          if (written.length === 0) out('all of them are up to date\n');
+          if (written.length === 0) out('all generated files are up to date\n');
         }
         return done(0);
       }

@@ -9,19 +9,19 @@ interface Options {
 
 export const fuzzCommand: MakeCommand = ({ out, err }, done) =>
   new Command('fuzz')
-    .description('send hostile bytes to every decoder and engine: nothing may throw, hang, grow or change')
+    .description('fuzz every decoder and engine: malformed input must not crash, hang, leak memory or change state')
     .argument(
       '[targets...]',
-      'swim, transport, raft, raft-snapshots, manager, sql; without a name all of them',
+      'swim, transport, raft, raft-snapshots, manager, sql; default: all',
     )
     .option('--inputs <n>', 'number of inputs for each target', integer(1, 1_000_000_000), 100_000)
-    .option('--seed <n>', 'the same seed makes the same inputs', integer(0, 0xffff_ffff), 1)
+    .option('--seed <n>', 'random seed; the same seed generates the same inputs', integer(0, 0xffff_ffff), 1)
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .action(async (names: string[], { inputs, seed, json }: Options) => {
       const { fuzzTargets, runFuzz } = await import('@cluster/fuzz');
       for (const name of names) {
         if (!fuzzTargets.some((target) => target.name === name))
-          throw usageError(`There is nothing to fuzz called '${name}'`, 'fuzz');
+          throw usageError(`Unknown fuzz target '${name}'`, 'fuzz');
       }
       const chosen = fuzzTargets.filter(({ name }) => names.length === 0 || names.includes(name));
       let toldMs = performance.now();
@@ -38,7 +38,7 @@ export const fuzzCommand: MakeCommand = ({ out, err }, done) =>
       }
       for (const { target, input, problem } of report.failures)
         say(`FUZZ_CRASH: target ${target}, input ${input}, seed ${seed}: ${problem}\n`);
-      say(`${report.crashes} crashes; at most ${report.peakMemoryMb} MB of memory.\n`);
+      say(`${report.crashes} crashes; peak memory ${report.peakMemoryMb} MB.\n`);
       if (json) out(`${JSON.stringify(report)}\n`);
       done(report.crashes === 0 ? 0 : 1);
     });

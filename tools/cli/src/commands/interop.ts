@@ -10,17 +10,17 @@ interface Options {
 export const interopCommand: MakeCommand = ({ out, err }, done) =>
   new Command('interop')
     .description(
-      'run our members and real Serf agents in one pool: plain, encrypted, under a label, with odd names',
+      'test interoperability with real Serf agents: plaintext, encrypted, labelled, and with unusual node names',
     )
     .option(
       '--seconds <n>',
-      'how long the pool is idle; nobody may be suspected meanwhile',
+      'idle period in which no member may be suspected',
       integer(1, 86_400),
       60,
     )
     .option(
-      '--upgrade <folder>',
-      'another test: replace members of a former release one by one; the folder is its checkout, with dependencies',
+      '--upgrade <checkout>',
+      'instead, test a rolling upgrade from the release in this installed checkout',
     )
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .action(async ({ seconds, upgrade, json }: Options) => {

@@ -13,17 +13,17 @@ interface Options extends NightOptions {
 export const nightCommand: MakeCommand = ({ out: write, err }, done) =>
   new Command('night')
     .description(
-      'run the long tests, for hours: simulated clusters, every scenario of the nemesis, and its kills',
+      'run the nightly tests, for hours: simulation seed sweeps, fault injection in real processes, and mutation testing',
     )
-    .argument('[parts...]', `${nightParts.join(', ')}; without a name all of them`)
+    .argument('[parts...]', `${nightParts.join(', ')}; default: all`)
     .option('--seeds <n>', 'number of seeds for each world', integer(1, 1_000_000), 20_000)
-    .option('--seconds <s>', 'length of the faults in each scenario', integer(5, 3600), 60)
-    .option('--kills <n>', 'number of moments at which SIGKILL strikes', integer(1, 100_000), 500)
-    .option('--jobs <n>', 'number of simulations at a time', integer(1, 64), availableParallelism())
-    .option('--out <folder>', 'folder for logs, traces and histories', join('.cluster', 'night'))
+    .option('--seconds <s>', 'duration of fault injection in each scenario', integer(5, 3600), 60)
+    .option('--kills <n>', 'number of SIGKILLs to inject', integer(1, 100_000), 500)
+    .option('--jobs <n>', 'number of concurrent simulations', integer(1, 64), availableParallelism())
+    .option('--out <directory>', 'directory for logs, traces and histories', join('.cluster', 'night'))
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .action(async (names: string[], { jobs, out, json, ...options }: Options) => {
-      const parts = chosenFrom(nightParts, names.length === 0 ? nightParts : names, 'part of a night');
+      const parts = chosenFrom(nightParts, names.length === 0 ? nightParts : names, 'part');
       const chosen = nightCommands(options, out).filter(({ part }) => parts.includes(part));
       const say = (line: string): void => (json ? err : write)(`${line}\n`);
       const commands = await runNight(chosen, { out, jobs, run: runAsThis, say });

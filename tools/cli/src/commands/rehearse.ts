@@ -4,9 +4,9 @@ import { Command } from 'commander';
 export const rehearseCommand: MakeCommand = () =>
   new Command('rehearse')
     .description(
-      'do what operators do to real nodes under steady writes: `cluster restart`, alerts of Prometheus, updates and scaling by Kubernetes',
+      'test operations on real nodes under write load: `cluster restart`, Prometheus alerts, Kubernetes updates and scaling',
     )
-    .argument('[names...]', 'restart, prometheus, kubernetes; without a name all of them')
+    .argument('[names...]', 'restart, prometheus, kubernetes; default: all')
     .action(async (names: string[]) => {
       const { rehearsalNames, runRehearsals } = await import('@cluster/demo');
       const chosen = chosenFrom(rehearsalNames, names.length === 0 ? rehearsalNames : names, 'rehearsal');

@@ -12,12 +12,12 @@ interface ReleaseFlags {
 
 export const releaseCommand: MakeCommand = ({ out, err }, done) =>
   new Command('release')
-    .description('write the packages that people install, and check them; nothing is uploaded')
-    .option('--out <folder>', 'folder for the packages; its contents are replaced', 'release')
+    .description('build and check the installable packages; nothing is published')
+    .option('--out <directory>', 'directory for the packages; its contents are replaced', 'release')
     .option('--no-check', 'do not check them with publint and attw')
     .option(
       '--try',
-      'install them in an empty folder, and run their examples and a SQL cluster on Node 20, 22 and 24',
+      'install them in an empty project, and run their examples and a SQL cluster on Node 20, 22 and 24',
     )
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .option('--unpacked', 'write only release/package, which npm packs for an installation from git')
@@ -30,8 +30,8 @@ export const releaseCommand: MakeCommand = ({ out, err }, done) =>
       if (unpacked) return writeUnpacked(root);
       const print = (line: string): void => (json ? err : out)(`${line}\n`);
       if (await updateRepositoryManifest(root))
-        print('package.json has new entries for those who install from git: commit it');
-      if (await updateVersions(root)) print('the packages have the version of the changelog: commit it');
+        print('package.json has new entries for installation from git: commit it');
+      if (await updateVersions(root)) print('the package versions were set from the changelog: commit them');
       const release = await writeRelease({ root, target: resolve(folder), check, print });
       if (isTried) await tryRelease({ root, release, print });
       if (json) return out(`${JSON.stringify(release)}\n`);

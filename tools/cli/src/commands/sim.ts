@@ -13,12 +13,12 @@ export const simCommand: MakeCommand = ({ out, err }, done) =>
     .description('simulate clusters under faults, and check safety after every step')
     .argument(
       '[worlds...]',
-      'raft, raft-groups, swim, metadata, quorum, transport, manager; without a name all of them; or a file with a world of your own',
+      'raft, raft-groups, swim, metadata, quorum, transport, manager; default: all; or a file that defines your own world',
     )
     .option('--seeds <range>', 'a range of seeds, A..B, or a single one', '1..500')
-    .option('--trace <folder>', 'folder for the traces of failing seeds, and of a single seed in any case')
+    .option('--trace <directory>', 'directory for the traces of failing seeds; a single seed is always traced')
     .option('--workers <n>', 'number of processes that share the seeds', integer(1, 256), 1)
-    .option('--bug <name>', 'plant a bug in the world, and see it found; a wrong name lists all names')
+    .option('--bug <name>', 'inject a known bug to test the checkers; an unknown name lists the bugs')
     .option('--json', 'print one line of JSON at the end')
     .action(async (worlds: string[], options: Options) => {
       const { asTyped, isWorldFile, loadWorld, runOwnWorld, runSim, runSimInProcesses, worldKinds } =

@@ -11,11 +11,11 @@ interface Options {
 export const soakCommand: MakeCommand = ({ out, err }, done) =>
   new Command('soak')
     .description(
-      'send messages over real sockets that are cut again and again: none may be lost, doubled or out of order',
+      'soak test the transport over repeatedly reset connections: no message may be lost, duplicated or reordered',
     )
     .option('--messages <n>', 'number of messages', integer(1000, 4_000_000_000), 10_000_000)
-    .option('--reconnects <n>', 'number of cuts', integer(1, 1_000_000), 1000)
-    .option('--seed <n>', 'seed of the places where it is cut', integer(0, 0xffff_ffff), 1)
+    .option('--reconnects <n>', 'number of connection resets', integer(1, 1_000_000), 1000)
+    .option('--seed <n>', 'random seed for the resets', integer(0, 0xffff_ffff), 1)
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .action(async ({ json, ...options }: Options) => {
       const { soakTransport } = await import('@cluster/bench');

@@ -13,7 +13,7 @@ export const testCommand: MakeCommand = ({ out, err }, done) =>
     .description('run everything that CI runs: the checks and all tests')
     .argument('[files...]', 'run only test files whose path contains one of these')
     .option('-t, --name <pattern>', 'run only tests whose name matches this regular expression')
-    .option('-u, --update', 'rewrite recorded stories and snapshots instead of comparing with them')
+    .option('-u, --update', 'update recorded stories and snapshots')
     .option('--no-check', 'run the tests without the checks')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .action(async (files: string[], { name, update, check, json }: Options) => {

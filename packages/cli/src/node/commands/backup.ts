@@ -2,14 +2,14 @@ import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { line } from '../safe-output.ts';
 
-/** Copies a running node to a file. */
+/** Backs up a running node. */
 export const backupCommand: MakeCommand = ({ out }, done) =>
   new Command('backup')
     .description(
-      'write a consistent copy of a running node to a file; the folder of a stopped node can simply be copied',
+      'write a consistent backup of a running node; for a stopped node, copy its data directory',
     )
-    .argument('<dataDir>', 'the data folder of the node, which runs on this machine')
-    .argument('<file>', 'the backup; it replaces an older file of this name once it is complete')
+    .argument('<dataDir>', 'data directory of a node that runs on this machine')
+    .argument('<file>', 'backup file; an existing file is replaced atomically')
     .option('--json', 'print one line of JSON')
     .action(async (dataDir: string, file: string, { json }: { json?: boolean }) => {
       const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node');

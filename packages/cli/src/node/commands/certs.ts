@@ -19,18 +19,18 @@ interface Options {
 
 const list = (text: string): string[] => text.split(',').filter((part) => part !== '');
 
-/** Makes certificates. */
+/** Issues certificates. */
 export const certsCommand: MakeCommand = ({ err }, done) =>
   new Command('certs')
     .description(
-      'make certificates and a gossip key; an authority that is already in the folder signs them, otherwise a new one',
+      'issue certificates and a gossip key, with the certificate authority (CA) in the directory or a new one',
     )
-    .argument('<folder>', 'folder for the files; only you can read it')
+    .argument('<directory>', 'output directory, readable only by you')
     .option('--cluster <name>', 'cluster name', 'cluster')
-    .option('--nodes <ids>', 'node ids, separated by commas', '')
-    .option('--clients <ids>', 'client ids, separated by commas', '')
-    .option('--hosts <names>', 'host names and addresses to add to the certificates, separated by commas', '')
-    .option('--days <n>', 'how long the certificates are valid', integer(1, 3650), 365)
+    .option('--nodes <ids>', 'comma-separated node IDs', '')
+    .option('--clients <ids>', 'comma-separated client IDs', '')
+    .option('--hosts <names>', 'comma-separated host names and IP addresses to add to the certificates', '')
+    .option('--days <n>', 'validity period of the certificates', integer(1, 3650), 365)
     .action(async (folder: string, options: Options) => {
       const [nodeIds, clientIds] = [list(options.nodes), list(options.clients)];
       checkNames([...nodeIds, ...clientIds]);
@@ -52,25 +52,25 @@ export const certsCommand: MakeCommand = ({ err }, done) =>
       for (const [i, id] of [...nodeIds, ...clientIds].entries())
         await save(folder, id, issued[i] as CertificateAndKey);
       await writeNew(join(folder, 'gossip.key'), `${randomBytes(32).toString('base64')}\n`);
-      err(line`authority, ${issued.length} certificates and gossip.key are in ${folder}`);
+      err(line`the CA, ${issued.length} certificates and gossip.key are in ${folder}`);
       done(0);
     });
 
-/** Each is the name of two files, some of which are taken. File systems may not tell capitals from small letters. */
+/** Each ID names two files, and the file system may be case-insensitive. */
 function checkNames(ids: readonly string[]): void {
   const seen = new Set(['authority', 'gossip']);
   for (const id of ids) {
     const name = id.toLowerCase();
     if (seen.has(name))
       throw usageError(
-        `Two files would be called ${id}.key: give each node and client a name of its own, other than 'authority' and 'gossip'`,
+        `Duplicate file name ${id}.key: node and client IDs must be unique, ignoring case, and must not be 'authority' or 'gossip'`,
         'certs',
       );
     seen.add(name);
   }
 }
 
-/** What an expired authority signs is refused by everybody. */
+/** Every node would reject certificates signed by an expired CA. */
 function checkDate(path: string, pem: string): void {
   const ends = (pem.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? []).map((one) =>
     Date.parse(new X509Certificate(one).validTo),
@@ -80,8 +80,8 @@ function checkDate(path: string, pem: string): void {
   throw new ClusterError({
     code: 'CLI_AUTHORITY_EXPIRED',
     fault: 'caller',
-    message: `The authority in ${path} expired on ${new Date(end).toISOString()}: nothing was changed.`,
-    advice: 'Make a new authority in another folder, and new certificates for all nodes.',
+    message: `The CA certificate ${path} expired on ${new Date(end).toISOString()}. Nothing was changed.`,
+    advice: 'Create a new CA in another directory, and issue new certificates for all nodes.',
   });
 }
 
@@ -90,7 +90,7 @@ async function save(folder: string, name: string, { cert, key }: CertificateAndK
   await writeFile(join(folder, `${name}.key`), key, { mode: 0o600 });
 }
 
-/** The key first: whoever comes second at the same time finds it, and has replaced nothing. */
+/** Writes the key first, so that a concurrent run fails before it overwrites anything. */
 async function saveAuthority(folder: string, { cert, key }: CertificateAndKey): Promise<void> {
   for (const [name, text] of [
     ['authority.key', key],
@@ -100,8 +100,8 @@ async function saveAuthority(folder: string, { cert, key }: CertificateAndKey): 
     throw new ClusterError({
       code: 'CLI_AUTHORITY_TAKEN',
       fault: 'environment',
-      message: `Another process has just made ${join(folder, name)}: nothing was replaced.`,
-      advice: 'Run the command again: it uses that authority.',
+      message: `Another process created ${join(folder, name)} concurrently. Nothing was overwritten.`,
+      advice: 'Run the command again to use that CA.',
     });
   }
 }
@@ -117,7 +117,7 @@ async function writeNew(path: string, text: string): Promise<boolean> {
   }
 }
 
-/** Null where there is none yet. Half of one is never completed: the other half may lie elsewhere, and certificates count on it. */
+/** Null if there is no CA yet. A missing key is never regenerated: it may be kept offline, and issued certificates depend on it. */
 async function existing(folder: string): Promise<CertificateAndKey | null> {
   const [certFile, keyFile] = [join(folder, 'authority.crt'), join(folder, 'authority.key')];
   const [cert, key] = [await readIfThere(certFile), await readIfThere(keyFile)];
@@ -127,8 +127,8 @@ async function existing(folder: string): Promise<CertificateAndKey | null> {
   throw new ClusterError({
     code: 'CLI_AUTHORITY_INCOMPLETE',
     fault: 'caller',
-    message: `${there} exists, and ${missing} does not: nothing was changed.`,
-    advice: `Put ${missing} back while you run this command, or choose another folder for a new authority.`,
+    message: `The CA is incomplete: ${there} exists, but ${missing} is missing. Nothing was changed.`,
+    advice: `Restore ${missing} for this command, or choose another directory to create a new CA.`,
     retry: 'useless',
   });
 }

@@ -12,9 +12,9 @@ interface Options {
 /** Shows the settings of a node and where they come from. */
 export const configCommand: MakeCommand = ({ out }, done) =>
   new Command('config')
-    .description('show the settings with which `node` would start here, and where each comes from')
-    .option('--config <file>', 'JSON file with settings')
-    .option('--schema', 'print the JSON schema of the file, for editors')
+    .description('show the non-default settings that `node` would use, and the source of each')
+    .option('--config <file>', 'JSON config file')
+    .option('--schema', 'print the JSON schema of the config file')
     .option('--json', 'print one line of JSON')
     .action(async ({ config, schema, json }: Options) => {
       const { managerConfigSchema, parseManagerConfig } = await import('@cluster/manager');
@@ -25,7 +25,7 @@ export const configCommand: MakeCommand = ({ out }, done) =>
       }
       const { givenSettings, settings } = await import('@cluster/manager/node');
       const sources = await sourcesOf(config === undefined ? {} : { config });
-      // What is wrong is told as `node` would tell it.
+      // Reports invalid settings as `node` would.
       parseManagerConfig(await settings(sources));
       const rows = (await givenSettings(sources)).map(({ key, value, from }) => ({
         key,
@@ -45,7 +45,7 @@ export const configCommand: MakeCommand = ({ out }, done) =>
 
 const textOf = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value));
 
-/** Keys and passwords stay where they are. */
+/** Redacts keys and passwords. */
 function hidden(key: string, value: unknown): unknown {
   const name = key.split('.').at(-1) ?? key;
   if (name === 'gossipKeys' || name === 'password') return '(hidden)';

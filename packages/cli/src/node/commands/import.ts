@@ -11,9 +11,9 @@ const reportMs = 2000;
 export const importCommand: MakeCommand = ({ out, err }, done) =>
   atCluster(new Command('import'))
     .description(
-      'load a script of SQL, such as a `.dump` of sqlite3; after an interruption, it goes on where it was',
+      'import a SQL script, such as a sqlite3 `.dump`; run it again to resume after an interruption',
     )
-    .argument('<file>', 'the script; - reads the standard input')
+    .argument('<file>', 'SQL script, or - for standard input')
     .action(async (file: string, options: ClusterOptions) => {
       const { importSql } = await import('@cluster/sql');
       const isStream = file === '-';

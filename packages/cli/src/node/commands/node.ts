@@ -36,61 +36,61 @@ export const nodeCommand =
       .option('--no-database', 'run only membership, messaging, Raft and routing')
       .option(
         '--config <file>',
-        "JSON file with the manager's settings, and `join`; the options below override it",
+        "JSON config file with the manager's settings and `join`; flags override it",
       )
-      .option('--id <name>', 'node id')
+      .option('--id <name>', 'node ID')
       .option('--cluster <name>', 'cluster name')
       .option(
         '--bind <address>',
-        'gossip address, host:port; `:port` means all addresses of this machine, and a host alone port 7946',
+        'gossip listen address, host:port; `:port` listens on all interfaces, and the default port is 7946',
       )
       .option(
         '--advertise <host:port>',
-        'address that other nodes dial instead (default: the address of this machine, if it has only one)',
+        'gossip address advertised to other nodes (default: the address of this machine, if it has only one)',
       )
       .option(
         '--join <addresses>',
-        'gossip addresses of members, separated by commas; without --voters, the node looks for them until one answers',
+        'comma-separated gossip addresses of seed nodes; without --voters, the node retries until one responds',
       )
       .option(
         '--transport <address>',
-        'address for messages, host:port, or :port at the host of --bind (default: a free port; name one behind a firewall)',
+        'transport listen address, host:port, or :port on the host of --bind (default: a free port; set it behind a firewall)',
       )
-      .option('--transport-advertise <host:port>', 'address that other nodes dial instead')
+      .option('--transport-advertise <host:port>', 'transport address advertised to other nodes')
       .option(
         '--admin <address>',
-        'address for probes and metrics by HTTP, host:port; `:port` means all addresses',
+        'HTTP listen address for health probes and metrics, host:port; `:port` listens on all interfaces',
       )
-      .option('--datacenter <name>', 'datacenter of the node, so that queries stay near')
+      .option('--datacenter <name>', 'datacenter of the node, for locality-aware routing')
       .option('--rack <name>', 'rack of the node')
-      .option('--ca <file>', 'certificate of the authority (PEM)')
+      .option('--ca <file>', 'CA certificate (PEM)')
       .option('--cert <file>', "this node's certificate (PEM)")
       .option('--key <file>', "this node's private key (PEM)")
       .option('--gossip-key <file>', 'file with the gossip key in base64')
-      .option('--data <folder>', 'folder for everything that the node keeps over a restart')
+      .option('--data <directory>', 'data directory')
       .option(
         '--voters <ids>',
-        'ids of the nodes that vote, separated by commas, the same on every node; empty: a node that waits to be added',
+        'comma-separated IDs of the initial Raft voters, identical on every node; if empty, the node waits to be added',
       )
       .option(
         '--trace <file>',
-        'write a trace of the last steps to this file, at the end and at each SIGUSR2; read it with `step`',
+        'write a trace of the latest steps to this file, on exit and on SIGUSR2',
       )
       .option(
         '--inspect',
-        'let the lab on this machine watch the steps of the node, and print the address for it',
+        'stream the steps of the node to the lab on this machine, and print the URL',
       )
       .option('--json', 'print each event as one line of JSON')
       .action(async (options: Options) => {
         const { ClusterNetworkManager } = await import('@cluster/manager/node');
         const { settings, seeds } = await prepare(await nodeConfiguration(options), options.database);
-        // The command only prints its events, so its log may rest all the same.
+        // The command only prints events, so its event listener need not disable quiescence.
         const raft = { rests: true, ...settings.raft };
         const manager = await ClusterNetworkManager.create({ ...settings, raft });
         done(await run(manager, seeds, options, context));
       });
 
-/** Another process has taken the name of this node. Whoever starts it again would only take the name back. */
+/** Another process has taken this node's ID. A supervisor must not restart the node: it would take the ID back. */
 const nameLostCode = 3;
 
 /**
@@ -112,7 +112,7 @@ async function run(
     manager.onEvent((event) => {
       if (event.type === 'NameLost') failure = { line: event.error.line, exitCode: nameLostCode };
       if (event.type !== 'LifecycleChanged' || event.state !== 'failed') return;
-      failure ??= { line: 'the node has failed; the log says why', exitCode: 1 };
+      failure ??= { line: 'the node has failed; see the log output for the cause', exitCode: 1 };
       resolve();
     });
   });
@@ -122,7 +122,7 @@ async function run(
       if (trace !== undefined) err(line`the trace is in ${await manager.dumpTrace(trace)}`);
       return true;
     } catch (error) {
-      err(line`the trace cannot be written: ${describeError(error)}`);
+      err(line`failed to write the trace: ${describeError(error)}`);
       return false;
     }
   };
@@ -131,8 +131,8 @@ async function run(
   // What tools that renew certificates send. Without a handler it would end the process.
   const renew = (): void =>
     void manager.rotate().then(
-      () => err('the certificates were read and taken\n'),
-      (error: unknown) => err(line`the old certificates stay in use: ${describeError(error)}`),
+      () => err('reloaded the certificates\n'),
+      (error: unknown) => err(line`failed to reload the certificates, keeping the old ones: ${describeError(error)}`),
     );
   process.on('SIGHUP', renew);
   const feed = print(manager, json === true, out);

@@ -1,4 +1,4 @@
-/** Commands for the node that runs on a data folder of this machine: `status`, `add`, `remove`, `revoke`, `readmit`. */
+/** Commands sent to a local node through its data directory: `status`, `add`, `remove`, `revoke`, `readmit`. */
 import { setTimeout } from 'node:timers/promises';
 import type { ClusterStatus, NodeStatus, Survival } from '@cluster/manager';
 import { Command } from 'commander';
@@ -8,12 +8,12 @@ import { line } from '../safe-output.ts';
 import { table } from '../table.ts';
 import { integer } from '../usage.ts';
 
-/** With it, a command finds the node: in a container, the variable says where. */
+/** Adds the flags that locate a local node. */
 export const onNode = (command: Command): Command =>
   command
     .option(
-      '--data <folder>',
-      'data folder of a node that runs here (default: CLUSTER_DATA_DIR, or ./cluster-data)',
+      '--data <directory>',
+      'data directory of a local node (default: CLUSTER_DATA_DIR, or ./cluster-data)',
       process.env['CLUSTER_DATA_DIR'] ?? dataDirDefault,
     )
     .option('--json', 'print one line of JSON');
@@ -28,7 +28,7 @@ interface Options {
 export const statusCommand: MakeCommand = ({ out }, done) =>
   onNode(new Command('status'))
     .description(
-      'show each node of the cluster, and why one is not ready; the exit code is 1 when this one is not',
+      'show the state, role and readiness of every node; exits with 1 if the local node is not ready',
     )
     .action(async ({ data, json }: Options) => {
       const { askRunning } = await import('@cluster/manager/node');
@@ -44,7 +44,7 @@ export function statusText({ nodeId, nodes, survives }: ClusterStatus): string {
   const rows = nodes.map(({ id, addr, state, votes, health }) => [
     id === nodeId ? `${id} *` : id,
     state.toLowerCase(),
-    health?.role === 'leader' ? 'leader' : votes ? 'voter' : health?.role === 'learner' ? 'copy' : 'gateway',
+    health?.role === 'leader' ? 'leader' : votes ? 'voter' : health?.role === 'learner' ? 'learner' : 'gateway',
     health === null ? '?' : health.ready ? 'yes' : 'NO',
     health === null ? '' : String(health.appliedIndex),
     typeof health?.certificateExpiresSeconds === 'number'
@@ -58,17 +58,17 @@ export function statusText({ nodeId, nodes, survives }: ClusterStatus): string {
 
 function survivalText({ nodes, datacenters, advice }: Survival): string {
   const spare = datacenters.flatMap(({ name, isSpare }) => (isSpare ? [name] : []));
-  const places = spare.length === 0 ? '' : `, and without the datacenter ${spare.join(' or ')}`;
+  const places = spare.length === 0 ? '' : `, or of datacenter ${spare.join(' or ')}`;
   const without = nodes === 1 ? 'any one voter' : nodes > 1 ? `any ${nodes} voters` : null;
-  const text = without === null ? null : `writes go on without ${without}${places}`;
+  const text = without === null ? null : `writes survive the loss of ${without}${places}`;
   return [text, advice].flatMap((one) => (one === null ? [] : [line`${one}`])).join('');
 }
 
 function problems({ id, state, votes, health }: NodeStatus, hasMajority: boolean): readonly string[] {
   if (health !== null) return health.reasons.map((reason) => line`${id}: ${reason}`);
-  if (state === 'Alive') return [line`${id}: it did not answer`];
-  const advice = hasMajority ? ` If it never returns: cluster remove ${id}` : '';
-  return votes ? [line`${id} votes and is away.${advice}`] : [];
+  if (state === 'Alive') return [line`${id}: no response`];
+  const advice = hasMajority ? ` If it is permanently lost: cluster remove ${id}` : '';
+  return votes ? [line`voter ${id} is down.${advice}`] : [];
 }
 
 const lookAgainMs = 500;
@@ -79,7 +79,7 @@ async function untilMember(id: string, data: string, timeout: number, say: Conte
   for (let waitedMs = 0; waitedMs < 1000 * timeout; waitedMs += lookAgainMs) {
     const { nodes } = JSON.parse(await askRunning(data, '/status')) as ClusterStatus;
     if (nodes.some((node) => node.id === id && node.health !== null)) return;
-    if (waitedMs === 0) say(line`${id} is no member yet: start it with --join`);
+    if (waitedMs === 0) say(line`${id} is not a member yet: start it with --join`);
     await setTimeout(lookAgainMs);
   }
 }
@@ -89,13 +89,13 @@ const nodeChange =
     name: 'add' | 'remove' | 'revoke' | 'readmit',
     description: string,
     isDone: string,
-    argument = 'id of the node',
+    argument = 'node ID',
   ): MakeCommand =>
   ({ out, err }, done) => {
     const command = onNode(new Command(name))
       .description(description)
       .argument('<id>', argument)
-      .option('--timeout <seconds>', 'how long it may take', integer(1, 86_400), 60)
+      .option('--timeout <seconds>', 'timeout', integer(1, 86_400), 60)
       .action(async (id: string, { data, json, bar, timeout = 60 }: Options & { readonly bar?: true }) => {
         const { askRunning } = await import('@cluster/manager/node');
         if (name === 'add') await untilMember(id, data, timeout, err);
@@ -104,32 +104,32 @@ const nodeChange =
         done(0);
       });
     return name === 'remove'
-      ? command.option('--bar', 'refuse its certificates from now on, because others have the machine')
+      ? command.option('--bar', 'also revoke its certificates, for example because the machine is compromised')
       : command;
   };
 
-/** Gives a node a copy of the data, and a vote. */
+/** Adds a voter. */
 export const addCommand = nodeChange(
   'add',
-  'give a running node a copy of the data, and a vote',
-  'has a copy of the data, and votes',
+  'replicate the data to a running node and make it a voter',
+  'has caught up and is a voter',
 );
 
-/** Takes the vote of a node away. */
+/** Removes a voter. */
 export const removeCommand = nodeChange(
   'remove',
-  'take the vote of a node away; one that is gone is forgotten',
-  'has no vote any more',
+  'remove a node from the voters; a dead node is also dropped from the member list',
+  'is no longer a voter',
 );
 
 const certificate =
   '`client/<name>` or `node/<name>` for all its certificates, or the SHA-256 fingerprint of one';
 
-/** Refuses a certificate at all nodes. */
+/** Revokes a certificate. */
 export const revokeCommand = nodeChange(
   'revoke',
-  'refuse a certificate at all nodes, and close its connections',
-  'is refused from now on',
+  'revoke a certificate on all nodes and close its connections',
+  'is revoked',
   certificate,
 );
 

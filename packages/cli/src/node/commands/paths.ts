@@ -13,15 +13,15 @@ interface Options extends RemoteOptions {
 export const pathsCommand: MakeCommand = ({ out }, done) =>
   new Command('paths')
     .description(
-      'show how good the path between each two nodes is; the exit code is 1 when two do not reach each other',
+      'show latency and packet loss between all pairs of nodes; exits with 1 if a pair is disconnected',
     )
     .argument(
       '<nodes...>',
-      'nodes to ask, as id=host:port of their transport; the first that answers is enough',
+      'transport addresses as id=host:port; one reachable node is enough',
     )
-    .requiredOption('--ca <file>', 'certificate of the authority (PEM)')
-    .requiredOption('--cert <file>', 'certificate of a client (PEM); `certs --clients` makes one')
-    .requiredOption('--key <file>', 'private key of the client (PEM)')
+    .requiredOption('--ca <file>', 'CA certificate (PEM)')
+    .requiredOption('--cert <file>', 'client certificate (PEM); `certs --clients` issues one')
+    .requiredOption('--key <file>', 'client private key (PEM)')
     .option('--cluster <name>', 'cluster name', 'cluster')
     .option('--json', 'print one line of JSON')
     .action(async (nodes: string[], { json, ...options }: Options) => {
@@ -43,9 +43,9 @@ export function matrixText({ nodes, paths, missing, oneWay, silent }: PathMatrix
   ]);
   const pair = (arrow: string, all: PathMatrix['missing']): string =>
     printable(all.map(({ from, to }) => `${from} ${arrow} ${to}`).join(', '));
-  if (missing.length > 0) lines.push('', `do not reach each other: ${pair('–', missing)}`);
-  if (oneWay.length > 0) lines.push('', `reach each other one way only: ${pair('→', oneWay)}`);
-  if (silent.length > 0) lines.push('', `did not answer: ${printable(silent.join(', '))}`);
+  if (missing.length > 0) lines.push('', `disconnected: ${pair('–', missing)}`);
+  if (oneWay.length > 0) lines.push('', `reachable in one direction only: ${pair('→', oneWay)}`);
+  if (silent.length > 0) lines.push('', `no response: ${printable(silent.join(', '))}`);
   return `${lines.join('\n')}\n`;
 }
 
@@ -54,8 +54,8 @@ const inMs = (ms: number): string => `${ms < 10 ? ms.toPrecision(2) : Math.round
 function cellOf({ state, averageMs, packetLoss, relay, relaySavesMs, work }: NodePath): string {
   const parts = [averageMs === null || state === 'down' ? state : inMs(averageMs)];
   if (packetLoss !== null && packetLoss >= 0.0005) parts.push(`${(100 * packetLoss).toFixed(1)} %`);
-  if (relay !== null) parts.push(`over ${relay}`);
+  if (relay !== null) parts.push(`via ${relay}`);
   if (relaySavesMs !== null) parts.push(`saves ${inMs(relaySavesMs)}`);
-  if (work === 'failing') parts.push('fails its work');
+  if (work === 'failing') parts.push('requests failing');
   return parts.join(' ');
 }

@@ -11,21 +11,21 @@ interface Options {
   readonly json?: boolean;
 }
 
-/** Makes a log from what is left of a lost majority. */
+/** Disaster recovery after the permanent loss of a quorum. */
 export const recoverCommand: MakeCommand = ({ out }, done) =>
   new Command('recover')
     .description(
-      'make a new log from the most complete data folder that is left, after a majority of the voters was lost',
+      'recover from permanent quorum loss: create a new cluster from the most complete surviving data directory',
     )
-    .argument('<dataDirs...>', 'data folders of stopped voters; they are not changed')
-    .requiredOption('--to <dataDir>', 'the new data folder')
-    .requiredOption('--id <name>', 'id of the node that will start on the new folder')
+    .argument('<dataDirs...>', 'data directories of stopped voters; they are not modified')
+    .requiredOption('--to <dataDir>', 'new data directory')
+    .requiredOption('--id <name>', 'ID of the node that will use the new directory')
     .option(
       '--voters <ids>',
-      'ids of the voters of the new log, separated by commas (default: this node alone)',
+      'comma-separated voter IDs of the new cluster (default: only this node)',
       words,
     )
-    .option('--shards <groups>', 'group numbers of the shards, separated by commas', integers(3, 65_535))
+    .option('--shards <groups>', 'comma-separated Raft group IDs of the shards', integers(3, 65_535))
     .option('--json', 'print one line of JSON')
     .action(
       async (
@@ -45,13 +45,13 @@ export const recoverCommand: MakeCommand = ({ out }, done) =>
         else {
           for (const { groupId, best, found } of logs) {
             for (const { dataDir: path, lastIndex, lastTerm } of found)
-              out(line`log ${groupId} in ${path} ends with entry ${lastIndex} of term ${lastTerm}`);
+              out(line`Raft group ${groupId} in ${path} ends with entry ${lastIndex} of term ${lastTerm}`);
             out(
-              line`log ${groupId} goes on from ${best.dataDir}. It lacks what only other nodes had after entry ${best.lastIndex} of term ${best.lastTerm}, also where that was acknowledged.`,
+              line`Raft group ${groupId} is recovered from ${best.dataDir}. Writes after entry ${best.lastIndex} of term ${best.lastTerm} are lost, even if they were acknowledged.`,
             );
           }
           out(
-            line`Start ${nodeId} on ${dataDir} with voters ${voters.join(',')}; add the others with empty data folders.`,
+            line`Start ${nodeId} on ${dataDir} with voters ${voters.join(',')}; add the other nodes with empty data directories.`,
           );
         }
         done(0);

@@ -17,13 +17,13 @@ interface Options {
 export const restartCommand: MakeCommand = ({ out, err }, done) =>
   onNode(new Command('restart'))
     .description(
-      'restart all nodes one after another; each goes when the others can do without it. After a failure, call it again',
+      'rolling restart: restart one node at a time, keeping a quorum; run it again to resume after a failure',
     )
     .requiredOption(
       '--run <command>',
-      'restarts one node; it runs here, with the id in $NODE, e.g. \'ssh "$NODE" systemctl restart cluster\'',
+      'shell command that restarts one node; it runs locally, with the node ID in $NODE, e.g. \'ssh "$NODE" systemctl restart cluster\'',
     )
-    .option('--soak <seconds>', 'how long a node must be well before the next one goes', integer(0, 86_400))
+    .option('--soak <seconds>', 'how long a node must be healthy before the next one is restarted', integer(0, 86_400))
     .action(async ({ data, run, soak, json }: Options) => {
       const { restartRunning } = await import('@cluster/manager/node');
       await restartRunning(data, {
@@ -43,5 +43,5 @@ async function restartOne(command: string, nodeId: string, epoch: number): Promi
   const child = spawn(command, { shell: true, stdio: ['ignore', 'inherit', 'inherit'], env });
   const [code] = (await once(child, 'exit')) as [number | null];
   if (code !== 0)
-    throw new Error(`the command ended with ${code === null ? 'a signal' : `exit code ${code}`}`);
+    throw new Error(`the command exited with ${code === null ? 'a signal' : `code ${code}`}`);
 }

@@ -9,18 +9,18 @@ interface Options {
   readonly json?: boolean;
 }
 
-/** Begins a cluster from a backup. */
+/** Bootstraps a cluster from a backup. */
 export const restoreCommand: MakeCommand = ({ out }, done) =>
   new Command('restore')
     .description(
-      'write the data folder of a node from a backup, for a new cluster; run it once for each voter',
+      'create a data directory for a new cluster from a backup; run it once per voter',
     )
-    .argument('<file>', 'the backup')
-    .argument('<dataDir>', 'the new data folder')
-    .requiredOption('--id <name>', 'id of the node that will start on the folder')
+    .argument('<file>', 'backup file')
+    .argument('<dataDir>', 'new data directory')
+    .requiredOption('--id <name>', 'ID of the node that will use the directory')
     .requiredOption(
       '--voters <ids>',
-      'ids of all voters of the new cluster, separated by commas, the same each time',
+      'comma-separated voter IDs of the new cluster, identical for every node',
       words,
     )
     .option('--json', 'print one line of JSON')
@@ -30,9 +30,9 @@ export const restoreCommand: MakeCommand = ({ out }, done) =>
       if (json) out(`${JSON.stringify({ dataDir, nodeId, voters, logs })}\n`);
       else {
         for (const { groupId, index, takenAt } of logs)
-          out(line`log ${groupId}: everything up to entry ${index} of ${takenAt}`);
+          out(line`Raft group ${groupId}: restored up to entry ${index}, backed up at ${takenAt}`);
         out(
-          line`Start ${nodeId} on ${dataDir} with voters ${voters.join(',')} and an empty database: the log fills it.`,
+          line`Start ${nodeId} on ${dataDir} with voters ${voters.join(',')} and an empty database: it is rebuilt from the Raft log.`,
         );
       }
       done(0);

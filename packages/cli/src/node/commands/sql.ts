@@ -13,13 +13,13 @@ export interface ClusterOptions extends Partial<RemoteOptions> {
   readonly json?: boolean;
 }
 
-/** With these options, a command finds the node that runs here, or nodes elsewhere. */
+/** Adds the flags that locate a local node or remote nodes. */
 export const atCluster = (command: Command): Command =>
   onNode(command)
-    .option('--nodes <addresses>', 'nodes to ask, as id=host:port of their transport, with commas', words)
-    .option('--ca <file>', 'certificate of the authority (PEM), with --nodes')
-    .option('--cert <file>', 'certificate of a client (PEM)')
-    .option('--key <file>', 'private key of the client (PEM)')
+    .option('--nodes <addresses>', 'comma-separated transport addresses of remote nodes, as id=host:port', words)
+    .option('--ca <file>', 'CA certificate (PEM), with --nodes')
+    .option('--cert <file>', 'client certificate (PEM)')
+    .option('--key <file>', 'client private key (PEM)')
     .option(
       '--cluster <name>',
       'cluster name, with --nodes; or a JSON connection file in place of --nodes and the certificates',
@@ -28,7 +28,7 @@ export const atCluster = (command: Command): Command =>
 /** Runs one statement. */
 export const sqlCommand: MakeCommand = ({ out }, done) =>
   atCluster(new Command('sql'))
-    .description('run SQL at the node that runs here, or from elsewhere at --nodes')
+    .description('run SQL on the local node, or remotely with --nodes')
     .argument('<statement>', 'SQL, e.g. "SELECT * FROM notes"')
     .action(async (statement: string, options: ClusterOptions) => {
       const { columns, rows, rowsAffected } = await withCluster(options, (cluster) =>
@@ -53,7 +53,7 @@ export async function withCluster<T>(
     return work({ query: (sql, { params = [] } = {}) => queryRunning(data, sql, { params }) });
   }
   if (ca === undefined || cert === undefined || key === undefined)
-    throw usageError('With --nodes, give --ca, --cert and --key', 'sql');
+    throw usageError('--nodes requires --ca, --cert and --key', 'sql');
   await using client = await connect(nodes, { cluster: cluster ?? 'cluster', ca, cert, key });
   return await work({ query: (sql, options) => client.query(sql, options) });
 }

@@ -8,16 +8,16 @@ interface Options {
   readonly json?: boolean;
 }
 
-/** Judges the log of a stopped node. */
+/** Checks the write-ahead log of a stopped node. */
 export const walCommand: MakeCommand = ({ out, err }, done) =>
   new Command('wal')
-    .description('show what is sound and what is damaged in the log of a stopped node')
-    .argument('<dataDir>', 'the data folder of the node')
+    .description('check the write-ahead log (WAL) of a stopped node for corruption')
+    .argument('<dataDir>', 'data directory of the node')
     .option(
       '--cut',
-      'cut the log where the damage begins, and keep the rest in another file. Acknowledged writes may be gone: first read "A damaged log" in the README of @cluster/raft',
+      'truncate the WAL at the first corrupt frame, and save the rest in separate files. This can lose acknowledged writes: first read "A damaged log" in the README of @cluster/raft',
     )
-    .option('--directory <name>', 'folder of the log within it', 'wal')
+    .option('--directory <name>', 'subdirectory of the WAL', 'wal')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .action(async (dataDir: string, { cut = false, directory, json }: Options) => {
       const { cutLog, inspectLog } = await import('@cluster/raft/node');
@@ -32,17 +32,17 @@ export const walCommand: MakeCommand = ({ out, err }, done) =>
 
 function lines({ segments, behindDamage, problem }: WalReport, isCut: boolean): string[] {
   const found = segments.map(({ path, frames, soundBytes, bytes, damage }) => {
-    const what = `${path}: ${frames} sound frames in ${soundBytes} of ${bytes} bytes`;
-    return damage === null ? what : `${what}. DAMAGED: ${damage}`;
+    const what = `${path}: ${frames} valid frames in ${soundBytes} of ${bytes} bytes`;
+    return damage === null ? what : `${what}. CORRUPT: ${damage}`;
   });
-  const behind = behindDamage.map((path) => `${path}: behind the damage, not judged`);
+  const behind = behindDamage.map((path) => `${path}: after the corrupt frame, not checked`);
   const verdict = ((): string => {
     if (isCut)
-      return 'Cut off where the damage began; the rest is beside it, under names that end in .damaged.';
-    if (problem !== null) return `DAMAGED: ${problem}`;
+      return 'Truncated the WAL at the first corrupt frame; the rest is saved in files that end in .damaged.';
+    if (problem !== null) return `CORRUPT: ${problem}`;
     if (behind.length > 0 || segments.some(({ damage }) => damage !== null))
-      return 'The log is damaged and not opened as it is. Restore the file from a sound copy if there is one.';
-    return 'The log is sound.';
+      return 'The WAL is corrupt and cannot be opened. Restore the file from an intact copy if you have one.';
+    return 'The WAL is intact.';
   })();
   return [...found, ...behind, verdict];
 }
