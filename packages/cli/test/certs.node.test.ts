@@ -33,7 +33,7 @@ async function certs(...args: string[]): Promise<string> {
 }
 
 it('makes an authority once, dated, and signs with it later', async () => {
-  expect(await certs('--nodes', 'a')).toMatch(/^0 authority, 1 certificates/);
+  expect(await certs('--nodes', 'a')).toMatch(/^0 the CA, 1 certificates/);
   const [authority, key, gossip] = [read('authority.crt'), read('authority.key'), read('gossip.key')];
   expect(new X509Certificate(authority).subject).toMatch(/^CN=authority of prod \d{4}-\d\d-\d\d$/);
   // As Notepad saves it, with a renewed one of the same key beside it.
@@ -52,12 +52,12 @@ it('never replaces an authority, whatever lies in the folder and whatever a node
     ['--nodes', 'b,Gossip'],
     ['--nodes', 'b', '--clients', 'b'],
   ])
-    expect(await certs(...args)).toMatch(/^2 CLI_USAGE: Two files would be called/);
+    expect(await certs(...args)).toMatch(/^2 CLI_USAGE: Duplicate file name/);
   expect(await certs('--nodes', 'b,../authority')).toMatch(/^2 MANAGER_CERTIFICATE_MISMATCH/);
   mkdirSync(join(folder, 'offline'));
   renameSync(join(folder, 'authority.key'), join(folder, 'offline/authority.key'));
   expect(await certs('--nodes', 'b')).toMatch(
-    /^2 CLI_AUTHORITY_INCOMPLETE: .*authority\.key does not: nothing was changed/,
+    /^2 CLI_AUTHORITY_INCOMPLETE: .*authority\.key is missing\. Nothing was changed/,
   );
   // The key of another one.
   const { createAuthority } = await import('@cluster/manager/certificates');

@@ -97,7 +97,9 @@ it('makes three nodes again of the one folder that is left of that cluster', asy
       `${id} has caught up and is a voter`,
     );
   await ready('new-1', 3);
-  expect((await type('cluster status --data new-1')).said).toContain('writes survive the loss of any one voter');
+  expect((await type('cluster status --data new-1')).said).toContain(
+    'writes survive the loss of any one voter',
+  );
   expect((await type('cluster sql --data new-1 "SELECT name FROM towns"')).said).toContain('Bern');
   process.emit('SIGTERM', 'SIGTERM');
   await new Promise(setImmediate);

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import type { Reporter, SerializedError, TestModule, TestRunEndReason } from 'vitest/node';
-import { countLine, type Counts, countsFileVariable } from './counts.ts';
+import { countLine, type Counts, countsFileVariable, durationsFileVariable } from './counts.ts';
 
 /**
  * Counts vitest's own results. A file that fails to load or whose hook fails has no failed test: it counts as one
@@ -12,12 +12,25 @@ export default class CountReporter implements Reporter {
     errors: readonly SerializedError[],
     reason: TestRunEndReason,
   ): void {
+    const durationsFile = process.env[durationsFileVariable];
+    if (durationsFile !== undefined)
+      writeFileSync(durationsFile, `${JSON.stringify(durationsOf(modules), null, 2)}\n`);
     const counts = countResults(modules, errors.length, reason);
     const file = process.env[countsFileVariable];
     if (file !== undefined) writeFileSync(file, JSON.stringify(counts));
     // vitest prints its own summary in the same hook: print after it
     else process.on('exit', () => process.stdout.write(`\n${countLine(counts)}\n`));
   }
+}
+
+/** Slowest first. A file's time includes its imports and hooks. */
+function durationsOf(modules: readonly TestModule[]): readonly object[] {
+  return modules
+    .map((testModule) => {
+      const { collectDuration, duration } = testModule.diagnostic();
+      return { file: testModule.relativeModuleId, ms: Math.round(collectDuration + duration) };
+    })
+    .toSorted((a, b) => b.ms - a.ms);
 }
 
 function countResults(modules: readonly TestModule[], errors: number, reason: TestRunEndReason): Counts {

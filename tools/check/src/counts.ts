@@ -8,6 +8,9 @@ export interface Counts {
 /** The file a test run writes its counts to when someone else prints the closing line. */
 export const countsFileVariable = 'TEST_COUNTS_FILE';
 
+/** The file a test run writes the duration of each test file to. */
+export const durationsFileVariable = 'TEST_DURATIONS_FILE';
+
 export const addCounts = (a: Counts, b: Counts): Counts => ({
   passed: a.passed + b.passed,
   failed: a.failed + b.failed,

@@ -18,4 +18,5 @@ export { classExamples } from './reference/class-pages.ts';
 export { reference } from './reference/reference.ts';
 export { checkSteps } from './steps.ts';
 export { runTests, type TestOptions } from './tests.ts';
+export { canUseCache, runCached } from './turbo-cache.ts';
 export { workspaceRoot } from './workspace.ts';

@@ -9,11 +9,13 @@ import { optionTypes } from './option-types.ts';
 import { reference } from './reference/reference.ts';
 import { runTool, type SubprocessResult } from './subprocess.ts';
 
-/** One thing `check` looks at. A step changes nothing: what mends it is named in `mend`. */
+/** One step of `check`. It changes no source file; `fix` says how to fix a failure. */
 export interface CheckStep {
   readonly name: string;
   readonly what: string;
-  readonly mend: string;
+  readonly fix: string;
+  /** The root script that runs this step as a cached turbo task. */
+  readonly cached?: readonly string[];
   run(root: string): Promise<SubprocessResult>;
 }
 
@@ -35,13 +37,13 @@ export const checkSteps: readonly CheckStep[] = [
   {
     name: 'format',
     what: 'every file is formatted',
-    mend: 'pnpm run format',
+    fix: 'pnpm run format',
     run: (root) => runTool(root, 'oxfmt', ['--check', '.']),
   },
   {
     name: 'imports',
-    what: 'who may import whom',
-    mend: 'see docs/guides/developing.md',
+    what: 'imports follow the layering rules',
+    fix: 'see docs/guides/developing.md',
     run: (root) =>
       Promise.resolve(
         lines(
@@ -54,38 +56,39 @@ export const checkSteps: readonly CheckStep[] = [
   },
   {
     name: 'exports',
-    what: 'every exported name says what it is, and every error code is listed',
-    mend: 'write a sentence above the declaration; list the code in src/error-codes.ts of its package',
+    what: 'every export is documented, and every error code is listed',
+    fix: 'add a TSDoc comment to the declaration; list the code in src/error-codes.ts of its package',
     run: async (root) => lines([...checkExportSentences(root), ...(await checkErrorCodes(root))]),
   },
   {
     name: 'boundaries',
     what: 'packages use what they declare, and lower layers do not declare higher ones',
-    mend: 'declare the dependency in package.json, or do without it',
+    fix: 'declare the dependency in package.json, or remove the import',
     run: (root) => runTool(root, 'turbo', ['boundaries']),
   },
   {
     name: 'lint',
-    what: 'lint, cycles, and the names a pure core may not use',
-    mend: 'pnpm run lint --fix',
+    what: 'lint rules, import cycles, and purity of the protocol cores',
+    fix: 'pnpm run lint --fix',
+    cached: ['lint', '--format=unix'],
     run: (root) => runTool(root, 'oxlint', ['--type-aware', '--format=unix']),
   },
   {
     name: 'types',
     what: 'types of sources, tests and configuration',
-    mend: 'pnpm run build',
+    fix: 'pnpm run build',
     run: (root) => runTool(root, 'tsc', ['-b', '--pretty', 'false']),
   },
   {
     name: 'diagrams',
-    what: `${diagrams.folder} shows the machines as they are`,
-    mend: 'pnpm diagrams',
+    what: `${diagrams.folder} is up to date`,
+    fix: 'pnpm diagrams',
     run: (root) => compareAll(root, chartsFile, diagrams),
   },
   {
     name: 'reference',
-    what: `${reference.folder} and the types of options tell the settings as they are`,
-    mend: 'pnpm diagrams',
+    what: `${reference.folder} and the option types are up to date`,
+    fix: 'pnpm diagrams',
     run: (root) => compareAll(root, reference, errorTypes, ...optionTypes(root)),
   },
 ];

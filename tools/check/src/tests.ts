@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type CheckOptions, printLine, runCheck } from './check.ts';
-import { addCounts, countLine, type Counts, countsFileVariable } from './counts.ts';
+import { addCounts, countLine, type Counts, countsFileVariable, durationsFileVariable } from './counts.ts';
 import { toolPath } from './subprocess.ts';
 import { workspaceRoot } from './workspace.ts';
 
@@ -15,6 +15,8 @@ export interface TestOptions extends Omit<CheckOptions, 'only'> {
   readonly name?: string;
   /** Rewrite recorded scripts and snapshots instead of comparing with them. */
   readonly update?: boolean;
+  /** Writes the duration of each test file to this JSON file, slowest first. */
+  readonly durations?: string;
   /** Default: true. */
   readonly check?: boolean;
 }
@@ -24,10 +26,10 @@ export interface TestOptions extends Omit<CheckOptions, 'only'> {
  * A failing step does not keep the tests from running.
  */
 export async function runTests(options: TestOptions = {}): Promise<Counts> {
-  const { root = workspaceRoot(), print = printLine } = options;
+  const { root = workspaceRoot(), print = printLine, cache = false } = options;
   let counts: Counts = { passed: 0, failed: 0, skipped: 0 };
   if (options.check !== false) {
-    for (const { ok } of await runCheck({ root, print }))
+    for (const { ok } of await runCheck({ root, print, cache }))
       counts = addCounts(counts, { passed: ok ? 1 : 0, failed: ok ? 0 : 1, skipped: 0 });
   }
   counts = addCounts(counts, await runVitest(root, options));
@@ -37,7 +39,7 @@ export async function runTests(options: TestOptions = {}): Promise<Counts> {
 }
 
 async function runVitest(root: string, options: TestOptions): Promise<Counts> {
-  const { files = [], name, update = false, print } = options;
+  const { files = [], name, update = false, durations, print } = options;
   const folder = mkdtempSync(join(tmpdir(), 'cluster-test-'));
   const countsFile = join(folder, 'counts.json');
   const args = ['run', ...files, ...(name === undefined ? [] : ['-t', name]), ...(update ? ['-u'] : [])];
@@ -45,7 +47,7 @@ async function runVitest(root: string, options: TestOptions): Promise<Counts> {
     const child = spawn(toolPath(root, 'vitest'), args, {
       cwd: root,
       stdio: print === undefined ? 'inherit' : 'pipe',
-      env: { ...process.env, [countsFileVariable]: countsFile },
+      env: { ...process.env, [countsFileVariable]: countsFile, [durationsFileVariable]: durations },
     });
     for (const stream of [child.stdout, child.stderr])
       if (stream !== null) createInterface(stream).on('line', (line) => print?.(line));

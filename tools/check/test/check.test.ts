@@ -157,7 +157,7 @@ describe('check', () => {
     expect(expected.filter((one) => !isSaid(one, said))).toEqual([]);
   });
 
-  it('goes on after a failing step, and prints what failed and how to mend it', async () => {
+  it('goes on after a failing step, and prints what failed and how to fix it', async () => {
     const { root, plant } = plantedWorkspace();
     plant(inCore, 'export const at = 1');
     plant('docs/diagrams/swim.gone.svg', '<svg/>\n');
@@ -172,7 +172,7 @@ describe('check', () => {
       'imports true',
       'diagrams false',
     ]);
-    expect(printed.join('\n')).toContain('to mend it: pnpm run format');
+    expect(printed.join('\n')).toContain('to fix it: pnpm run format');
   });
 
   it('fails a step that cannot look', async () => {
@@ -184,6 +184,6 @@ describe('check', () => {
   });
 
   it('refuses a step that does not exist', async () => {
-    await expect(runCheck({ only: ['speling'] })).rejects.toThrow(`there is no step 'speling'`);
+    await expect(runCheck({ only: ['speling'] })).rejects.toThrow(`unknown step 'speling'`);
   });
 });

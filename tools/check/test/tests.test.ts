@@ -1,4 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { addCounts, countLine } from '../src/counts.ts';
 import { writeGenerated } from '../src/generated.ts';
 import { reference } from '../src/reference/reference.ts';
@@ -58,6 +61,18 @@ describe('test', () => {
     for (const { name } of checkSteps.filter((step) => step.name !== 'format'))
       expect(printed).toContain(`ok      ${name}`);
     expect(last).toBe(`${checkSteps.length} passed, 1 failed`);
+  });
+
+  it('writes the duration of each file, slowest first', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'durations-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const durations = join(folder, 'durations.json');
+    const slow = `${imports}it('waits', () => new Promise((done) => setTimeout(done, 300)));\n`;
+    await run({ passing, slow }, { check: false, durations });
+    const rows = JSON.parse(readFileSync(durations, 'utf8')) as { file: string; ms: number }[];
+    expect(rows).toHaveLength(2);
+    expect(rows).toEqual(rows.toSorted((a, b) => b.ms - a.ms));
+    expect(rows.find(({ file }) => file === 'packages/swim/test/slow.test.ts')?.ms).toBeGreaterThan(290);
   });
 
   it('runs only the files asked for', async () => {

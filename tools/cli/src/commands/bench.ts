@@ -138,7 +138,8 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .action(async (names: string[], options: Options, command: Command) => {
       const { rounds, failover, steady, away, restart, beside, clients, dir, profile, json } = options;
       const quick = options.quick === true || names.length === 0;
-      if (options.write && quick) throw usageError('--write requires a benchmark name and cannot be combined with --quick', 'bench');
+      if (options.write && quick)
+        throw usageError('--write requires a benchmark name and cannot be combined with --quick', 'bench');
       const bench = await import('@cluster/bench');
       const say = (line: string): void => err(`${line}\n`);
       const chosen = rounds === undefined ? {} : { rounds };

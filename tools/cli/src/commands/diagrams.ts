@@ -12,9 +12,7 @@ interface Options {
 
 export const diagramsCommand: MakeCommand = ({ out }, done) =>
   new Command('diagrams')
-    .description(
-      'generate the statechart diagrams, the reference and the option types; or export machines',
-    )
+    .description('generate the statechart diagrams, the reference and the option types; or export machines')
     .argument('[machines...]', 'export only these machines, such as raft.role')
     .addOption(
       new Option('--format <format>', 'export the machines, instead of writing the docs').choices([

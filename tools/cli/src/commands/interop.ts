@@ -12,12 +12,7 @@ export const interopCommand: MakeCommand = ({ out, err }, done) =>
     .description(
       'test interoperability with real Serf agents: plaintext, encrypted, labelled, and with unusual node names',
     )
-    .option(
-      '--seconds <n>',
-      'idle period in which no member may be suspected',
-      integer(1, 86_400),
-      60,
-    )
+    .option('--seconds <n>', 'idle period in which no member may be suspected', integer(1, 86_400), 60)
     .option(
       '--upgrade <checkout>',
       'instead, test a rolling upgrade from the release in this installed checkout',

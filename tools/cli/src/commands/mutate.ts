@@ -3,7 +3,9 @@ import { integer, type MakeCommand } from '@cluster/cli/internal';
 
 export const mutateCommand: MakeCommand = ({ out, err }, done) =>
   new Command('mutate')
-    .description('mutation testing: delete and redirect every transition of every machine, and expect a test to fail')
+    .description(
+      'mutation testing: delete and redirect every transition of every machine, and expect a test to fail',
+    )
     .argument('[machines...]', 'packages (swim) or machines (swim/swim.probe); default: all')
     .option('--workers <n>', 'number of processes (default: one per core)', integer(1, 256))
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')

@@ -13,7 +13,9 @@ interface Options {
 
 export const nemesisCommand: MakeCommand = (_context, done) =>
   new Command('nemesis')
-    .description('kill, suspend and partition real processes, and check the client history for linearizability')
+    .description(
+      'kill, suspend and partition real processes, and check the client history for linearizability',
+    )
     .argument('[scenarios...]', 'kill-leader, partition-5, ...; default: all')
     .option('--seconds <s>', 'duration of fault injection in each scenario, 5 to 3600', integer(5, 3600), 20)
     .option(

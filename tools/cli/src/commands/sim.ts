@@ -16,7 +16,10 @@ export const simCommand: MakeCommand = ({ out, err }, done) =>
       'raft, raft-groups, swim, metadata, quorum, transport, manager; default: all; or a file that defines your own world',
     )
     .option('--seeds <range>', 'a range of seeds, A..B, or a single one', '1..500')
-    .option('--trace <directory>', 'directory for the traces of failing seeds; a single seed is always traced')
+    .option(
+      '--trace <directory>',
+      'directory for the traces of failing seeds; a single seed is always traced',
+    )
     .option('--workers <n>', 'number of processes that share the seeds', integer(1, 256), 1)
     .option('--bug <name>', 'inject a known bug to test the checkers; an unknown name lists the bugs')
     .option('--json', 'print one line of JSON at the end')

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { Command } from 'commander';
 import type { MakeCommand } from '@cluster/cli/internal';
 
@@ -5,6 +6,7 @@ interface Options {
   readonly name?: string;
   readonly update?: boolean;
   readonly check: boolean;
+  readonly durations?: string;
   readonly json?: boolean;
 }
 
@@ -15,12 +17,15 @@ export const testCommand: MakeCommand = ({ out, err }, done) =>
     .option('-t, --name <pattern>', 'run only tests whose name matches this regular expression')
     .option('-u, --update', 'update recorded stories and snapshots')
     .option('--no-check', 'run the tests without the checks')
+    .option('--durations <file>', 'write the duration of each test file as JSON, slowest first')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
-    .action(async (files: string[], { name, update, check, json }: Options) => {
-      const { runTests } = await import('@cluster/check');
+    .action(async (files: string[], { name, update, check, durations, json }: Options) => {
+      const { canUseCache, runTests } = await import('@cluster/check');
       const counts = await runTests({
         files,
         check,
+        cache: canUseCache(),
+        ...(durations === undefined ? {} : { durations: resolve(durations) }),
         ...(name === undefined ? {} : { name }),
         ...(update === undefined ? {} : { update }),
         ...(json ? { print: (line) => err(`${line}\n`) } : {}),

@@ -5,9 +5,7 @@ import { line } from '../safe-output.ts';
 /** Backs up a running node. */
 export const backupCommand: MakeCommand = ({ out }, done) =>
   new Command('backup')
-    .description(
-      'write a consistent backup of a running node; for a stopped node, copy its data directory',
-    )
+    .description('write a consistent backup of a running node; for a stopped node, copy its data directory')
     .argument('<dataDir>', 'data directory of a node that runs on this machine')
     .argument('<file>', 'backup file; an existing file is replaced atomically')
     .option('--json', 'print one line of JSON')

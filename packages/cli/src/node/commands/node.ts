@@ -34,10 +34,7 @@ export const nodeCommand =
       )
       .option('--database', 'run a replicated SQL database on the node', defaults.database)
       .option('--no-database', 'run only membership, messaging, Raft and routing')
-      .option(
-        '--config <file>',
-        "JSON config file with the manager's settings and `join`; flags override it",
-      )
+      .option('--config <file>', "JSON config file with the manager's settings and `join`; flags override it")
       .option('--id <name>', 'node ID')
       .option('--cluster <name>', 'cluster name')
       .option(
@@ -72,14 +69,8 @@ export const nodeCommand =
         '--voters <ids>',
         'comma-separated IDs of the initial Raft voters, identical on every node; if empty, the node waits to be added',
       )
-      .option(
-        '--trace <file>',
-        'write a trace of the latest steps to this file, on exit and on SIGUSR2',
-      )
-      .option(
-        '--inspect',
-        'stream the steps of the node to the lab on this machine, and print the URL',
-      )
+      .option('--trace <file>', 'write a trace of the latest steps to this file, on exit and on SIGUSR2')
+      .option('--inspect', 'stream the steps of the node to the lab on this machine, and print the URL')
       .option('--json', 'print each event as one line of JSON')
       .action(async (options: Options) => {
         const { ClusterNetworkManager } = await import('@cluster/manager/node');
@@ -132,7 +123,8 @@ async function run(
   const renew = (): void =>
     void manager.rotate().then(
       () => err('reloaded the certificates\n'),
-      (error: unknown) => err(line`failed to reload the certificates, keeping the old ones: ${describeError(error)}`),
+      (error: unknown) =>
+        err(line`failed to reload the certificates, keeping the old ones: ${describeError(error)}`),
     );
   process.on('SIGHUP', renew);
   const feed = print(manager, json === true, out);

@@ -44,7 +44,13 @@ export function statusText({ nodeId, nodes, survives }: ClusterStatus): string {
   const rows = nodes.map(({ id, addr, state, votes, health }) => [
     id === nodeId ? `${id} *` : id,
     state.toLowerCase(),
-    health?.role === 'leader' ? 'leader' : votes ? 'voter' : health?.role === 'learner' ? 'learner' : 'gateway',
+    health?.role === 'leader'
+      ? 'leader'
+      : votes
+        ? 'voter'
+        : health?.role === 'learner'
+          ? 'learner'
+          : 'gateway',
     health === null ? '?' : health.ready ? 'yes' : 'NO',
     health === null ? '' : String(health.appliedIndex),
     typeof health?.certificateExpiresSeconds === 'number'
@@ -104,7 +110,10 @@ const nodeChange =
         done(0);
       });
     return name === 'remove'
-      ? command.option('--bar', 'also revoke its certificates, for example because the machine is compromised')
+      ? command.option(
+          '--bar',
+          'also revoke its certificates, for example because the machine is compromised',
+        )
       : command;
   };
 

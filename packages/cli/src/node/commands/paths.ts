@@ -15,10 +15,7 @@ export const pathsCommand: MakeCommand = ({ out }, done) =>
     .description(
       'show latency and packet loss between all pairs of nodes; exits with 1 if a pair is disconnected',
     )
-    .argument(
-      '<nodes...>',
-      'transport addresses as id=host:port; one reachable node is enough',
-    )
+    .argument('<nodes...>', 'transport addresses as id=host:port; one reachable node is enough')
     .requiredOption('--ca <file>', 'CA certificate (PEM)')
     .requiredOption('--cert <file>', 'client certificate (PEM); `certs --clients` issues one')
     .requiredOption('--key <file>', 'client private key (PEM)')

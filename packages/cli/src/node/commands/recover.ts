@@ -20,11 +20,7 @@ export const recoverCommand: MakeCommand = ({ out }, done) =>
     .argument('<dataDirs...>', 'data directories of stopped voters; they are not modified')
     .requiredOption('--to <dataDir>', 'new data directory')
     .requiredOption('--id <name>', 'ID of the node that will use the new directory')
-    .option(
-      '--voters <ids>',
-      'comma-separated voter IDs of the new cluster (default: only this node)',
-      words,
-    )
+    .option('--voters <ids>', 'comma-separated voter IDs of the new cluster (default: only this node)', words)
     .option('--shards <groups>', 'comma-separated Raft group IDs of the shards', integers(3, 65_535))
     .option('--json', 'print one line of JSON')
     .action(

@@ -23,7 +23,11 @@ export const restartCommand: MakeCommand = ({ out, err }, done) =>
       '--run <command>',
       'shell command that restarts one node; it runs locally, with the node ID in $NODE, e.g. \'ssh "$NODE" systemctl restart cluster\'',
     )
-    .option('--soak <seconds>', 'how long a node must be healthy before the next one is restarted', integer(0, 86_400))
+    .option(
+      '--soak <seconds>',
+      'how long a node must be healthy before the next one is restarted',
+      integer(0, 86_400),
+    )
     .action(async ({ data, run, soak, json }: Options) => {
       const { restartRunning } = await import('@cluster/manager/node');
       await restartRunning(data, {
@@ -42,6 +46,5 @@ async function restartOne(command: string, nodeId: string, epoch: number): Promi
   const env = { ...process.env, NODE: nodeId, EPOCH: String(epoch) };
   const child = spawn(command, { shell: true, stdio: ['ignore', 'inherit', 'inherit'], env });
   const [code] = (await once(child, 'exit')) as [number | null];
-  if (code !== 0)
-    throw new Error(`the command exited with ${code === null ? 'a signal' : `code ${code}`}`);
+  if (code !== 0) throw new Error(`the command exited with ${code === null ? 'a signal' : `code ${code}`}`);
 }

@@ -12,9 +12,7 @@ interface Options {
 /** Bootstraps a cluster from a backup. */
 export const restoreCommand: MakeCommand = ({ out }, done) =>
   new Command('restore')
-    .description(
-      'create a data directory for a new cluster from a backup; run it once per voter',
-    )
+    .description('create a data directory for a new cluster from a backup; run it once per voter')
     .argument('<file>', 'backup file')
     .argument('<dataDir>', 'new data directory')
     .requiredOption('--id <name>', 'ID of the node that will use the directory')

@@ -16,7 +16,11 @@ export interface ClusterOptions extends Partial<RemoteOptions> {
 /** Adds the flags that locate a local node or remote nodes. */
 export const atCluster = (command: Command): Command =>
   onNode(command)
-    .option('--nodes <addresses>', 'comma-separated transport addresses of remote nodes, as id=host:port', words)
+    .option(
+      '--nodes <addresses>',
+      'comma-separated transport addresses of remote nodes, as id=host:port',
+      words,
+    )
     .option('--ca <file>', 'CA certificate (PEM), with --nodes')
     .option('--cert <file>', 'client certificate (PEM)')
     .option('--key <file>', 'client private key (PEM)')
