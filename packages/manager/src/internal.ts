@@ -23,7 +23,7 @@ export type { Environment } from './environment.ts';
 export { shownState } from './debug/shown-state.ts';
 export { notAvailable, type UnavailableMethod } from './errors.ts';
 export { messageTypeIds } from './messaging/messages.ts';
-export { givenName, withNumbers, checkedValue, pathOf } from '@cluster/transactions/internal';
+export { givenName, withNumbers, checkedValue, pathOf } from '@cluster/transactions/database';
 export { type SqlToken, sqlTokens } from '@cluster/transactions/thread';
 export { decodeClaim, encodeClaim, type LogClaim } from './bootstrap/log-claim.ts';
 export { type KnownPeer, LogChoice, type LogChoicePorts } from './bootstrap/log-choice.ts';

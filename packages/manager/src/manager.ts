@@ -12,7 +12,7 @@ import {
   type SqlValue,
   Transactions,
 } from '@cluster/transactions';
-import { withNumbers, withRowsAs } from '@cluster/transactions/internal';
+import { withNumbers, withRowsAs } from '@cluster/transactions/database';
 import { calls, certificateName } from './arguments.ts';
 import type { AllMetrics } from './base/metrics.ts';
 import type { ChangeOptions } from './changes/change-feed.ts';

@@ -9,12 +9,15 @@ import { readFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
 import { posix, relative, sep } from 'node:path';
 import { scanImports } from './import-scan.ts';
+import { managerLayerOf } from './manager-layers.ts';
 import { sourceFiles, workspacePackages } from './workspace.ts';
 
 export type ImportRule =
   | 'builtin-outside-node'
   | 'computed-import'
+  | 'internal-entry'
   | 'leaves-package'
+  | 'manager-layer'
   | 'node-entry'
   | 'package-imports-tool'
   | 'private-entry'
@@ -25,6 +28,8 @@ export type ImportRule =
 export const importRules: Readonly<Record<ImportRule, string>> = {
   'builtin-outside-node': 'Only src/node.ts and src/node/** may use Node: declare a port, bind it there.',
   'computed-import': 'A package names its modules: a computed import escapes every rule.',
+  'internal-entry': "Another package's /internal entry is not stable: export what you need from a documented entry.",
+  'manager-layer': 'A feature of the manager imports only those below it: see tools/check/src/manager-layers.ts.',
   'leaves-package': 'A relative import stays in its package: import other packages by name.',
   'node-entry': 'Nothing outside src/node.ts and src/node/** may reach a Node binding.',
   'package-imports-tool': 'Packages do not know the tools.',
@@ -101,7 +106,9 @@ function judgeRelative(place: Place, specifier: string): ImportRule | undefined 
   if (path === '..' || path.startsWith('../')) return 'leaves-package';
   const target: Place = { ...place, path };
   if (place.kind !== 'packages' || !isSource(place) || inNodeBinding(place)) return undefined;
-  return inNodeBinding(target) ? 'node-entry' : undefined;
+  if (inNodeBinding(target)) return 'node-entry';
+  const layerOf = (file: Place): number => managerLayerOf(file.path.slice('src/'.length));
+  return place.package === 'manager' && layerOf(target) > layerOf(place) ? 'manager-layer' : undefined;
 }
 
 function judgeOwn(place: Place, specifier: string): ImportRule | undefined {
@@ -114,6 +121,7 @@ function judgeOwn(place: Place, specifier: string): ImportRule | undefined {
       ? 'sibling'
       : 'package-imports-tool';
   }
+  if (entry === 'internal' && isSource(place)) return 'internal-entry';
   return entry === 'node' && isSource(place) && !inNodeBinding(place) ? 'node-entry' : undefined;
 }
 

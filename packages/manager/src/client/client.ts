@@ -6,7 +6,7 @@ import type { CallOptions, Clock, ClusterError } from '@cluster/core';
 import { sessionCalls, type Sessions } from '@cluster/sessions';
 import { EventStreams, randomCaller, SessionCalls } from '@cluster/sessions/internal';
 import type { AppliedEntry, AsObjects, QueryResult, RowObjects, SqlValue } from '@cluster/transactions';
-import { withNumbers, withRowsAs } from '@cluster/transactions/internal';
+import { withNumbers, withRowsAs } from '@cluster/transactions/database';
 import { calls } from '../arguments.ts';
 import { type ChangeOptions, followChanges } from '../changes/change-feed.ts';
 import { patienceMs } from '../changes/change-source.ts';

@@ -4,7 +4,7 @@
  */
 import { failureSchema } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
-import { isSqlValue, sqlValueTypes } from '@cluster/transactions/internal';
+import { isSqlValue, sqlValueTypes } from '@cluster/transactions/database';
 import * as z from 'zod';
 
 const nodeId = z.string().regex(/^[A-Za-z0-9._-]{1,128}$/);

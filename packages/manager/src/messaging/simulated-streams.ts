@@ -12,9 +12,8 @@ import {
   type DuplexPort,
   networkError,
 } from '@cluster/core';
-import type { PeerDirectory, Place, Relay, SecureStream, SecureStreamPort } from '@cluster/transport';
-import type { Transport, TransportStream } from '@cluster/transport';
-import { type Attempt, dialPlace } from '@cluster/transport/internal';
+import type { PeerDirectory, Place, Relay, SecureStream, SecureStreamPort, Transport, TransportStream } from '@cluster/transport';
+import { type Attempt, dialPlace } from '@cluster/transport/engine';
 
 /** The type of the streams to a relay, as between real nodes. */
 const relayStreamType = 63;

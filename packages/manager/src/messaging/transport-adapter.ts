@@ -1,5 +1,5 @@
 import type { Transport } from '@cluster/transport';
-import { engineOf, handlerError } from '@cluster/transport/internal';
+import { engineOf, handlerError } from '@cluster/transport/engine';
 import type { MessengerComponent, SendOptions, IsFar } from './ports.ts';
 import { managerError } from '../errors.ts';
 import {

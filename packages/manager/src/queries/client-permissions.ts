@@ -1,7 +1,7 @@
 /** Enforces the permissions in the setting `clients`. Each node checks the clients that are connected to it. */
 import { type Clients, type ClientWish, type ClusterError, refusalFor, usualDatabase } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
-import { mainParticipant } from '@cluster/transactions/internal';
+import { mainParticipant } from '@cluster/transactions/database';
 import type { PeerContext } from '../messaging/ports.ts';
 import type { ClusterMessage, MessageOf } from '../messaging/messages.ts';
 import { identityOf } from '../messaging/writer-wire.ts';

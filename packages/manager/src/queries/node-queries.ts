@@ -1,7 +1,7 @@
 /** Queries at a running node: those of the application, and those that clients and other nodes send. */
 import { type CallOptions, failureOf, TokenBuckets } from '@cluster/core';
 import type { QueryResult } from '@cluster/transactions';
-import { mainParticipant } from '@cluster/transactions/internal';
+import { mainParticipant } from '@cluster/transactions/database';
 import { Deadline } from '../deadline.ts';
 import { askAnother, managerError } from '../errors.ts';
 import type { Callers } from '../messaging/callers.ts';

@@ -7,7 +7,7 @@
  */
 import { type CallOptions, type Clock, ClusterError, failureOf, notBegun, Shares } from '@cluster/core';
 import type { Database, QueryResult, SessionMark, SqlParams, SqlValue } from '@cluster/transactions';
-import { withNumbers } from '@cluster/transactions/internal';
+import { withNumbers } from '@cluster/transactions/database';
 import type { BalancerComponent, Route } from './ports.ts';
 import type { Committed, LogComponent } from '../replication/ports.ts';
 import type { PeerContext } from '../messaging/ports.ts';

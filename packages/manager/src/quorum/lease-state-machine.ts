@@ -1,6 +1,6 @@
 /** The lease's ledger as the state machine of a log. Volatile: each start reads it from the latest snapshot and the log behind it. */
 import { runTask, type Task } from '@cluster/core';
-import type { LeaseReplica } from '@cluster/swim/internal';
+import type { LeaseReplica } from '@cluster/swim/quorum-lease';
 import type { ByteSource, StateMachine } from '@cluster/transactions';
 import { managerError } from '../errors.ts';
 import { piecesOf, readImage } from '../replication/snapshot-chunks.ts';

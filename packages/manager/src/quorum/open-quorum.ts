@@ -2,7 +2,7 @@
 import type { Clock, Logger, Metrics, Tracer } from '@cluster/core';
 import type { Raft } from '@cluster/raft';
 import { parseQuorumConfig, type QuorumConfigInput, type QuorumEngine, type Swim } from '@cluster/swim';
-import { LeaseReplica, LoggedLease } from '@cluster/swim/internal';
+import { LeaseReplica, LoggedLease } from '@cluster/swim/quorum-lease';
 import type { LogComponent } from '../replication/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { QuorumComponent } from './ports.ts';

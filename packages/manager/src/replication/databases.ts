@@ -1,7 +1,7 @@
 /** Checks the databases that `create()` was given, before anything is opened. */
 import type { Clock } from '@cluster/core';
 import type { Database, Participant } from '@cluster/transactions';
-import { mainParticipant } from '@cluster/transactions/internal';
+import { mainParticipant } from '@cluster/transactions/database';
 import { managerError } from '../errors.ts';
 import { Shard } from './shard.ts';
 

@@ -1,5 +1,5 @@
 /** The span of a statement, as the conventions for databases of OpenTelemetry want it. */
-import { sqlTokens } from '@cluster/transactions/internal';
+import { sqlTokens } from '@cluster/transactions/database';
 import type { Span, SpanAttributes } from './tracing.ts';
 
 const textMax = 1024;

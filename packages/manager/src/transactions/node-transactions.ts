@@ -25,7 +25,7 @@ import {
   type TransactionParts,
   type Vote,
 } from '@cluster/transactions';
-import { mainParticipant } from '@cluster/transactions/internal';
+import { mainParticipant } from '@cluster/transactions/database';
 import type { LogChange } from '../replication/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { managerError } from '../errors.ts';

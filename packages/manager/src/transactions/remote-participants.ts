@@ -8,7 +8,7 @@ import type {
   TransactionOutcome,
   Vote,
 } from '@cluster/transactions';
-import { partName } from '@cluster/transactions/internal';
+import { partName } from '@cluster/transactions/database';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { MessageCodec } from '../messaging/codec.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';

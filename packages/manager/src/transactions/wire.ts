@@ -4,7 +4,7 @@
  */
 import { ClusterError, failureOf, type Outcome } from '@cluster/core';
 import type { PartKey, Statement, StatementResult } from '@cluster/transactions';
-import { partName } from '@cluster/transactions/internal';
+import { partName } from '@cluster/transactions/database';
 import { managerError } from '../errors.ts';
 import type { MessageCodec } from '../messaging/codec.ts';
 
