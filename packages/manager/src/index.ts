@@ -53,6 +53,7 @@ export type { Route } from './queries/ports.ts';
 export type { ShardInput } from './replication/databases.ts';
 export { type ManagerConfig, managerConfigSchema, parseManagerConfig } from './config.ts';
 export { managerError, type ManagerErrorCode, type ManagerErrorDetails, managerErrors } from './errors.ts';
+export { eventText } from './events/event-text.ts';
 export type { ManagerConfigInput } from './generated/options.ts';
 export type { ClusterStatus, NodeHealth, NodeStatus } from './health/cluster-status.ts';
 export type { DatacenterSurvival, Survival } from './health/survival.ts';

@@ -11,9 +11,9 @@ import {
   type Tracer,
 } from '@cluster/core';
 import { HealthMonitor } from '@cluster/health';
-import { coordinationCodecHash } from '@cluster/leases/internal';
+import { coordinationCodecHash } from '@cluster/leases';
 import { raftCodecHash, raftLabelCodecHash, raftRestCodecHash } from '@cluster/raft';
-import { sessionCodecHash } from '@cluster/sessions/internal';
+import { sessionCodecHash } from '@cluster/sessions';
 import type { SwimConfigInput } from '@cluster/swim';
 import { type Database, type StateMachine, volatileStateMachine } from '@cluster/transactions';
 import type { Transport } from '@cluster/transport';

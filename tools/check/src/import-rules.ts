@@ -28,8 +28,10 @@ export type ImportRule =
 export const importRules: Readonly<Record<ImportRule, string>> = {
   'builtin-outside-node': 'Only src/node.ts and src/node/** may use Node: declare a port, bind it there.',
   'computed-import': 'A package names its modules: a computed import escapes every rule.',
-  'internal-entry': "Another package's /internal entry is not stable: export what you need from a documented entry.",
-  'manager-layer': 'A feature of the manager imports only those below it: see tools/check/src/manager-layers.ts.',
+  'internal-entry':
+    "Another package's /internal entry is not stable: export what you need from a documented entry.",
+  'manager-layer':
+    'A feature of the manager imports only those below it: see tools/check/src/manager-layers.ts.',
   'leaves-package': 'A relative import stays in its package: import other packages by name.',
   'node-entry': 'Nothing outside src/node.ts and src/node/** may reach a Node binding.',
   'package-imports-tool': 'Packages do not know the tools.',

@@ -1,6 +1,15 @@
 /** The features of the manager, lowest first. A feature imports only those before it, so no import points back up. */
 const layers: readonly (readonly string[])[] = [
-  ['base/', 'generated/', 'cluster-error.ts', 'config.ts', 'context.ts', 'deadline.ts', 'errors.ts', 'types.ts'],
+  [
+    'base/',
+    'generated/',
+    'cluster-error.ts',
+    'config.ts',
+    'context.ts',
+    'deadline.ts',
+    'errors.ts',
+    'types.ts',
+  ],
   ['messaging/'],
   ['arguments.ts', 'tracing/'],
   ['membership/'],

@@ -7,11 +7,13 @@ import type { Clock, ClusterError } from '@cluster/core';
 import {
   answerKinds,
   type CallListener,
+  decodeSessionAnswer,
   encodeSessionRequest,
+  noBytes,
+  type SendSessionRequest,
   type SessionRequest,
   slotOf,
 } from '@cluster/sessions';
-import { decodeSessionAnswer, noBytes, type SendSessionRequest } from '@cluster/sessions/internal';
 import type { SendOptions } from '../messaging/ports.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, stoppedMeanwhile } from '../errors.ts';

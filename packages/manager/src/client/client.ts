@@ -3,8 +3,7 @@
  * fails; a write carries the same (client id, sequence) wherever it is sent, so it happens once.
  */
 import type { CallOptions, Clock, ClusterError } from '@cluster/core';
-import { sessionCalls, type Sessions } from '@cluster/sessions';
-import { EventStreams, randomCaller, SessionCalls } from '@cluster/sessions/internal';
+import { EventStreams, randomCaller, sessionCalls, SessionCalls, type Sessions } from '@cluster/sessions';
 import type { AppliedEntry, AsObjects, QueryResult, RowObjects, SqlValue } from '@cluster/transactions';
 import { withNumbers, withRowsAs } from '@cluster/transactions/database';
 import { calls } from '../arguments.ts';

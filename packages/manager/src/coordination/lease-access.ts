@@ -1,7 +1,6 @@
 /** `manager.leases`: exists from the beginning, and refuses calls while the manager does not run. */
 import type { CallOptions } from '@cluster/core';
-import type { HeldLease, LeaseHolder, NamedLeases } from '@cluster/leases';
-import { leaseCalls } from '@cluster/leases/internal';
+import { type HeldLease, leaseCalls, type LeaseHolder, type NamedLeases } from '@cluster/leases';
 
 export class LeaseAccess implements NamedLeases {
   readonly #running: (what: string) => NamedLeases;

@@ -1,5 +1,5 @@
 /** The type of the message that carries a request. Nodes of older releases know only requests without extras. */
-import { hasExtras } from '@cluster/sessions/internal';
+import { hasExtras } from '@cluster/sessions';
 import { controlTypeIds } from './messages.ts';
 
 export const typeOf = (bytes: Uint8Array): number =>

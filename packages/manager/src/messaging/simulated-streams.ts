@@ -12,7 +12,15 @@ import {
   type DuplexPort,
   networkError,
 } from '@cluster/core';
-import type { PeerDirectory, Place, Relay, SecureStream, SecureStreamPort, Transport, TransportStream } from '@cluster/transport';
+import type {
+  PeerDirectory,
+  Place,
+  Relay,
+  SecureStream,
+  SecureStreamPort,
+  Transport,
+  TransportStream,
+} from '@cluster/transport';
 import { type Attempt, dialPlace } from '@cluster/transport/engine';
 
 /** The type of the streams to a relay, as between real nodes. */

@@ -3,14 +3,14 @@ import { type Clock, complete, type Done, type Tracer, type WallClock } from '@c
 import type { Coordination } from '@cluster/leases';
 import {
   type AsyncContext,
+  type PendingRequest,
   type SessionChannel,
-  sessionReconcilers,
   SessionEngine,
+  sessionReconcilers,
   type SessionsConfig,
   SessionService,
   type SlotMove,
 } from '@cluster/sessions';
-import type { PendingRequest } from '@cluster/sessions/internal';
 import type { ClientGuard } from '../queries/client-permissions.ts';
 import type { MemberView } from '../membership/ports.ts';
 import type { MessengerComponent, SendOptions } from '../messaging/ports.ts';
