@@ -25,7 +25,7 @@ const address = z.union([
     .transform((text) => splitAddress(text) as Address),
   z.strictObject({
     host: z.string().min(1).describe('Host name or IP address.'),
-    port: z.number().int().min(0).max(65_535).describe('0 takes a free one.'),
+    port: z.number().int().min(0).max(65_535).describe('Port; 0 selects a free port.'),
   }),
 ]);
 
@@ -36,7 +36,7 @@ const seed = z
     'write host:port, dns:host:port or dns+srv:name',
   );
 
-/** Null for what is no address. */
+/** Returns null if the text is not an address. */
 export function splitAddress(text: string): Address | null {
   const match = /^(?:\[([0-9A-Fa-f:.%]+)\]|([^:[\]\s]+)):(\d{1,5})$/.exec(text);
   const host = match?.[1] ?? match?.[2];
@@ -50,7 +50,7 @@ export const isLoopback = (host: string): boolean =>
 export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';
 
 const pem = z.string().min(1);
-/** Settings of another package, which checks them. */
+/** Settings of another package, which validates them. */
 const tuning = z.record(z.string(), z.unknown()).default({});
 // Memberlist allows 512 bytes of tags. What our own tags leave of it is for the application.
 const reservedTags = new Set(['ta', 'dc', 'rack', 'cap', 'v', 'boot', '~log', '~voters']);
@@ -73,38 +73,44 @@ export const expectedVotersSchema = z.strictObject({
 export const managerConfigSchema = z
   .strictObject({
     nodeId: label.optional().meta(
-      meta('Name of this node, unique in the cluster for ever.', {
+      meta('Node name. It must be unique in the cluster and never reused for another node.', {
         advice:
-          'Default: the id in its certificate, else the one that its dataDir was first used with, else generated.',
+          'Default: the ID in its certificate, then the ID stored in dataDir, otherwise a generated one.',
       }),
     ),
     clusterName: label
       .default('cluster')
       .meta(
-        meta('Name of the cluster, the same on every node; nodes of different names refuse one another.'),
+        meta('Cluster name, the same on every node. Nodes with different cluster names reject each other.'),
       ),
     bind: address.default({ host: '127.0.0.1', port: 0 }).meta(
-      meta('Gossip address, UDP and TCP; port 0 = a free one.', {
-        advice: 'A seed needs a fixed port. Default: a free port of 127.0.0.1.',
+      meta('Gossip address, UDP and TCP. Port 0 selects a free port.', {
+        advice: 'A seed node needs a fixed port. Default: a free port on 127.0.0.1.',
       }),
     ),
     advertise: address
       .optional()
-      .meta(meta('What other nodes dial instead of `bind`; required with a wildcard bind.')),
+      .meta(
+        meta(
+          'The gossip address that other nodes connect to, if it differs from `bind`. Required with a wildcard bind.',
+        ),
+      ),
     transport: z
       .strictObject({
-        bind: address
+        bind: address.optional().meta(meta('Transport address. Default: a free port on the host of `bind`.')),
+        advertise: address
           .optional()
-          .meta(meta("Address of the message transport; default: bind's host, a free port.")),
-        advertise: address.optional().meta(meta('What others dial instead of it.')),
+          .meta(
+            meta('The transport address that other nodes connect to, if it differs from `transport.bind`.'),
+          ),
       })
       .default({})
-      .meta(meta("Address of the message transport; default: bind's host, a free port.")),
+      .meta(meta('Transport address. Default: a free port on the host of `bind`.')),
     tls: z
       .strictObject({
         ca: z.union([pem, z.array(pem).min(1).readonly()]).meta(
-          meta('Authorities that other nodes may be certified by.', {
-            advice: 'Default: one that is made for this user, and works on loopback only.',
+          meta('The certificate authorities (CAs) that this node trusts.', {
+            advice: 'Default: a per-user development CA, allowed on loopback only.',
           }),
         ),
         cert: pem.meta(meta('Certificate of this node.')),
@@ -112,7 +118,9 @@ export const managerConfigSchema = z
       })
       .optional()
       .meta(
-        meta('Authority, certificate and key: PEM text or paths of PEM files. Required beyond loopback.'),
+        meta(
+          'CA, certificate and key for mTLS, as PEM text or paths of PEM files. Required on non-loopback addresses.',
+        ),
       ),
     gossipKeys: z
       .array(z.base64())
@@ -130,8 +138,11 @@ export const managerConfigSchema = z
       .optional()
       .meta(
         meta(
-          'Folder of all that the node keeps over a restart. A node that comes back without it gets everything from the others.',
-          { advice: 'Default: `log` in the folder of `sqlite()`, and without that memory only.' },
+          'Data directory for all durable state of the node. A node that restarts with an empty one receives a snapshot from the leader.',
+          {
+            advice:
+              'Default: `log` in the directory of `sqlite()`. Without either, state is kept in memory only.',
+          },
         ),
       ),
     voters: z
@@ -172,29 +183,33 @@ export const managerConfigSchema = z
       .optional()
       .meta(
         meta(
-          'Gossip addresses of other nodes. After its start, the node tries them until it knows another one.',
+          'Gossip addresses of other nodes. After it starts, the node retries them until it has found a peer.',
           {
             advice:
-              '`host:port` stands for every address of that name, also as `dns:host:port`; `dns+srv:_gossip._tcp.db` for the names and ports that DNS lists there.',
+              '`host:port` or `dns:host:port` resolves to all addresses of the host. `dns+srv:_gossip._tcp.db` uses DNS SRV records.',
           },
         ),
       ),
     peers: z
       .record(label, address)
       .default({})
-      .meta(meta('Transport addresses known beforehand, by node id; gossip supplies the others.')),
+      .meta(meta('Static transport addresses by node ID. Other addresses are learned through gossip.')),
     relay: z
       .boolean()
       .optional()
       .meta(
         meta(
-          'Reaches a node over a third one when there is no direct path. The third cannot read anything. Default: false.',
+          'Connects through a relay node when there is no direct path. TLS is end to end, so the relay cannot read the traffic. Default: false.',
           {
-            advice: 'The same on every node: each is a relay for others, too.',
+            advice: 'Use the same value on every node: each one also acts as a relay.',
           },
         ),
       ),
-    datacenter: z.string().max(64).default('').meta(meta('Datacentre of this node, for locality.')),
+    datacenter: z
+      .string()
+      .max(64)
+      .default('')
+      .meta(meta('Datacenter of this node, for locality-aware routing.')),
     leadership: z
       .strictObject({
         prefer: z
@@ -204,45 +219,49 @@ export const managerConfigSchema = z
           .optional()
           .meta(
             meta(
-              'Datacentre whose voters lead the logs. Whoever leads elsewhere hands over when one of them can.',
-              { advice: 'The one where most writes come from, and the same on every node.' },
+              'The preferred datacenter for Raft leaders. A leader elsewhere transfers leadership to a voter there when one is available.',
+              {
+                advice:
+                  'Choose the datacenter where most writes originate, and use the same value on every node.',
+              },
             ),
           ),
       })
       .optional()
-      .describe('Which node leads. Default: whoever is elected.'),
-    rack: z.string().max(64).default('').meta(meta('Rack of this node, for locality.')),
-    capacity: z.number().min(0.01).max(1000).default(1).meta(meta('Relative weight in routing.')),
-    version: z.string().max(32).default('').meta(meta('Version of the application, shown to others.')),
+      .describe('Leader placement. Default: no preference.'),
+    rack: z.string().max(64).default('').meta(meta('Rack of this node, for locality-aware routing.')),
+    capacity: z.number().min(0.01).max(1000).default(1).meta(meta('Relative weight for load balancing.')),
+    version: z.string().max(32).default('').meta(meta('Application version, gossiped to the other nodes.')),
     metadata: z
       .record(z.string().min(1).max(64), z.string().max(256))
       .refine(
         (tags) => !Object.keys(tags).some((key) => reservedTags.has(key)),
-        'ta, dc, rack, cap, v, boot, ~log and ~voters are taken',
+        'ta, dc, rack, cap, v, boot, ~log and ~voters are reserved',
       )
       .default({})
-      .meta(meta('Free tags of this node, gossiped; about 300 bytes in all.')),
+      .meta(
+        meta(
+          'Application-defined tags of this node. They are gossiped, and limited to about 300 bytes in total.',
+        ),
+      ),
     strategy: z
       .enum(['round-robin', 'least-connections', 'weighted-round-robin', 'locality-aware', 'adaptive'])
       .default('adaptive')
-      .meta(meta('How reads are routed.')),
+      .meta(meta('Load balancing strategy for reads.')),
     joinTimeoutMs: milliseconds(100, 600_000, 10_000).meta(
-      meta('How long joinCluster tries. On a machine that is too busy, up to four times as long.', {
+      meta('Timeout of joinCluster(). It is extended up to fourfold while the process is starved of CPU.', {
         unit: 'ms',
       }),
     ),
     joinRetryMs: milliseconds(10, 60_000, 250).meta(
-      meta('Pause between two rounds of seeds.', { unit: 'ms' }),
+      meta('Delay between attempts to contact the seed nodes.', { unit: 'ms' }),
     ),
     leaveTimeoutMs: milliseconds(0, 3_600_000, 60_000).meta(
-      meta(
-        'How long leave() may take to give the sessions of this node to others, and to tell them that it goes.',
-        {
-          unit: 'ms',
-          advice:
-            'It takes as long only while something would be lost. Below the time after which the process is ended, in Kubernetes terminationGracePeriodSeconds.',
-        },
-      ),
+      meta('Timeout of leave(), which migrates the sessions of this node and announces that it leaves.', {
+        unit: 'ms',
+        advice:
+          'leave() takes this long only while data would otherwise be lost. Keep it below the grace period of the supervisor (terminationGracePeriodSeconds in Kubernetes).',
+      }),
     ),
     spareMs: z
       .number()
@@ -250,34 +269,36 @@ export const managerConfigSchema = z
       .max(3_600_000)
       .optional()
       .meta(
-        meta('How long leave() of a voter may wait until the other voters can do without it. Default: 0.', {
-          unit: 'ms',
-          advice:
-            'For nodes that an orchestrator updates: it may stop one while another is down. Below the time after which the process is ended, together with `leaveTimeoutMs`.',
-        }),
+        meta(
+          'How long leave() on a voter may wait until the other voters have a quorum without it. Default: 0.',
+          {
+            unit: 'ms',
+            advice:
+              'For nodes under an orchestrator, which may stop one node while another is down. Keep its sum with `leaveTimeoutMs` below the grace period.',
+          },
+        ),
       ),
-    stopTimeoutMs: milliseconds(100, 60_000, 5_000).meta(
-      meta('How long stop() waits until everything is closed.', { unit: 'ms' }),
-    ),
+    stopTimeoutMs: milliseconds(100, 60_000, 5_000).meta(meta('Timeout of stop().', { unit: 'ms' })),
     queryTimeoutMs: milliseconds(1, 3_600_000, 10_000).meta(
-      meta('Default deadline of query, propose and read.', { unit: 'ms' }),
+      meta('Default timeout of query(), propose() and read().', { unit: 'ms' }),
     ),
     rosterTimeoutMs: milliseconds(100, 3_600_000, 60_000).meta(
-      meta('Default deadline of addNode and removeNode.', {
+      meta('Default timeout of addNode() and removeNode().', {
         unit: 'ms',
-        advice: 'A new node first copies all data.',
+        advice: 'Allow time for a new node to receive all data.',
       }),
     ),
     attemptTimeoutMs: milliseconds(10, 600_000, 2_000).meta(
-      meta('How long one node may take. Then another is asked.', {
+      meta('Timeout of one attempt, after which the request is retried on another node.', {
         unit: 'ms',
-        advice: 'Above the slowest expected query.',
+        advice: 'Keep it above the duration of the slowest expected query.',
       }),
     ),
     maxStalenessMs: milliseconds(0, 3_600_000, 10_000).meta(
-      meta('Greatest age of the data that a stale read sees; 0 = any age.', {
+      meta('Maximum staleness of a stale read; 0 = unlimited.', {
         unit: 'ms',
-        advice: 'A replica that is behind for longer gets no reads. With 0, reads go on without a majority.',
+        advice:
+          'A replica with more replication lag serves no reads. With 0, stale reads continue without a quorum.',
       }),
     ),
     retryRatio: z
@@ -285,25 +306,25 @@ export const managerConfigSchema = z
       .min(0)
       .max(1)
       .default(0.2)
-      .meta(meta('Retries allowed per first try, over ten seconds.')),
+      .meta(meta('Retry budget: retries allowed per first attempt, over a ten-second window.')),
     retriesPerSecond: z
       .number()
       .min(0)
       .max(10_000)
       .default(10)
-      .meta(meta('Retries allowed in addition.', { unit: '1/s' })),
+      .meta(meta('Retries allowed in addition to `retryRatio`.', { unit: '1/s' })),
     maxPendingQueries: z
       .number()
       .int()
       .min(1)
       .max(1_000_000)
       .default(4096)
-      .meta(meta('Queries that may be under way; more are refused.')),
+      .meta(meta('Maximum number of queries in flight; further ones are rejected.')),
     clients: clientsSchema.optional().meta(
       meta(
-        'What each client may do, by the name in its certificate; `*`: all others. Left out: every client may do everything.',
+        'Permissions of each client, by the name in its certificate; `*` matches all others. Default: every client has all permissions.',
         {
-          advice: 'The same on every node. A client that neither has its name nor `*` here may do nothing.',
+          advice: 'Use the same value on every node. A client that matches no entry has no permissions.',
         },
       ),
     ),
@@ -314,8 +335,14 @@ export const managerConfigSchema = z
           .min(0.01)
           .max(10_000)
           .default(2)
-          .meta(meta('Sessions one client may open at this node, sustained.', { unit: '1/s' })),
-        burst: z.number().int().min(1).max(10_000).default(20).meta(meta('Sessions it may open at once.')),
+          .meta(meta('Sustained rate at which one client may open sessions on this node.', { unit: '1/s' })),
+        burst: z
+          .number()
+          .int()
+          .min(1)
+          .max(10_000)
+          .default(20)
+          .meta(meta('Sessions that one client may open in a burst.')),
         clientsMax: z
           .number()
           .int()
@@ -324,7 +351,7 @@ export const managerConfigSchema = z
           .default(4096)
           .meta(
             meta(
-              'Clients whose rate is remembered. Beyond it, the one that was quiet the longest is forgotten.',
+              'Maximum number of clients whose rate is tracked. The least recently active one is evicted.',
               {
                 advice: 'At least the number of client certificates in use.',
               },
@@ -332,14 +359,14 @@ export const managerConfigSchema = z
           ),
       })
       .prefault({})
-      .meta(meta('How many sessions a client may open with `openSession()`.')),
+      .meta(meta('Rate limit of `openSession()` for each client.')),
     eventQueue: z
       .number()
       .int()
       .min(16)
       .max(1_000_000)
       .default(1024)
-      .meta(meta('Events kept for a slow subscriber.')),
+      .meta(meta('Events buffered for a slow subscriber.')),
     trace: z
       .strictObject({
         steps: z
@@ -349,88 +376,91 @@ export const managerConfigSchema = z
           .max(1_000_000)
           .default(4096)
           .meta(
-            meta('Steps of its cores a node remembers for dumpTrace(); 0 = none.', {
+            meta('Number of protocol steps kept in memory for dumpTrace(); 0 disables recording.', {
               advice:
-                'Costs about 12 MB, with large writes up to 28 MB, and, under full load, a third more processor time for each write.',
+                'Uses about 12 MB, or up to 28 MB with large writes. Under full load it adds a third to the CPU time of a write.',
             }),
           ),
       })
       .default({ steps: 4096 })
-      .meta(meta('What `dumpTrace()` can write.')),
+      .meta(meta('Recording for `dumpTrace()`.')),
     admin: z
       .strictObject({
         bind: address.optional().meta(
-          meta('Address for probes and metrics by HTTP.', {
+          meta('HTTP address for health probes and metrics.', {
             advice:
-              'Everybody who reaches it can read names, addresses and counters, and change nothing. It has no TLS.',
+              'It has no TLS or authentication. It exposes node names, addresses and counters, and is read-only.',
           }),
         ),
         required: z
           .boolean()
           .optional()
-          .meta(meta('With false, a node whose port is taken warns, and starts without it. Left out: true.')),
+          .meta(
+            meta(
+              'If false, a node whose admin port is in use logs a warning and starts without it. Default: true.',
+            ),
+          ),
       })
       .optional()
       .meta(
         meta(
-          '`/livez`, `/startupz`, `/readyz` and `/metrics` by HTTP. Default: no port, only the socket in `dataDir`.',
+          'HTTP endpoints `/livez`, `/startupz`, `/readyz` and `/metrics`. Default: no port, only the Unix socket in `dataDir`.',
         ),
       ),
     log: z
       .strictObject({
-        level: z
-          .enum(['debug', 'info', 'warn', 'error'])
-          .default('warn')
-          .meta(meta('The least important messages that are written.')),
+        level: z.enum(['debug', 'info', 'warn', 'error']).default('warn').meta(meta('Minimum log level.')),
         format: z
           .enum(['text', 'json'])
           .default('text')
-          .meta(meta('A line for people, or one of JSON for programs.')),
+          .meta(meta('Plain text, or one JSON object per line.')),
       })
       .optional()
-      .meta(meta('The log on standard error, where no `logger` is given.')),
+      .meta(meta('Log output on standard error, used when no `logger` is passed.')),
     inspect: z
       .boolean()
       .optional()
       .meta(
-        meta(
-          'Whether the lab may watch the steps of this node while it runs, at the address that `inspectUrl` gives.',
-          {
-            advice:
-              'Only programs on this machine that know the address can read it. What your messages, commands and records hold is left out, and so are keys.',
-          },
-        ),
+        meta('Lets the lab inspect the running node at `inspectUrl`.', {
+          advice:
+            'Only local processes that know the URL can connect. Keys and the contents of messages, commands and records are redacted.',
+        }),
       ),
-    swim: tuning.meta(meta('Settings of the membership, see its reference.')),
+    swim: tuning.meta(meta('Settings of SWIM membership: see the `swim` reference.')),
     quorum: z
       .record(z.string(), z.unknown())
       .optional()
       .meta(
-        meta('Settings of quorum in partitions, see the reference of swim. Absent: the manager keeps none.', {
-          advice: 'The same on every node. Costs a second, small log, with an entry for each node and beat.',
-        }),
+        meta(
+          'Settings of the quorum lease for network partitions: see the `swim` reference. Default: disabled.',
+          {
+            advice:
+              'Use the same value on every node. It adds a small Raft group, with one entry per node and heartbeat.',
+          },
+        ),
       ),
     coordination: coordinationConfigSchema.optional().meta(
-      meta('Settings of sessions, transactions and failover. `false` switches them off.', {
-        advice:
-          'The same on every node. `lifeTtlMs` (4000): how long a silent node keeps what it owns; 300 suits local networks. `leases` (`needed`): with `always`, each death is told and counted as a failover. `etcd` ({endpoints, user, password, tls}): keeps the records in an etcd cluster.',
-      }),
+      meta(
+        'Settings of the control store, which locks, sessions, transactions and failover use. `false` disables them.',
+        {
+          advice:
+            'Use the same value on every node. `lifeTtlMs` (4000): TTL of a node lease; 300 suits a LAN. `leases` (`needed`): with `always`, every node failure is reported as a failover. `etcd` ({endpoints, user, password, tls}): uses an etcd cluster as the control store.',
+        },
+      ),
     ),
     sessions: sessionsConfigSchema
       .optional()
-      .meta(
-        meta('How many sessions this node serves, and for how long.', { advice: 'The same on every node.' }),
-      ),
-    raft: tuning.meta(meta('Settings of the replicated log, see its reference.')),
-    messaging: tuning.meta(meta('Settings of the transport, see its reference.')),
-    balancer: tuning.meta(meta('Settings of the balancer, see its reference.')),
-    health: tuning.meta(meta('Settings of the path probes, see its reference.')),
+      .meta(meta('Limits on the number and lifetime of sessions.', { advice: 'The same on every node.' })),
+    raft: tuning.meta(meta('Settings of Raft: see the `raft` reference.')),
+    messaging: tuning.meta(meta('Settings of the transport: see the `transport` reference.')),
+    balancer: tuning.meta(meta('Settings of the load balancer: see the `balancer` reference.')),
+    health: tuning.meta(meta('Settings of path monitoring: see the `health` reference.')),
   })
   .superRefine((config, context) => {
     const complain = (path: string, message: string): void =>
       context.addIssue({ code: 'custom', path: [path], message });
     if (isWildcard(config.bind.host) && config.advertise === undefined) {
-      complain('advertise', 'required with a wildcard bind: nobody can dial 0.0.0.0');
+      complain('advertise', 'required with a wildcard bind: other nodes cannot connect to 0.0.0.0');
     }
     if (
       config.transport.bind &&
@@ -441,7 +471,7 @@ export const managerConfigSchema = z
       complain('transport', 'advertise is required with a wildcard bind');
     }
     if (config.quorum !== undefined && config.voters === undefined) {
-      complain('quorum', 'requires voters: a node that begins alone would hold quorum for itself');
+      complain('quorum', 'requires voters: a node that bootstraps alone would always hold quorum');
     }
     const isExpected = config.voters !== undefined && 'expect' in config.voters;
     if (config.quorum !== undefined && isExpected) {
@@ -454,7 +484,7 @@ export const managerConfigSchema = z
       complain('bootstrap', '"alone" conflicts with a list of voters: use `voters: { expect }`');
     }
     if (config.inspect === true && config.trace.steps === 0) {
-      complain('inspect', 'requires trace.steps above 0: only steps that are remembered can be shown');
+      complain('inspect', 'requires trace.steps above 0: only recorded steps can be shown');
     }
     if (config.attemptTimeoutMs > config.queryTimeoutMs) {
       complain('attemptTimeoutMs', 'must not exceed queryTimeoutMs');
@@ -469,7 +499,10 @@ export type ManagerConfig = Omit<z.output<typeof managerConfigSchema>, 'voters'>
   autopilot?: z.output<typeof expectedVotersSchema> | undefined;
 };
 
-/** The part of `leaveTimeoutMs` that is kept for ending this node's lease, handing over its logs and telling the others. */
+/**
+ * The part of `leaveTimeoutMs` that is reserved for releasing the node lease, transferring leadership and announcing the
+ * leave.
+ */
 export const farewellMs = ({ leaveTimeoutMs }: ManagerConfig): number => Math.min(leaveTimeoutMs / 2, 2500);
 
 /** @throws ClusterError `MANAGER_CONFIG_INVALID` naming every bad key. */
@@ -483,15 +516,18 @@ export function parseManagerConfig(input: z.input<typeof managerConfigSchema>): 
 export function parseAddress(text: string): Address {
   const parsed = splitAddress(text);
   if (parsed !== null) return parsed;
-  throw managerError('MANAGER_CONFIG_INVALID', `${JSON.stringify(text)} is no host:port.`);
+  throw managerError('MANAGER_CONFIG_INVALID', `${JSON.stringify(text)} is not a valid host:port address.`);
 }
 
-/** A photo of 5 MB fits, also as text. */
+/** Large enough for a 5 MB blob, also in base64. */
 const commandBytesMax = 8 * 1024 * 1024;
-/** The largest message of the log and of the transport, unless they are configured. */
+/** The default message size limit of Raft and of the transport. */
 const messageBytesMax = 16 * 1024 * 1024;
 
-/** The settings of the logs of databases. Their commands are larger than usual, as far as the configured sizes of messages allow it. */
+/**
+ * The Raft settings of the data groups. Their command size limit is raised as far as the configured message size limits
+ * allow.
+ */
 export function dataLogSettings({
   raft,
   messaging,

@@ -1,4 +1,4 @@
-/** The errors of the manager. An error of a sibling package keeps its own code. */
+/** The errors of the manager. Errors from other packages keep their own codes. */
 import {
   ClusterError,
   describeError,
@@ -12,127 +12,137 @@ import { leasesErrors } from '@cluster/leases';
 import { sessionsErrors } from '@cluster/sessions';
 import { transactionsErrors } from '@cluster/transactions';
 
-/** Every code of this package, whose fault it is, and what to do. The reference page is generated from it. */
+/** Every error code of this package, with its fault category and advice. The reference page is generated from it. */
 export const managerErrors = {
   ...sharedErrors,
   ...leasesErrors,
   ...sessionsErrors,
   ...transactionsErrors,
-  MANAGER_NOT_RUNNING: { fault: 'caller', advice: 'Call start() and wait for it first.' },
-  MANAGER_ALREADY_STARTED: { fault: 'caller', advice: 'A manager starts once: create() another one.' },
-  MANAGER_LEFT: { fault: 'caller', advice: 'This node has left: create() a new manager to come back.' },
+  MANAGER_NOT_RUNNING: { fault: 'caller', advice: 'Call start() and await it first.' },
+  MANAGER_ALREADY_STARTED: {
+    fault: 'caller',
+    advice: 'A manager can be started only once. Create a new one.',
+  },
+  MANAGER_LEFT: {
+    fault: 'caller',
+    advice: 'This node has left the cluster. Create a new manager to rejoin.',
+  },
   MANAGER_FAILED: {
     fault: 'environment',
-    advice: 'See the cause; stop() it and create() a new one.',
+    advice: 'Inspect the cause, stop this manager and create a new one.',
     retry: 'useless',
   },
   MANAGER_NAME_LOST: {
     fault: 'environment',
     advice:
-      'Give each process a nodeId and a certificate of its own. If the other one is to follow this one, end this process.',
+      'Give each process its own nodeId and certificate. If the new process is meant to replace this one, stop this one.',
     retry: 'useless',
   },
   MANAGER_LEAVE_CUT_SHORT: {
     fault: 'environment',
     advice:
-      'The node has left all the same: stop() it. Raise leaveTimeoutMs, and what ends the process after it, such as terminationGracePeriodSeconds.',
+      'The node has left anyway: call stop(). Increase leaveTimeoutMs, and the grace period of the supervisor, such as terminationGracePeriodSeconds.',
     retry: 'useless',
   },
-  MANAGER_JOIN_IN_PROGRESS: { fault: 'caller', advice: 'Wait for the join under way, or abort its signal.' },
+  MANAGER_JOIN_IN_PROGRESS: {
+    fault: 'caller',
+    advice: 'Wait for the join in progress, or abort its signal.',
+  },
   MANAGER_JOIN_FAILED: {
     fault: 'environment',
     advice:
-      'Check that a seed is running, reachable, and has the same cluster name, authority and gossip keys.',
+      'Check that a seed node is running and reachable, and has the same cluster name, CA and gossip keys.',
   },
   MANAGER_ADMIN_UNAVAILABLE: {
     fault: 'environment',
-    advice: 'Choose another port in `admin.bind`, or leave it out.',
+    advice: 'Choose another port in `admin.bind`, or omit the setting.',
   },
   MANAGER_TLS_REQUIRED: {
     fault: 'caller',
-    advice: 'Give tls {ca, cert, key}; only a loopback bind may use the development authority.',
+    advice: 'Set tls { ca, cert, key }. The development CA is allowed on loopback addresses only.',
   },
   MANAGER_CERTIFICATE_UNREADABLE: {
     fault: 'environment',
-    advice: 'Give PEM text or the path of a readable PEM file.',
+    advice: 'Pass PEM text or the path of a readable PEM file.',
   },
   MANAGER_CERTIFICATE_MISMATCH: {
     fault: 'caller',
-    advice: 'Names in certificates have letters, digits, dots, underscores and hyphens, at most 128.',
+    advice: 'A name in a certificate has at most 128 letters, digits, dots, underscores or hyphens.',
   },
   MANAGER_CONNECT_FAILED: {
     fault: 'environment',
-    advice: 'Check that one of the nodes runs at the address given.',
+    advice: 'Check that at least one node is running at the configured addresses.',
   },
   MANAGER_PEER_LOST: {
     fault: 'environment',
     advice:
-      'It may have done what it was asked: repeat it only with the same session and sequence, or if it only reads.',
+      'The peer may have executed the request. Retry only if it is read-only, or with the same session and sequence number.',
     retry: 'unsafe',
   },
   MANAGER_DATA_UNREADABLE: {
     fault: 'environment',
-    advice: 'Give a dataDir this user may read and write.',
+    advice: 'Set dataDir to a directory that this user can read and write.',
     retry: 'useless',
   },
   MANAGER_COPY_DIFFERS: {
     fault: 'environment',
     advice:
-      'Compare this database with those of other nodes. Stop the node that is wrong and start it with an empty data folder: it gets the data of the others.',
+      'Compare this replica with the others. Stop the node that has diverged and restart it with an empty data directory: it then receives a snapshot.',
     retry: 'useless',
   },
   MANAGER_BACKUP_FAILED: {
     fault: 'environment',
-    advice: 'The message says what stood in the way. An older backup under this name is still there.',
+    advice: 'Fix the cause named in the message and retry. An existing backup at this path is unchanged.',
   },
   MANAGER_DATA_LOCKED: {
     fault: 'environment',
-    advice: 'Stop the process that holds it, or give this node a dataDir of its own.',
+    advice: 'Stop the process that holds the lock, or give this node its own dataDir.',
   },
   MANAGER_DATA_FOREIGN: {
     fault: 'caller',
     advice:
-      'Give this node a dataDir of its own: an empty one is filled by the others. Where the cluster was renamed on purpose, remove identity.json from the folder.',
+      'Give this node its own dataDir; an empty one is filled from the other replicas. If you renamed the cluster on purpose, delete identity.json from the directory.',
     retry: 'useless',
   },
   MANAGER_AUTHORITY_UNREADABLE: {
     fault: 'environment',
-    advice: 'Remove the development authority folder, or give tls of your own.',
+    advice: 'Delete the directory of the development CA, or configure `tls`.',
     retry: 'useless',
   },
   MANAGER_AUTHORITY_UNSUITABLE: {
     fault: 'caller',
-    advice: 'Give the certificate of an authority, and the key that was made with it.',
+    advice: 'Pass a CA certificate and its matching private key.',
   },
   MANAGER_VOTERS_REQUIRED: {
     fault: 'caller',
-    advice: 'Name the voters of the replicated log in `voters`, the same list on every node.',
+    advice: 'Set `voters` to the same value on every node.',
   },
   MANAGER_NOT_VOTER: {
     fault: 'caller',
     advice:
-      'Call a member of the replicated log, or add this node: start it with `voters: []`, and addNode().',
+      'Call a node that has a replica, or make this node one: start it with `voters: []` and call addNode().',
   },
   MANAGER_LOG_FAILED: {
     fault: 'environment',
-    advice: 'Mend the cause, then restart this node. Other nodes go on while a majority of the voters does.',
+    advice:
+      'Fix the cause, then restart this node. The cluster stays available while a majority of the voters is up.',
     retry: 'useless',
   },
   MANAGER_CHANGES_GONE: {
     fault: 'environment',
     advice:
-      'Copy the state as it is, and go on behind the index it was read at. Raise raft.logTailEntries to be able to come back later.',
+      'The entries were removed by log compaction. Read the current state, and resume after the index of that read. Increase raft.logTailEntries to retain more history.',
     retry: 'useless',
   },
   MANAGER_CHANGE_UNFINISHED: {
     fault: 'environment',
     advice:
-      'It may still happen: repeat the call to go on waiting, or removeNode() to take an addition back. Check that a majority of the voters runs, and that the node does, with `voters: []`.',
+      'The change may still commit. Repeat the call to keep waiting, or call removeNode() to cancel an addition. Check that a majority of the voters is up, and that the new node is running with `voters: []`.',
     retry: 'safe',
   },
   MANAGER_ROSTER_CHANGED: {
     fault: 'environment',
-    advice: 'Look at the roster as it is now, and propose what still makes sense.',
+    advice: 'Read the current Raft configuration, and propose the change again if it is still needed.',
     retry: 'useless',
   },
   MANAGER_NO_LEADER: {
@@ -141,55 +151,59 @@ export const managerErrors = {
   },
   MANAGER_DATABASE_REQUIRED: {
     fault: 'caller',
-    advice: 'Give `database` to create(): the manager executes no SQL itself.',
+    advice: 'Pass `database` to create(): the manager does not execute SQL itself.',
   },
   MANAGER_NO_ENDPOINT: {
     fault: 'environment',
-    advice: 'No node that could serve the query is alive and connected.',
+    advice: 'Check that a node with a replica is alive and connected.',
   },
   MANAGER_NO_HANDLER: {
     fault: 'caller',
     advice:
-      'Register one with onMessage() on the receiving node. The sender gets TRANSPORT_REMOTE_ERROR, with this code in remoteCode.',
+      'Register a handler with onMessage() on the receiving node. The sender gets TRANSPORT_REMOTE_ERROR, with this code in remoteCode.',
     retry: 'useless',
   },
-  MANAGER_MESSAGE_INVALID: { fault: 'caller', advice: 'Build the message as its schema says.' },
+  MANAGER_MESSAGE_INVALID: { fault: 'caller', advice: 'Correct the message so that it matches its schema.' },
   MANAGER_QUERY_TIMEOUT: {
     fault: 'environment',
-    advice: 'A write may have been applied: repeat it with the same session and sequence.',
+    advice: 'A write may have been applied. Retry it only with the same session and sequence number.',
     retry: 'unsafe',
   },
   MANAGER_REPLICA_BEHIND: {
     fault: 'environment',
-    advice: 'Ask another replica, or wait until this one has caught up.',
+    advice: 'Read from another replica, or wait until this one has caught up.',
   },
   MANAGER_QUERY_FAILED: { fault: 'environment', advice: 'See the cause.' },
   MANAGER_SESSION_EXPIRED: {
     fault: 'environment',
-    advice: 'Open a new session; whether the last write was applied is unknown: read it back.',
+    advice: 'Open a new session. The outcome of the last write is unknown: read the data to find out.',
     retry: 'unsafe',
   },
   MANAGER_RATE_LIMITED: {
     fault: 'caller',
-    advice: 'Keep using one session instead of opening many, or raise sessionOpens on the nodes.',
+    advice: 'Reuse one session instead of opening many, or increase `sessionOpens` on the nodes.',
     retry: 'safe',
   },
   ...rightErrors,
-  MANAGER_SESSION_REQUIRED: { fault: 'caller', advice: 'Send a write with a session and sequence.' },
+  MANAGER_SESSION_REQUIRED: {
+    fault: 'caller',
+    advice: 'Send the write with a session and a sequence number.',
+  },
   MANAGER_COORDINATION_REQUIRED: {
     fault: 'caller',
     advice:
-      'Leave `coordination` on, and see that the cluster has a replicated log, or give `coordination.etcd`.',
+      'Enable `coordination`. The control store also needs either a node with a Raft log or `coordination.etcd`.',
   },
   MANAGER_RESTART_HALTED: {
     fault: 'environment',
-    advice: 'See the message. Mend it and call rollingRestart() again, at any node: it goes on from there.',
+    advice:
+      'Fix the cause named in the message, then call rollingRestart() again on any node: it resumes where it stopped.',
   },
   MANAGER_RESTART_RUNNING: {
     fault: 'caller',
-    advice: 'Wait for it, or abort its signal at the node that began it.',
+    advice: 'Wait for the running restart, or abort its signal on the node that started it.',
   },
-  NOT_AVAILABLE: { fault: 'caller', advice: 'Nothing gives this code any more: everything is built.' },
+  NOT_AVAILABLE: { fault: 'caller', advice: 'This code is no longer used. It is kept for compatibility.' },
 } as const satisfies Readonly<Record<string, ErrorKind>>;
 
 /** A code of `managerErrors`. */
@@ -198,46 +212,49 @@ export type ManagerErrorCode = keyof typeof managerErrors;
 /** Further details of an error. */
 export type ManagerErrorDetails = ErrorDetails;
 
-/** An error of the manager, e.g. for a database that refuses a write while a transaction holds its data. */
+/** Creates an error of the manager, for example in a database that rejects a write while a transaction holds its lock. */
 export const managerError = errorMaker<ManagerErrorCode>(managerErrors);
 
-/** A ClusterError as it is; anything else wrapped under `code` with its cause kept. */
+/** Returns a ClusterError unchanged, and wraps anything else under `code` as the cause. */
 export const asClusterError = (error: unknown, code: ManagerErrorCode = 'MANAGER_INTERNAL'): ClusterError =>
   ClusterError.is(error) ? error : managerError(code, `${describeError(error)}.`, { cause: error });
 
 /**
- * What a node that goes answers to a query of another process, whose fault that is not.
- * @param retry whether this node may have carried out the query.
+ * The response of a leaving node to a query from another process.
+ * @param retry `unsafe` if this node may have executed the query.
  */
 export const askAnother = (nodeId: string, retry: 'safe' | 'unsafe' = 'safe'): ClusterError =>
   new ClusterError({
     code: 'MANAGER_LEFT',
     fault: 'environment',
-    message: `${nodeId} takes no queries any more.`,
-    advice: 'Ask another node.',
+    message: `${nodeId} is leaving and no longer accepts queries.`,
+    advice: 'Retry on another node.',
     retry,
     stateChanged: retry === 'unsafe',
   });
 
 /**
- * The error after this process has closed its connections, when no other node can be asked.
+ * The error of a call that cannot be retried because this process has closed its connections.
  * @param mayHaveRun whether an earlier attempt may have been executed.
  */
 export const stoppedMeanwhile = (cause: ClusterError, mayHaveRun: boolean): ClusterError =>
-  managerError('MANAGER_STOPPED', 'The connections were closed while the call was under way.', {
+  managerError('MANAGER_STOPPED', 'The connections were closed while the call was in flight.', {
     cause,
-    advice: 'create() another manager, or connect() another client.',
+    advice: 'Create a new manager, or connect a new client.',
     retry: mayHaveRun || cause.retry === 'unsafe' ? 'unsafe' : 'safe',
   });
 
 /**
- * The error of a call that needs a log on this node, where there is none.
- * @param failure of the log, if this node had one.
+ * The error of a call that needs a local Raft log on a node without one.
+ * @param failure of the Raft log, if this node had one.
  */
 export function logMissing(what: string, failure: ClusterError | null): ClusterError {
   if (failure === null)
-    return managerError('MANAGER_NOT_VOTER', `${what} needs a replicated log on this node.`);
-  const message = `${what} needs the replicated log of this node, which has failed: ${failure.message}`;
+    return managerError(
+      'MANAGER_NOT_VOTER',
+      `${what} needs a local Raft log, but this node is not a replica.`,
+    );
+  const message = `${what} needs the local Raft log, which has failed: ${failure.message}`;
   return managerError('MANAGER_LOG_FAILED', message, { cause: failure });
 }
 

@@ -1,4 +1,7 @@
-/** @packageDocumentation The facade of the cluster. Everything here runs in a browser; `@cluster/manager/node` binds it to Node. */
+/**
+ * @packageDocumentation The portable API of the manager, which also runs in a browser. `@cluster/manager/node` binds it
+ * to Node.
+ */
 export { type BrokenConstraint, brokenConstraint, type CallOptions } from '@cluster/core';
 export type { HeldLease, LeaseHolder, NamedLeases } from '@cluster/leases';
 export type {

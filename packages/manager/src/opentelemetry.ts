@@ -15,7 +15,7 @@ export type { Span, SpanAttributes, Tracing } from './tracing/tracing.ts';
 
 /** What the spans contain. */
 export interface OpenTelemetryOptions {
-  /** Whether spans have the text of statements, without values. Default: true. */
+  /** Whether spans include the SQL text, without literal values. Default: true. */
   readonly queryText?: boolean;
 }
 

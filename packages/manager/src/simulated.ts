@@ -1,6 +1,6 @@
 /**
- * A node of the cluster on ports of a simulator: the same as that of `create()`, without sockets, certificates and files. So a service on top
- * of the manager runs in the simulator, in virtual time, with the faults of its network and its processes.
+ * A node on the ports of the simulator: the same code as behind `create()`, without sockets, certificates or files. It
+ * lets a service built on the manager run in virtual time, under network and process faults.
  */
 import {
   type Clock,
@@ -49,9 +49,9 @@ export interface SimulatedOptions extends DatabasesInput {
   readonly config?: ManagerConfigInput;
   /** Instead of a database. */
   readonly stateMachine?: StateMachine;
-  /** Which nodes hold a key's data. */
+  /** Maps keys to replicas. */
   readonly replicas?: ReplicaMap;
-  /** @deprecated It has no effect: the nodes say their names to one another. */
+  /** @deprecated It has no effect: nodes exchange their names on connecting. */
   readonly nodeAt?: (host: string) => string | undefined;
 }
 
@@ -60,7 +60,9 @@ const transportPort = 7947;
 /** Small, so that logs of a simulated run have several segments. */
 const smallWal = { segmentBytes: 65_536, growthBytes: 16_384 };
 
-/** A manager that is yet to be started, for one process of a simulated node. Its log is on the node's simulated disk. */
+/**
+ * Creates a manager, not yet started, for one process of a simulated node. Its Raft log is on the node's simulated disk.
+ */
 export function simulatedManager(ports: SimulatedPorts, options: SimulatedOptions): PortableManager {
   const { name: nodeId, host, clock, logger, tracer } = ports;
   const { config: input = {}, database, participants, replicas, stateMachine } = options;
@@ -82,7 +84,7 @@ export function simulatedManager(ports: SimulatedPorts, options: SimulatedOption
     recorder: null,
     versions: {},
     utilization: () => 0,
-    writeFile: () => Promise.reject(new Error('a simulated node writes no files')),
+    writeFile: () => Promise.reject(new Error('a simulated node cannot write files')),
   });
 }
 
@@ -132,6 +134,6 @@ function nodePorts(ports: SimulatedPorts): NodePorts {
         seed: seed(),
       });
     },
-    openEtcd: () => Promise.reject(new Error('a simulated node reaches no etcd')),
+    openEtcd: () => Promise.reject(new Error('a simulated node cannot connect to etcd')),
   };
 }

@@ -2,44 +2,44 @@
 import type { ClusterError } from '@cluster/core';
 import type { FailoverNews } from '@cluster/leases';
 
-/** State of a member. `Joining` is this node while it joins. */
+/** The SWIM state of a member. `Joining` applies only to this node, during `joinCluster()`. */
 export type NodeState = 'Alive' | 'Suspect' | 'Dead' | 'Left' | 'Joining';
 
-/** A node, as this node knows it. */
+/** A cluster member, as this node sees it. */
 export interface NodeInfo {
   readonly id: string;
   /** Gossip address, `host:port`. */
   readonly addr: string;
-  /** Address of its message transport, `host:port`; null when it advertises none. */
+  /** Transport address, `host:port`; null if the node advertises none. */
   readonly transportAddr: string | null;
   readonly state: NodeState;
-  /** Version of the data that the node publishes. It rises when the node refutes a suspicion. */
+  /** SWIM incarnation number. It increases when the node changes its metadata or refutes a suspicion. */
   readonly incarnation: number;
-  /** Further data that the node publishes. It comes by gossip, so every holder of a gossip key can forge it. */
+  /** The tags of the node. They are gossiped, so anyone with a gossip key can forge them. */
   readonly metadata: Readonly<Record<string, string>>;
-  /** When it was last heard of, in milliseconds since the Unix epoch; for display. */
+  /** Time of the last contact, in milliseconds since the Unix epoch; for display only. */
   readonly lastSeen: number;
   readonly datacenter: string;
   readonly rack: string;
-  /** Relative weight in routing; 1 = ordinary. */
+  /** Relative weight for load balancing; default 1. */
   readonly capacity: number;
 }
 
-/** A node has joined, is suspected, has died, has left or is back. */
+/** A membership change detected by SWIM. */
 export interface MembershipEvent {
-  /** `Updated` also when it has refuted a suspicion; `Joined` also when it came back. */
+  /** `Updated` also reports a refuted suspicion, and `Joined` a rejoin. */
   readonly type: 'Joined' | 'Updated' | 'Suspect' | 'Dead' | 'Left' | 'Reaped';
   readonly node: NodeInfo;
   /** Milliseconds since the Unix epoch, for display. */
   readonly at: number;
 }
 
-/** The role of a node in its replicated log. */
+/** The Raft role of a node. */
 export type RaftRole = 'follower' | 'preCandidate' | 'candidate' | 'leader' | 'learner';
 
 /**
- * The replicated log has another leader, or this node another role in it. `LogFailed`: the log of this node has stopped. `CopyDiffers`: the data
- * of this node is not that of another one.
+ * A change of the Raft leader or of this node's role, a failure of the local Raft log (`LogFailed`), or replica
+ * divergence (`CopyDiffers`).
  */
 export type FailoverEvent =
   | {
@@ -49,15 +49,18 @@ export type FailoverEvent =
       readonly at: number;
     }
   | { readonly type: 'RoleChanged'; readonly role: RaftRole; readonly term: number; readonly at: number }
-  /** The replicated log of this node has stopped, e.g. after a disk error; the node goes on as a gateway. */
+  /** The local Raft log has failed, for example after a disk error. The node continues as a gateway. */
   | { readonly type: 'LogFailed'; readonly error: ClusterError; readonly at: number }
-  /** The data of this node and that of another one are not the same. */
+  /** The local replica has diverged from another one. */
   | { readonly type: 'CopyDiffers'; readonly error: ClusterError; readonly at: number };
 
-/** The end of the lease of a node, and its consequences. All nodes publish it, once sessions or transactions are in use. */
+/**
+ * The expiry of a node lease, and the failover that follows. Every node publishes it once sessions or transactions are
+ * in use.
+ */
 export type NodeFailoverEvent = FailoverNews & { readonly at: number };
 
-/** The members of the replicated log, as agreed on at `epoch`, an index of the log. */
+/** A committed Raft configuration. `epoch` is its log index. */
 export interface RosterEvent {
   readonly type: 'RosterChanged';
   readonly voters: readonly string[];
@@ -68,44 +71,47 @@ export interface RosterEvent {
 
 export type StorageChange =
   /**
-   * A member of the replicated log has come back with an empty storage or an older copy. It has no vote now. With `isTakenIn` it gets
-   * the vote back by itself.
+   * A member has restarted with a wiped or outdated data directory, and is suspended from voting. If `isTakenIn` is
+   * true, it is readmitted automatically.
    */
   | { readonly type: 'StorageReplaced'; readonly nodeId: string; readonly isTakenIn: boolean }
-  /** The member has caught up, and votes again. */
+  /** The member has caught up and is a voter again. */
   | { readonly type: 'StorageTakenIn'; readonly nodeId: string }
-  /** A member has another log, whose name is null for an older release, and is ignored. */
+  /**
+   * A node from a different cluster was detected and is ignored. `log` is its log ID, or null for a release without log
+   * IDs.
+   */
   | { readonly type: 'StrangerHeard'; readonly nodeId: string; readonly log: string | null };
 
-/** A member of the replicated log has another storage than the others know. */
+/** The data directory of a Raft member is not the one that the cluster has on record. */
 export type StorageEvent = StorageChange & { readonly at: number };
 
-/** A partition begins or ends, or this node may act for the cluster or not any more. */
+/** A network partition starts or heals, or this node loses or regains quorum. */
 export type QuorumChange =
   | {
       readonly type: 'PartitionDetected' | 'PartitionHealed' | 'QuorumLost' | 'QuorumRegained';
       readonly side: readonly string[];
       readonly missing: readonly string[];
     }
-  /** This node gives up everything that it owns, and returns as a new lease. */
+  /** This node releases everything that it owns, and rejoins under a new lease. */
   | { readonly type: 'StoodDown'; readonly reason: string }
-  /** These nodes own nothing any more. Take over what they owned, with this fencing epoch. */
+  /** These nodes have lost ownership. Take over their work, using `epoch` as the fencing token. */
   | { readonly type: 'TakenOver'; readonly nodeIds: readonly string[]; readonly epoch: number };
 
 /** Quorum and partitions, where `quorum` is configured. */
 export type PartitionEvent = QuorumChange & { readonly at: number };
 
-/** A prepared transaction whose coordinator was silent has been committed or aborted here. */
+/** An in-doubt transaction, whose coordinator failed, was committed or aborted on this node. */
 export interface TransactionEvent {
   readonly type: 'TransactionSettled';
   readonly transactionId: string;
-  /** The database at which it was prepared. */
+  /** The database in which it was prepared. */
   readonly participant: string;
   readonly outcome: 'committed' | 'aborted';
   readonly at: number;
 }
 
-/** The connection to a node has come or gone. */
+/** The connection to a peer was established or lost. */
 export interface PeerEvent {
   readonly type: 'PeerUp' | 'PeerDown';
   readonly nodeId: string;
@@ -113,29 +119,32 @@ export interface PeerEvent {
   readonly at: number;
 }
 
-/** This manager is in another state. */
+/** The lifecycle state of this manager has changed. */
 export interface LifecycleEvent {
   readonly type: 'LifecycleChanged';
   readonly state: LifecycleState;
   readonly at: number;
 }
 
-/** The time to leave was up before this node had given all its sessions to others. */
+/** `leaveTimeoutMs` expired before this node had migrated all its sessions. */
 export interface LeaveCutShortEvent {
   readonly type: 'LeaveCutShort';
-  /** Names the sessions that are lost. If there are any, `leave()` rejects with this error, too. */
+  /** Names the lost sessions. If there are any, `leave()` also rejects with this error. */
   readonly error: ClusterError;
   readonly at: number;
 }
 
-/** Another process with the name and certificate of this node has started. This manager has failed, and its process can end. */
+/**
+ * Another process has started with the name and certificate of this node. This manager has failed, and its process
+ * should exit.
+ */
 export interface NameLostEvent {
   readonly type: 'NameLost';
   readonly error: ClusterError;
   readonly at: number;
 }
 
-/** A slot, which is a part of the sessions, has another owner. All nodes publish it, once sessions are in use. */
+/** A slot (a partition of the sessions) has a new owner. Every node publishes it once sessions are in use. */
 export interface SessionsEvent {
   readonly type: 'SlotMoved';
   readonly slot: number;
@@ -145,26 +154,26 @@ export interface SessionsEvent {
   readonly at: number;
 }
 
-/** A finding or an action of a balancer. */
+/** A hotspot that the load balancer has detected, or an action that it has taken. */
 export type RoutingChange =
   | {
       readonly type: 'HotspotDetected';
       readonly nodeId: string;
       readonly queriesPerSecond: number;
-      /** The keys asked for most. */
+      /** The most requested keys. */
       readonly keys: readonly { readonly key: string; readonly queriesPerSecond: number }[];
     }
   | { readonly type: 'HotspotCleared'; readonly nodeId: string }
   /**
-   * A measure for a hot key: its reads go to more replicas, equal ones that arrive together are executed once, or queries above the limit
-   * are refused.
+   * A mitigation for a hot key: reads are spread over more replicas, identical concurrent reads are coalesced, or
+   * queries above the rate limit are rejected.
    */
   | {
       readonly type: 'HotKeyRelieved';
       readonly key: string;
       readonly by: 'spread' | 'coalescing' | 'refusal';
     }
-  /** The queries of a session go to another node, because its node is gone or out of use. */
+  /** A sticky session was moved to another node, because its node is down or ejected. */
   | {
       readonly type: 'SessionMoved';
       readonly sessionId: string;
@@ -172,7 +181,7 @@ export type RoutingChange =
       readonly to: string;
     };
 
-/** A finding or an action of the balancer of this node. */
+/** An event of this node's load balancer. */
 export type RoutingEvent = RoutingChange & { readonly at: number };
 
 /** A step of the restart of one node. */
@@ -181,27 +190,27 @@ export type RestartStep = 'preflight' | 'draining' | 'restarting' | 'returning' 
 /** The progress of a rolling restart. */
 export interface RestartProgress {
   readonly step: RestartStep | 'halted' | 'done';
-  /** The node whose turn it is. */
+  /** The node that is being restarted. */
   readonly nodeId: string | null;
   /** Nodes that have been restarted. */
   readonly done: readonly string[];
   readonly left: readonly string[];
 }
 
-/** A rolling restart, which may have begun at another node, has reached its next step. */
+/** A rolling restart has advanced a step. Any node may be coordinating it. */
 export type RestartEvent = RestartProgress & { readonly type: 'RestartProgressed'; readonly at: number };
 
-/** A key of a node's `manager.metadata`. */
+/** A key in a node's `manager.metadata` has changed. */
 export interface MetadataEvent {
   readonly type: 'MetadataChanged';
   readonly nodeId: string;
   readonly key: string;
-  /** Null: deleted, or the node was forgotten. */
+  /** Null if the key was deleted or the node was removed. */
   readonly value: string | null;
   readonly at: number;
 }
 
-/** This reader was too slow, and has missed `dropped` events: read the members and the leader again. */
+/** This subscriber fell behind and missed `dropped` events. Read the members and the leader again. */
 export interface OverflowEvent {
   readonly type: 'Overflow';
   readonly dropped: number;
@@ -227,7 +236,7 @@ export type ClusterEvent =
   | MetadataEvent
   | OverflowEvent;
 
-/** How far a manager is between `create()` and `stop()`. */
+/** The lifecycle state of a manager, from `create()` to `stop()`. */
 export type LifecycleState =
   | 'created'
   | 'starting'
@@ -240,10 +249,10 @@ export type LifecycleState =
   | 'stopped'
   | 'failed';
 
-/** Critical first but rate-capped, then High, Normal, Low. */
+/** Message priority, highest first. `Critical` is rate-limited. */
 export type Priority = 'Critical' | 'High' | 'Normal' | 'Low';
 
-/** How a read's node is chosen. */
+/** The load balancing strategy for reads. */
 export type RoutingStrategy =
   | 'round-robin'
   | 'least-connections'
@@ -251,7 +260,7 @@ export type RoutingStrategy =
   | 'locality-aware'
   | 'adaptive';
 
-/** The load of a node, which it reports with every answer. */
+/** The load of a node, reported with every response. */
 export interface LoadReport {
   /** Operations waiting to be executed. */
   readonly queueDepth: number;
@@ -261,36 +270,36 @@ export interface LoadReport {
   readonly utilization: number;
 }
 
-/** The nodes that hold the data of a key, for data that is not on all nodes, or not equally near. */
+/** Maps keys to their replicas, for data that is partitioned or has preferred locations. */
 export interface ReplicaMap {
-  /** Undefined: not known. */
+  /** Returns undefined if the replicas are unknown. */
   replicasOf(key: string): readonly string[] | undefined;
-  /** Further nodes that can answer for the key, and are asked only while it is hot. */
+  /** Additional nodes that can serve the key. They are used only while it is hot. */
   spareReplicasOf?(key: string): readonly string[] | undefined;
 }
 
-/** The path from one node to another, as the first has measured it. */
+/** The network path to a peer, as measured by the source node. */
 export interface MeasuredPath {
   readonly peer: string;
   readonly state: 'unknown' | 'up' | 'degraded' | 'down';
   readonly averageMs: number | null;
   readonly p99Ms: number | null;
-  /** Datagrams lost in one direction, 0 … 1; null where it cannot be known. */
+  /** One-way packet loss, 0 … 1; null if unknown. */
   readonly packetLoss: number | null;
   readonly bandwidthMbps: number | null;
-  /** 0 useless … 1 perfect. */
+  /** Quality from 0 (unusable) to 1 (perfect). */
   readonly score: number | null;
-  /** `failing`: several nodes see the peer fail its work, though it answers. */
+  /** `failing`: the peer responds to probes, but several nodes see its requests fail. */
   readonly work: 'working' | 'doubted' | 'failing';
-  /** The relay that reaches the peer better than the direct path; null: there is none. */
+  /** A relay that gives a better path than the direct one; null if there is none. */
   readonly relay: string | null;
-  /** Expected saving of the relay per round trip; null without a relay, and where the direct path is down. */
+  /** Expected round-trip time saved by the relay; null without a relay, or if the direct path is down. */
   readonly relaySavesMs: number | null;
-  /** Time since the last datagram that came directly from the peer; null: none has come. */
+  /** Time since the last datagram received directly from the peer; null if there was none. */
   readonly heardMsAgo: number | null;
 }
 
-/** The path from one node to another, as the first has measured it. */
+/** The network path to a peer, as measured by the source node. */
 export interface NodePath extends MeasuredPath {
   readonly from: string;
 }
@@ -301,16 +310,16 @@ export interface Direction {
   readonly to: string;
 }
 
-/** The quality of the path between each two nodes. */
+/** The quality of the network path between each pair of nodes. */
 export interface PathMatrix {
-  /** All that are alive, by name. */
+  /** The live nodes, sorted by name. */
   readonly nodes: readonly string[];
-  /** By node, then by peer. A large cluster measures only the paths to nodes that hold data. */
+  /** Sorted by source, then by peer. A large cluster monitors only the paths to replicas. */
   readonly paths: readonly NodePath[];
-  /** Pairs that do not reach each other directly, each once. */
+  /** Pairs without a direct path, each listed once. */
   readonly missing: readonly Direction[];
-  /** Directions that work while the way back does not. */
+  /** Directions that work while the reverse direction does not. */
   readonly oneWay: readonly Direction[];
-  /** Nodes that have not sent their measurements. */
+  /** Nodes that did not report their measurements. */
   readonly silent: readonly string[];
 }

@@ -1,7 +1,7 @@
 /**
- * Change data capture: yields every applied command, in order and once, from any index that the log still holds.
+ * Change data capture: yields every applied command once and in order, from any index that the Raft log still retains.
  *
- * An index means the same on every replica. So when the node dies from which the feed reads, it continues at another one.
+ * Log indexes are identical on all replicas, so the feed can fail over to another replica.
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import type { AppliedEntry } from '@cluster/transactions';
@@ -12,9 +12,9 @@ import { decodeChange } from './wire.ts';
 
 /** Options of `changes()`. */
 export interface ChangeOptions {
-  /** The first index wanted; to resume, that of the last change plus one. Default: what comes from now on. */
+  /** The first log index to read; to resume, the index of the last change plus one. Default: future changes only. */
   readonly fromIndex?: number;
-  /** Which replicated log: 0, that of `database` (default), or the group of a shard. */
+  /** The Raft group: 0 for `database` (default), or that of a shard. */
   readonly group?: number;
   readonly signal?: AbortSignal;
 }
@@ -48,10 +48,14 @@ export async function* followChanges(
     const nodes = sources(group);
     const to = nodes[failed % Math.max(1, nodes.length)];
     try {
-      if (to === undefined) throw managerError('MANAGER_NO_ENDPOINT', 'No node with the log is connected.');
+      if (to === undefined)
+        throw managerError('MANAGER_NO_ENDPOINT', 'No replica of the Raft group is connected.');
       const answer = await ask(to, { group, fromIndex: next }, signal);
       if (answer?.kind !== 'ReplicationLog')
-        throw managerError('MANAGER_MESSAGE_REFUSED', `${to} answered with ${answer?.kind ?? 'nothing'}.`);
+        throw managerError(
+          'MANAGER_MESSAGE_REFUSED',
+          `${to} responded with ${answer?.kind ?? 'no message'} instead of ReplicationLog.`,
+        );
       // Decode all of them before `next` moves on: an invalid change must not skip those after it.
       const changes = answer.entries.map(decodeChange);
       without.clear();
@@ -79,6 +83,6 @@ const codeOf = (error: unknown): unknown => {
 };
 
 const gone = (fromIndex: number, error: unknown): ClusterError =>
-  managerError('MANAGER_CHANGES_GONE', `No node has the changes from ${fromIndex} on any more.`, {
+  managerError('MANAGER_CHANGES_GONE', `Log compaction has removed index ${fromIndex} on all replicas.`, {
     cause: asClusterError(error),
   });

@@ -1,6 +1,6 @@
 /**
- * A process outside the cluster that queries it. It knows some nodes, asks one of them, and goes on to the next when that one
- * fails; a write carries the same (client id, sequence) wherever it is sent, so it happens once.
+ * A client outside the cluster. It sends each request to one node and fails over to the next. A write carries the same
+ * client ID and sequence number on every retry, so it is applied exactly once.
  */
 import type { CallOptions, Clock, ClusterError } from '@cluster/core';
 import { EventStreams, randomCaller, sessionCalls, SessionCalls, type Sessions } from '@cluster/sessions';
@@ -26,14 +26,14 @@ import { ClientSender } from './client-sender.ts';
 
 /** Options of a client's query. */
 export interface ClientQueryOptions extends QueryOptions {
-  /** Executes on the node that is asked, without routing it on. Default false. */
+  /** Executes the query on the receiving node, without forwarding. Default false. */
   readonly local?: boolean;
 }
 
 /** The parts of a client. */
 export interface ClusterClientParts {
   readonly clock: Clock;
-  /** It only dials, and listens nowhere. */
+  /** Outbound connections only. */
   readonly messenger: Pick<MessengerComponent, 'request' | 'close' | 'ping'>;
   /** Read again for each attempt, because the nodes may change. */
   readonly nodes: readonly string[];
@@ -41,10 +41,10 @@ export interface ClusterClientParts {
   readonly attemptTimeoutMs: number;
 }
 
-// A client remembers its session calls for at least so long. By default, a session that was idle for longer has ended.
+// A client tracks its session calls for at least this long. By default, a session that is idle for longer has expired.
 const sessionIdleMs = 3_600_000;
 
-/** The part of a `ClusterClient` that runs everywhere; `@cluster/manager/node` adds sockets and `connect()`. */
+/** The portable part of `ClusterClient`. `@cluster/manager/node` adds sockets and `connect()`. */
 export class PortableClient implements AsyncDisposable {
   readonly #parts: ClusterClientParts;
   /** Calls sessions that the nodes serve. */
@@ -86,11 +86,11 @@ export class PortableClient implements AsyncDisposable {
   }
 
   /**
-   * Runs one statement: a write exactly once, a read on any replica. A read sees every write that this client has finished; `consistency` asks
-   * for more or less.
-   * @param options deadline default `queryTimeoutMs` of `connect` (10 s).
-   * @throws ClusterError `MANAGER_ARGUMENT_INVALID`, `MANAGER_QUERY_TIMEOUT` (a write may have been applied), `MANAGER_SESSION_EXPIRED`,
-   * or the database's.
+   * Executes one statement: a write exactly once, a read on any replica. By default a read sees this client's own
+   * writes; `consistency` selects a stronger or weaker level.
+   * @param options the default timeout is `queryTimeoutMs` of `connect` (10 s).
+   * @throws ClusterError `MANAGER_ARGUMENT_INVALID`, `MANAGER_QUERY_TIMEOUT` (a write may have been applied),
+   * `MANAGER_SESSION_EXPIRED`, or the database's.
    */
   query<Row = Record<string, SqlValue>>(
     sql: string,
@@ -116,8 +116,8 @@ export class PortableClient implements AsyncDisposable {
   }
 
   /**
-   * Yields the rows of one query, however many there are, as they were when the query began: with every write that was finished before.
-   * @throws ClusterError `MANAGER_NO_ENDPOINT`, `MANAGER_QUERY_FAILED` when the node fails that is read from, or the database's.
+   * Streams a result of any size from a snapshot that includes every write acknowledged before the call.
+   * @throws ClusterError `MANAGER_NO_ENDPOINT`, `MANAGER_QUERY_FAILED` if the serving node fails, or the database's.
    */
   async *rows(text: string, options: RowsOptions = {}): AsyncGenerator<readonly SqlValue[]> {
     calls.check('client.rows', { sql: text }, options);
@@ -127,18 +127,21 @@ export class PortableClient implements AsyncDisposable {
     yield* rowsOfNodes(messenger, nodes, { sql, params, signal: options.signal });
   }
 
-  /** Opens a session for writes that you number yourself, for example to repeat one after a restart of your process. */
+  /**
+   * Opens a client session for writes that you number yourself, for example to retry one idempotently after your process
+   * restarts.
+   */
   async openSession(options: CallOptions = {}): Promise<number> {
     calls.check('client.openSession', {}, options);
     return this.#remote.openWriter(null, this.#deadline(options));
   }
 
-  /** Shows how good the path between each two nodes is, like `manager.paths()`. Asks the first node that answers. */
+  /** Returns the path quality between each pair of nodes, like `manager.paths()`, from the first node that responds. */
   async paths(options: CallOptions = {}): Promise<PathMatrix> {
     calls.check('client.paths', {}, options);
     const deadline = this.#deadline(options);
     const { attemptTimeoutMs, messenger, nodes } = this.#parts;
-    let failure: ClusterError = managerError('MANAGER_NO_ENDPOINT', 'No node is known.');
+    let failure: ClusterError = managerError('MANAGER_NO_ENDPOINT', 'The client knows no node address.');
     for (const node of nodes) {
       // The node needs time to ask the others.
       const timeoutMs = Math.min(deadline.leftMs, 2 * attemptTimeoutMs);
@@ -159,7 +162,8 @@ export class PortableClient implements AsyncDisposable {
   }
 
   /**
-   * Gives every command that is applied, in order and once, like `manager.changes()`. The nodes have to allow it: `clients: { name: { changes: true } }`.
+   * Yields every applied command once and in order, like `manager.changes()`. It needs the permission `clients: { name:
+   * { changes: true } }`.
    * @throws ClusterError `MANAGER_CHANGES_GONE`, `MANAGER_RIGHT_MISSING`
    */
   changes(options: ChangeOptions = {}): AsyncIterableIterator<AppliedEntry> {
@@ -221,7 +225,10 @@ function remotePort(parts: ClusterClientParts): RemotePort {
       const bytes = codec.pack(message);
       const answer = await messenger.request(to, messageTypeIds.Query, bytes, { failFast: true, ...call });
       if (answer[0] !== messageTypeIds.QueryResult) {
-        throw managerError('MANAGER_MESSAGE_REFUSED', `${to} answered a query with something else.`);
+        throw managerError(
+          'MANAGER_MESSAGE_REFUSED',
+          `${to} responded to a query with a message other than QueryResult.`,
+        );
       }
       return codec.decode('QueryResult', answer, 1);
     },

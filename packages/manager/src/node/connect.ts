@@ -1,4 +1,4 @@
-/** A client on Node: dials with a certificate of role `client`, and listens nowhere. */
+/** The client on Node. It connects with a certificate of role `client`, and opens no listening socket. */
 import { randomInt } from 'node:crypto';
 import { type Address, type ClusterError, type Logger, MetricsRegistry, silentLogger } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
@@ -19,27 +19,28 @@ import { hasFiles, identityIn, type LoadedTls, loadTls, type TlsInput } from './
 /** What a client needs to reach the cluster. */
 export interface ConnectOptions {
   readonly clusterName: string;
-  /** Authority, client certificate and key: PEM text or paths of PEM files. */
+  /** CA, client certificate and key, as PEM text or paths of PEM files. */
   readonly tls: TlsInput;
-  /** Nodes that may be asked, with their transport addresses (`host:port` or in two parts). */
+  /** The nodes to connect to, with their transport addresses (`host:port` or `{ host, port }`). */
   readonly nodes: readonly { readonly nodeId: string; readonly address: string | Address }[];
-  /** How long the first connection may take. Default 5,000 ms. */
+  /** Timeout of the initial connection. Default 5,000 ms. */
   readonly connectTimeoutMs?: number;
-  /** Deadline of a query that names none. Default 10,000 ms. */
+  /** Default timeout of a query. Default 10,000 ms. */
   readonly queryTimeoutMs?: number;
-  /** How long one node may take before the next is asked. Default 2,000 ms. */
+  /** Timeout of one attempt, after which the next node is tried. Default 2,000 ms. */
   readonly attemptTimeoutMs?: number;
   readonly logger?: Logger;
 }
 
-/** Pause before the nodes are asked again. */
+/** Delay before the nodes are retried. */
 const pauseMs = 200;
 
-/** A process outside the cluster that queries it: `connect()` with a client certificate. It joins nothing and stores nothing. */
+/** A client of the cluster: `connect()` with a client certificate. It is not a member and stores no data. */
 export class ClusterClient extends PortableClient {
   /**
-   * Connects to at least one of the nodes. Tries for `connectTimeoutMs`.
-   * @throws ClusterError `MANAGER_CONNECT_FAILED`, `MANAGER_CERTIFICATE_UNREADABLE`, `MANAGER_CERTIFICATE_MISMATCH`, or what all the nodes refused it for.
+   * Connects to at least one of the nodes, retrying until `connectTimeoutMs`.
+   * @throws ClusterError `MANAGER_CONNECT_FAILED`, `MANAGER_CERTIFICATE_UNREADABLE`, `MANAGER_CERTIFICATE_MISMATCH`, or
+   * the error with which all nodes rejected the client.
    */
   static async connect(options: ConnectOptions): Promise<ClusterClient> {
     calls.check('connect', { clusterName: options?.clusterName, nodes: options?.nodes }, options);
@@ -53,15 +54,20 @@ export class ClusterClient extends PortableClient {
     );
     const directory = new MemberDirectory(Object.fromEntries(addresses), true);
     if (addresses.size === 0)
-      throw managerError('MANAGER_CONNECT_FAILED', 'No node was given.', { retry: 'useless' });
+      throw managerError('MANAGER_CONNECT_FAILED', '`nodes` must list at least one node.', {
+        retry: 'useless',
+      });
     const tls = await loadTls(options.tls);
     const identity = identityIn(tls);
     // With it, this process would take the name of that node, which then ends.
     if (identity?.role === 'node')
       throw managerError(
         'MANAGER_CERTIFICATE_MISMATCH',
-        `The certificate is of the node ${identity.id}, and this is a client.`,
-        { advice: 'Issue a certificate for a client: `certs <folder> --clients <name>`.', retry: 'useless' },
+        `A client needs a client certificate, but this one belongs to node ${identity.id}.`,
+        {
+          advice: 'Issue a client certificate: `cluster certs <directory> --clients <name>`.',
+          retry: 'useless',
+        },
       );
     const registry = new MetricsRegistry();
     const transport = await startTransport(
@@ -98,7 +104,7 @@ export class ClusterClient extends PortableClient {
         break;
       } catch (error) {
         const failure = connectFailed(error);
-        // The nodes may be starting, or have too much to do for a moment. A refusal stays one.
+        // The nodes may be starting or briefly overloaded. A rejection is final.
         if (failure.code === 'MANAGER_CONNECT_FAILED' && deadline.leftMs > pauseMs) {
           await deadline.sleep(pauseMs);
           continue;
@@ -127,9 +133,9 @@ export class ClusterClient extends PortableClient {
   #renewal: CertificateRenewal<LoadedTls> | null = null;
 
   /**
-   * Takes a new certificate: the given one, or what the files hold now. The client also takes it by itself, a few seconds after its
-   * files have changed.
-   * @throws ClusterError what is wrong with it: the old one stays.
+   * Rotates the certificate to the given one, or to the current contents of the files. The client also reloads it
+   * automatically a few seconds after the files change.
+   * @throws ClusterError if the certificate is invalid; the old one stays in use.
    */
   async rotate(tls?: TlsInput): Promise<void> {
     this.assertOpen();
@@ -144,7 +150,7 @@ function connectFailed(error: unknown): ClusterError {
   if (first !== undefined && first.fault === 'peer' && errors.every(({ code }) => code === first.code))
     return first;
   const reasons = errors.map(({ message }) => message).join(' ');
-  return managerError('MANAGER_CONNECT_FAILED', `No node could be connected to. ${reasons}`, {
+  return managerError('MANAGER_CONNECT_FAILED', `Could not connect to any node. ${reasons}`, {
     cause: first,
   });
 }

@@ -31,45 +31,45 @@ import { CertificateRenewal } from './renewal.ts';
 import { StepServer } from './step-server.ts';
 import { hasFiles, identityIn, type LoadedTls, loadTls, type TlsInput } from './tls.ts';
 
-/** Settings of the underlying packages, without those that the manager makes itself. */
+/** Settings of the underlying packages, except those that the manager sets itself. */
 interface SectionOptions {
-  /** Of the replicated log. */
+  /** Raft settings. */
   readonly raft?: Partial<Omit<RaftConfigInput, 'nodeId' | 'groupId' | 'voters'>> & {
-    /** Of the log's files, where there is a `dataDir`. */
+    /** Settings of the write-ahead log, used if there is a `dataDir`. */
     readonly wal?: WalConfigInput;
   };
-  /** Of the membership. */
+  /** SWIM membership settings. */
   readonly swim?: Partial<Omit<SwimConfigInput, 'name' | 'bind' | 'tags' | 'gossipKeys'>>;
-  /** Of the transport. */
+  /** Transport settings. */
   readonly messaging?: Partial<Omit<TransportConfigInput, 'nodeId' | 'clusterName' | 'bind' | 'codecHashes'>>;
-  /** Of the balancer. */
+  /** Load balancer settings. */
   readonly balancer?: BalancerConfigInput;
-  /** Of the measurement of paths. */
+  /** Path monitoring settings. */
   readonly health?: HealthConfigInput;
-  /** Of the decision which nodes may act in a partition. Without it, there is no such decision. The same on every node. */
+  /** Enables the quorum lease, which decides which side of a partition stays active. Use the same value on every node. */
   readonly quorum?: QuorumSettings;
 }
 
-/** What `create()` takes. Nothing is required for a node on this machine. */
+/** The options of `create()`. None is required for a node on loopback. */
 export interface CreateOptions
   extends Omit<ManagerConfigInput, keyof SectionOptions>, SectionOptions, DatabasesInput {
   /** Executes queries and applies writes. */
   readonly database?: Database;
-  /** Applies proposed commands where there is no database. Default: commands are agreed on and have no result. */
+  /** Applies proposed commands if there is no database. Default: commands are committed and have an empty result. */
   readonly stateMachine?: StateMachine;
-  /** Which nodes hold a key's data: queries with a `key` go there first. */
+  /** Maps keys to replicas: a query with a `key` is routed to them first. */
   readonly replicas?: ReplicaMap;
   /** Default: warnings and errors to standard error. */
   readonly logger?: Logger;
-  /** Default: one of its own. */
+  /** Default: a new registry. */
   readonly metrics?: MetricsRegistry;
-  /** Records a span for each query, message, transaction and call of a session: `openTelemetry()`. */
+  /** Records a span for each query, message, transaction and session call: see `openTelemetry()`. */
   readonly tracing?: Tracing;
 }
 
 /**
- * One node of the cluster: `create()` it, `start()` it, and `joinCluster()` through any other node. Every call checks its arguments first, in
- * whatever state the manager is: `MANAGER_ARGUMENT_INVALID` names the one that is wrong, and nothing has changed.
+ * One cluster node: `create()` it, `start()` it, and `joinCluster()` through any other node. Every method validates its
+ * arguments first, in any lifecycle state: `MANAGER_ARGUMENT_INVALID` names the invalid one, and no state has changed.
  */
 export class ClusterNetworkManager extends PortableManager {
   /**
@@ -104,7 +104,7 @@ export class ClusterNetworkManager extends PortableManager {
     if (database !== undefined && stateMachine !== undefined) {
       throw managerError(
         'MANAGER_CONFIG_INVALID',
-        'database and stateMachine were both given: a database applies its own log.',
+        'database and stateMachine cannot be combined: the database is the state machine.',
       );
     }
     const shards = checkDatabases({ database, shards: shardInputs, participants }, systemClock);
@@ -113,7 +113,7 @@ export class ClusterNetworkManager extends PortableManager {
     if (openTo !== undefined)
       logger.log(
         'warn',
-        `the gossip of this node is not encrypted, and ${openTo.host} is reachable from elsewhere: whoever reaches it can read the members, and pretend that nodes are dead. Give \`gossipKeys\`, the same on every node`,
+        `gossip is not encrypted and ${openTo.host} is reachable from other hosts, which can read the member list and forge failure reports: set the same \`gossipKeys\` on every node`,
       );
     const renewal = new CertificateRenewal({
       what: 'of this node',
@@ -177,15 +177,15 @@ export class ClusterNetworkManager extends PortableManager {
   #renewal: CertificateRenewal<LoadedTls> | null = null;
   #admin: AdminServer | null = null;
 
-  /** Where probes and metrics are answered; null unless `admin.bind` is given and the node runs. */
+  /** The address of the health probes and metrics; null unless `admin.bind` is set and the node is running. */
   get adminAddress(): Address | null {
     return this.#admin?.address ?? null;
   }
 
   /**
-   * Takes new certificates: the given ones, or what the files hold now. Nothing on the connections is lost. A running node also takes
-   * them by itself, a few seconds after its files have changed.
-   * @throws ClusterError what is wrong with them (`TRANSPORT_CERTIFICATE_*`, `MANAGER_CERTIFICATE_UNREADABLE`): the old ones stay.
+   * Rotates the certificates to the given ones, or to the current contents of the files, without losing messages. A
+   * running node also reloads them automatically a few seconds after the files change.
+   * @throws ClusterError `TRANSPORT_CERTIFICATE_*`, `MANAGER_CERTIFICATE_UNREADABLE`; the old certificates stay in use.
    */
   async rotate(tls?: TlsInput): Promise<void> {
     this.assertOpen('rotate');
@@ -222,7 +222,7 @@ async function identify(config: ManagerConfig): Promise<Identity> {
   if (exposed !== undefined) {
     throw managerError(
       'MANAGER_TLS_REQUIRED',
-      `${exposed.host} is reachable from elsewhere, and there is no certificate.`,
+      `${exposed.host} is not a loopback address, so a TLS certificate is required.`,
     );
   }
   const nodeId = config.nodeId ?? (await formerId(config));
@@ -251,7 +251,7 @@ const standardErrorLogger = ({
 }: Partial<NonNullable<ManagerConfig['log']>> = {}): Logger =>
   (format === 'json' ? jsonLogger : lineLogger)((line) => void process.stderr.write(line), level);
 
-/** The busy share of the event loop since the last call, or over the last tenth of a second or more. */
+/** Event loop utilization since the last call, over at least 100 ms. */
 function eventLoopUtilization(): () => number {
   let last = performance.eventLoopUtilization();
   let lookedMs = performance.now();

@@ -5,28 +5,33 @@ import type { Priority } from '../types.ts';
 
 /** The query for which `routeQuery()` chooses a node. */
 export interface RouteOptions {
-  /** Has no effect on the choice. Give the same priority to `sendMessage`. */
+  /** Does not affect the choice of node. Pass the same priority to `sendMessage`. */
   readonly priority?: Priority;
-  /** The query goes to the node that serves the session, if there is one, else to the node of the other queries of the session. */
+  /** Routes to the owner of this session if it has one, and otherwise makes the routing sticky. */
   readonly sessionId?: string;
-  /** The data that the query concerns: it goes to a node that holds it (`replicas`). */
+  /** The key that the query accesses. The query is routed to one of its `replicas`. */
   readonly key?: string;
-  /** Which database: 0, `database` (default), or the group of a shard. Goes to a node that holds it, a write to the leader of its log. */
+  /**
+   * The Raft group: 0 for `database` (default), or that of a shard. A read is routed to a replica, a write to the
+   * leader.
+   */
   readonly group?: number;
-  /** False: routes to the leader. Default: what the database says of the statement, else true. */
+  /**
+   * If false, routes to the leader. Default: the database's classification of the statement, or true without a database.
+   */
   readonly readOnly?: boolean;
   readonly signal?: AbortSignal;
 }
 
 /** Options of a proposal. */
 export interface ProposeOptions extends CallOptions {
-  /** Which replicated log: 0, that of `database` (default), or the group of a shard. */
+  /** The Raft group: 0 for `database` (default), or that of a shard. */
   readonly group?: number;
-  /** Default: the manager keeps a session of its own. */
+  /** Default: the manager's own client session. */
   readonly session?: SessionMark;
 }
 
-/** The index of a command in the log, and its result. */
+/** The log index of a command, and its result. */
 export interface ProposeResult {
   readonly index: number;
   readonly term: number;
@@ -34,11 +39,13 @@ export interface ProposeResult {
   readonly result: Uint8Array;
 }
 
-/** Options of a read of this node's replica. */
+/** Options of a read from the local replica. */
 export interface ReadOptions extends CallOptions {
-  /** Which database: 0, `database` (default), or the group of a shard. */
+  /** The Raft group: 0 for `database` (default), or that of a shard. */
   readonly group?: number;
-  /** `linearizable` (default), `stale`, or `lease`: as `linearizable`, from the leader's lease where `raft.leaseReads` is on. */
+  /**
+   * `linearizable` (default), `stale`, or `lease`, which is linearizable by the leader lease if `raft.leaseReads` is on.
+   */
   readonly consistency?: 'linearizable' | 'lease' | 'stale';
   readonly params?: SqlParams;
 }

@@ -1,13 +1,13 @@
 /**
- * The leader of the replicated log, as this node knows it.
+ * The Raft leader, as this node sees it.
  *
- * It never reports this node as leader when it does not act as one any more. From the moment in which `leave()` or `stop()` is called, or
- * the log fails, there is no log to ask, and `isLeader` is false. A leader that is cut off reports that when no majority has answered it
- * for `raft.electionTimeoutMinMs` (250 ms), by its clock at the moment of the call, so also right after its process was suspended. The
- * other nodes elect no new leader earlier than that after they heard the old one, so two nodes report `isLeader` at once for no longer than
- * a message travels.
+ * `isLeader` turns false as soon as `leave()` or `stop()` is called or the Raft log fails. A partitioned leader reports
+ * false once no quorum has responded for `raft.electionTimeoutMinMs` (250 ms). That is checked against the clock at each
+ * call, so it also holds right after a process pause. Followers start no election earlier than that, so two nodes report
+ * `isLeader` concurrently for at most one message delay.
  *
- * That needs all heartbeats. So the log rests only until the program first asks who leads, or listens to events.
+ * This bound needs every heartbeat, so the Raft group quiesces only until the application first uses `leadership` or
+ * subscribes to events.
  */
 import { aborted, type CallOptions, type Clock, type ClusterError, EventHub, onAbort } from '@cluster/core';
 import { calls } from '../arguments.ts';
@@ -15,11 +15,11 @@ import type { LogComponent } from './ports.ts';
 import { logMissing, managerError } from '../errors.ts';
 import type { FailoverEvent, OverflowEvent, RaftRole } from '../types.ts';
 
-/** The replicated log as this node sees it. */
+/** The Raft role, term and leader, as this node sees them. */
 export interface LeadershipStatus {
   readonly leaderId: string | null;
   readonly term: number;
-  /** `none` on a node that does not vote, does not run or has lost its log: it knows no leader. */
+  /** `none` on a gateway, a stopped node or a node whose Raft log has failed. Such a node knows no leader. */
   readonly role: RaftRole | 'none';
   readonly isLeader: boolean;
   readonly commitIndex: number;
@@ -39,10 +39,10 @@ const noLog: LeadershipStatus = {
   voters: [],
 };
 
-/** How often a waiting caller looks whether a leader that was cut off has reached a majority again, because no event tells that. */
+/** How often a waiting caller polls whether a partitioned leader has regained its quorum, since no event reports that. */
 const lookAgainMs = 50;
 
-/** The leader of the replicated log, as this node knows it. */
+/** The Raft leader, as this node sees it. */
 export class Leadership {
   readonly #clock: Clock;
   readonly #hub: EventHub<FailoverEvent | OverflowEvent>;
@@ -56,8 +56,8 @@ export class Leadership {
   readonly #onUse: () => void;
 
   /**
-   * @param logFailure why this node has no log any more.
-   * @param onUse called whenever the program asks who leads.
+   * @param logFailure why the local Raft log has stopped.
+   * @param onUse called whenever the application reads the leadership.
    * @internal
    */
   constructor(
@@ -90,16 +90,19 @@ export class Leadership {
   }
 
   /**
-   * Whether this node leads the replicated log. It turns false at once with `leave()`, `stop()` or a failure of the log, and after
-   * `raft.electionTimeoutMinMs` without an answer from a majority; nobody else leads before that. Still, two nodes may both be leader for as long
-   * as a message travels: store the `term` with what you write, and refuse a lower one. A lease by name outlasts changes of the leader.
-   * The first question ends the rest of an idle log for good. Only its answer may be up to a second old.
+   * Whether this node is the Raft leader. It turns false immediately on `leave()`, `stop()` or a Raft log failure, and
+   * after `raft.electionTimeoutMinMs` without a response from a quorum. Two nodes can still both report true for one
+   * message delay, so use `term` as a fencing token. For exclusivity across leader changes, use a distributed lock
+   * (`leases`).
+   *
+   * Reading this property permanently disables quiescence, unless `raft.rests` is set. Only the first result can be up
+   * to a second old.
    */
   get isLeader(): boolean {
     return this.status().isLeader;
   }
 
-  /** Changes of leader and role from now on, until this node leaves or stops. */
+  /** Future changes of leader and role, until this node leaves or stops. */
   events(
     options: { readonly signal?: AbortSignal } = {},
   ): AsyncIterableIterator<FailoverEvent | OverflowEvent> {
@@ -109,9 +112,9 @@ export class Leadership {
   }
 
   /**
-   * Resolves to the leader's id, at once when one is known.
-   * @param options `timeoutMs` has no default: without it and `signal` the call waits for ever.
-   * @throws ClusterError `MANAGER_NO_LEADER` at the timeout or when this node stops, `MANAGER_ABORTED`, `MANAGER_NOT_VOTER`,
+   * Resolves to the ID of the leader, immediately if one is known.
+   * @param options `timeoutMs` has no default: without it and `signal`, the call waits indefinitely.
+   * @throws ClusterError `MANAGER_NO_LEADER` on timeout or when this node stops, `MANAGER_ABORTED`, `MANAGER_NOT_VOTER`,
    * `MANAGER_NOT_RUNNING`.
    */
   async waitForLeader(options: CallOptions = {}): Promise<string> {
@@ -134,7 +137,7 @@ export class Leadership {
         if (signal?.aborted === true) throw aborted(signal);
         const isLate = limit?.aborted === true;
         const reason = isLate
-          ? 'There was no leader in time.'
+          ? 'No leader was elected before the timeout.'
           : 'This node stopped before a leader was known.';
         throw managerError('MANAGER_NO_LEADER', reason);
       }
@@ -166,10 +169,10 @@ export class Leadership {
   }
 }
 
-// With a longer time, a timer fires at once.
+// Node fires a timer with a longer delay immediately.
 const timerMsMax = 2 ** 31 - 1;
 
-/** `AbortSignal.timeout` takes whole numbers only; callers compute what is left of their time. */
+/** `AbortSignal.timeout` accepts integers only, while callers pass a fractional remaining time. */
 const timeoutSignal = (timeoutMs: number): AbortSignal =>
   AbortSignal.timeout(Math.ceil(Math.min(Math.max(timeoutMs, 0), timerMsMax)));
 

@@ -1,11 +1,11 @@
-/** Spans for what callers do, passed on to the nodes that do it. The transport carries the name of the trace beside each message. */
+/** Distributed tracing. The transport propagates the W3C trace context with each message. */
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { controlTypeIds, messageTypeIds } from '../messaging/messages.ts';
 
-/** What a span says besides its name. */
+/** The attributes of a span. */
 export type SpanAttributes = Readonly<Record<string, string | number | boolean>>;
 
-/** A span while its work goes on. */
+/** An open span. */
 export interface Span {
   set(attributes: SpanAttributes): void;
 }
@@ -27,11 +27,11 @@ export interface Tracing {
   ): Promise<T>;
   /** The `traceparent` of the span in which this is called; undefined: there is none, or it is not recorded. */
   current(): string | undefined;
-  /** Whether the text of statements may leave the process. */
+  /** Whether SQL text may be exported. */
   readonly queryText: boolean;
 }
 
-/** The span of a message or another call between nodes. @param nodeId who is asked, where it is one node. */
+/** The span of a message or another RPC. @param nodeId the target, if it is a single node. */
 export const callSpan = (
   name: string,
   nodeId?: string,
@@ -44,7 +44,7 @@ export const callSpan = (
   },
 });
 
-/** What callers do. Gossip, logs, heartbeats and probes have no spans. */
+/** Only application calls are traced: gossip, Raft, heartbeats and probes are not. */
 const traced: ReadonlyMap<number, string> = new Map([
   [messageTypeIds.Query, 'query'],
   [messageTypeIds.Custom, 'message'],
@@ -53,7 +53,7 @@ const traced: ReadonlyMap<number, string> = new Map([
   [controlTypeIds.transactionWork, 'transaction'],
 ]);
 
-/** Passes spans on: a message tells who has caused it, and its handler runs in a span of its own. */
+/** Propagates the trace context with each message, and runs its handler in a server span. */
 export const tracedMessenger = (messenger: MessengerComponent, tracing: Tracing): MessengerComponent => ({
   ...messenger,
   // It would pass no span on.
