@@ -1,4 +1,4 @@
-/** Copies small arrays of bytes into shared blocks, because allocating memory for each takes longer than copying it. */
+/** Copies small byte arrays into shared blocks, because an allocation for each takes longer than the copy. */
 export class BlockCopier {
   static readonly blockBytes = 8192;
   #block = new Uint8Array(0);

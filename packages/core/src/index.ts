@@ -63,6 +63,7 @@ export { checkInput } from './input-problems.ts';
 export { decodeJson, encodeJson } from './json-wire.ts';
 export { memoryDisk, normalizePath } from './memory-disk.ts';
 export { histogramBounds, MetricsRegistry, seriesMax } from './metrics.ts';
+export { decodeMsgpack } from './msgpack-decode.ts';
 export { scanMsgpack } from './msgpack-scan.ts';
 export { packPlain, parsePlain, plainDifference, plainEqual, stringifyPlain, unpackPlain } from './plain.ts';
 export {

@@ -4,8 +4,21 @@
  * Each length is compared with the remaining bytes before anything is skipped, so the work is bounded by the bytes received.
  */
 const depthMax = 32;
-/** How many values are still to come at each level of nesting. Reused by all calls, each of which begins anew. */
+/** How many values are still to come at each level of nesting. Shared by all calls. */
 const pending = new Uint32Array(depthMax);
+
+/** The position of a string in the scanned bytes. */
+export interface StringSpan {
+  readonly headerAt: number;
+  readonly contentAt: number;
+  readonly length: number;
+}
+
+const isString = (token: number): boolean => (token & 0xe0) === 0xa0 || (token >= 0xd9 && token <= 0xdb);
+
+/** Whether the UTF-8 at this offset starts with U+FEFF or U+FFFF. */
+const startsWithMark = (bytes: Uint8Array, at: number): boolean =>
+  bytes[at] === 0xef && (bytes[at + 1] === 0xbb || bytes[at + 1] === 0xbf) && bytes[at + 2] === 0xbf;
 
 function number(bytes: Uint8Array, at: number, size: number): number {
   let value = 0;
@@ -15,9 +28,14 @@ function number(bytes: Uint8Array, at: number, size: number): number {
 
 /**
  * @param fieldCounts how many fields each known structure has; structure `i` is `0x40 + i` on the wire.
- * @returns what is wrong with the bytes; null when they are good.
+ * @param marked receives the strings that start with U+FEFF or U+FFFF.
+ * @returns why the bytes are invalid; null if they are valid.
  */
-export function scanMsgpack(bytes: Uint8Array, fieldCounts: readonly number[]): string | null {
+export function scanMsgpack(
+  bytes: Uint8Array,
+  fieldCounts: readonly number[],
+  marked?: StringSpan[],
+): string | null {
   pending[0] = 1;
   let depth = 1;
   let at = 0;
@@ -30,6 +48,7 @@ export function scanMsgpack(bytes: Uint8Array, fieldCounts: readonly number[]): 
     }
     pending[depth - 1] = left - 1;
     if (at >= end) return 'it ends early';
+    const headerAt = at;
     const token = bytes[at++] as number;
     let skip = 0;
     let children = 0;
@@ -104,6 +123,8 @@ export function scanMsgpack(bytes: Uint8Array, fieldCounts: readonly number[]): 
       }
     }
     if (at > end || skip > end - at) return 'it ends early';
+    if (skip >= 3 && isString(token) && startsWithMark(bytes, at))
+      marked?.push({ headerAt, contentAt: at, length: skip });
     at += skip;
     if (children > 0) {
       // Each child takes a byte at least.

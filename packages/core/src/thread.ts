@@ -3,6 +3,7 @@
  * thread has a copy of what it loads.
  */
 export { ClusterError, describeError } from './errors.ts';
+export { decodeMsgpack } from './msgpack-decode.ts';
 export { scanMsgpack } from './msgpack-scan.ts';
 export { packPlain, stringifyPlain, unpackPlain } from './plain.ts';
 export { Prng } from './prng.ts';

@@ -2,7 +2,7 @@
  * Writes and their results as MessagePack. Values keep their types, and neither bytes nor the writes that share an entry of the log are made into
  * text.
  */
-import { scanMsgpack, unpackPlain } from '@cluster/core/thread';
+import { decodeMsgpack, unpackPlain } from '@cluster/core/thread';
 import { Packr, RESET_BUFFER_MODE } from 'msgpackr';
 import type { SqlResult } from './results.ts';
 import type { Write } from './write.ts';
@@ -66,10 +66,7 @@ export const splitResults = (bytes: Uint8Array): readonly Uint8Array[] =>
 
 /** @throws Error for what is not MessagePack, or has more than plain values. */
 function unpack(bytes: Uint8Array): unknown {
-  const problem = scanMsgpack(bytes, numbers);
-  if (problem !== null) throw new Error(problem);
-  // Of a Buffer, the values would be Buffers, too.
-  return packr.unpack(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
+  return decodeMsgpack(packr, bytes, numbers);
 }
 
 /** Only single changes without rows as their result: so the result of an entry stays small, however many share it. */

@@ -15,6 +15,7 @@ export const calls = new CallChecks('TRANSPORT_ARGUMENT_INVALID', {
     typeId: rules.whole(1, 0xffff),
     bytes: rules.bytes,
     handler: rules.callable,
+    schema: rules.supplied('safeParse'),
     directory: rules.supplied('lookup'),
   },
   options: {
@@ -26,6 +27,6 @@ export const calls = new CallChecks('TRANSPORT_ARGUMENT_INVALID', {
     write: waitRules,
     openStream: { ...waitRules, priority: message.priority, traceparent: rules.text },
     handle: handler,
-    handleStream: handler,
+    handleStream: { ...handler, keepOpen: rules.flag },
   },
 });

@@ -131,6 +131,15 @@ export function streamClosed(peer: string): ClusterError {
   return error('TRANSPORT_STREAM_CLOSED', 'caller', 'useless', message);
 }
 
+export const writeAfterHandler = (peer: string): ClusterError =>
+  error(
+    'TRANSPORT_STREAM_CLOSED',
+    'caller',
+    'useless',
+    `Cannot write to the stream to ${peer}: it was ended when its async handler returned.`,
+    'Await all writes in the handler, or pass { keepOpen: true } to handleStream.',
+  );
+
 const overAdvice = 'What was written may have been read in part, or not at all.';
 
 /** The whole stream is over. */

@@ -20,6 +20,7 @@ export type {
   ReadableBytes,
   StreamContext,
   StreamHandler,
+  StreamHandlerOptions,
   StreamOptions,
   StreamWaitOptions,
   TransportStream,

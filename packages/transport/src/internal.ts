@@ -1,6 +1,5 @@
 /** @packageDocumentation What this package is made of, for tests and tools. It may change with every release. */
 export { type Attempt, dialPlace } from './staggered-dial.ts';
-export { type Check, compileCheck } from './codec/check.ts';
 export type { TransportCoreConfig } from './peer/lifecycle/state.ts';
 export type { Hello } from './wire/messages.ts';
 export { isRefusal } from './peer/lifecycle/identity.ts';

@@ -1,4 +1,4 @@
-/** A stream for applications, with promises, as Web Streams, or as an AsyncIterable of what comes in. */
+/** The public byte stream: `read` and `write`, Web Streams, or an AsyncIterable. */
 import {
   type Clock,
   ClusterError,
@@ -20,35 +20,43 @@ import {
   streamTorn,
   waitAborted,
   waitTimedOut,
+  writeAfterHandler,
 } from './errors.ts';
+import type { HandlerOptions } from './handlers.ts';
 import { Inbox } from './inbox.ts';
 
-/** How a stream is opened. */
+/** Options of `openStream`. */
 export interface StreamOptions {
   readonly priority?: Priority | undefined;
   /** Resets the stream when it aborts: reads and writes fail with `TRANSPORT_ABORTED`. */
   readonly signal?: AbortSignal | undefined;
-  /** Resets the stream (`TRANSPORT_TIMEOUT`) unless it has ended and been read by then. Default: no limit. */
+  /** Resets the stream (`TRANSPORT_TIMEOUT`) unless it has ended and been read within this time. Default: no limit. */
   readonly timeoutMs?: number | undefined;
-  /** W3C trace context: the peer's handler finds it in its context. One that is not valid is left out. */
+  /** W3C trace context, passed to the peer's handler. An invalid value is omitted. */
   readonly traceparent?: string | undefined;
 }
 
-/** How long one read or write waits. When it gives up, the stream goes on and nothing is lost. */
+/** Limits the wait of one read or write. After a timeout or abort, the stream stays open and no data is lost. */
 export interface StreamWaitOptions {
   readonly signal?: AbortSignal | undefined;
   /** Default: no limit. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** Who has opened a stream, and how. */
+/** Options of `handleStream`. */
+export interface StreamHandlerOptions extends HandlerOptions {
+  /** Keeps the stream open after an async handler returns, e.g. for a subscriber list. You must then end it yourself. Default: false. */
+  readonly keepOpen?: boolean | undefined;
+}
+
+/** The peer that opened a stream, and the options it used. */
 export interface StreamContext {
   readonly from: string;
   readonly typeId: number;
   readonly priority: Priority;
-  /** Aborts when the stream is reset, by either side, or its session is over, or the transport closes: not when it has ended. */
+  /** Aborts when either side resets the stream, its session ends, or the transport stops. It does not abort on a normal end. */
   readonly signal: AbortSignal;
-  /** W3C trace context, if who opened the stream has given one. */
+  /** W3C trace context, if the peer passed one. */
   readonly traceparent: string | undefined;
 }
 
@@ -56,12 +64,13 @@ const noOptions = {};
 const noWait = Promise.resolve();
 
 /**
- * Called for each stream that a peer opens. When the promise that it returns resolves, the stream is ended and not read any more. A
- * handler that returns nothing may keep the stream, and ends it itself. When it throws the stream is reset, with the code of what it threw.
+ * Called for each stream that a peer opens. When an async handler returns, the stream is closed in both directions, unless it is still
+ * piped, locked or being iterated, or `keepOpen` is set. A synchronous handler always keeps its stream. If the handler throws, the
+ * stream is reset with the code of the error.
  */
 export type StreamHandler = (stream: TransportStream, context: StreamContext) => void | Promise<void>;
 
-/** A ReadableStream of bytes that functions of Node take as well as those of the web. It has no BYOB reader. */
+/** A byte ReadableStream that is compatible with both the Node and the DOM types. It has no BYOB reader. */
 export interface ReadableBytes extends ReadableStream<Uint8Array<ArrayBuffer>> {
   getReader(options: { readonly mode: 'byob' }): never;
   getReader(): ReadableStreamDefaultReader<Uint8Array<ArrayBuffer>>;
@@ -72,7 +81,10 @@ export interface ReadableBytes extends ReadableStream<Uint8Array<ArrayBuffer>> {
   tee(): [ReadableBytes, ReadableBytes];
 }
 
-/** Bytes each way. It survives reconnects; when the session ends it fails with `TRANSPORT_SESSION_LOST`. */
+/** Closes the stream of an async handler that has returned, unless something still uses it. `onLateWrite` is called at most once. */
+export let closeAfterHandler: (stream: TransportStream, onLateWrite: (error: ClusterError) => void) => void;
+
+/** A bidirectional byte stream. It survives reconnects, and fails with `TRANSPORT_SESSION_LOST` when its session ends. */
 export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
   readonly #of: ByteStream;
   readonly #clock: Clock;
@@ -81,21 +93,32 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
   #brokenBy: ClusterError | null = null;
   readonly #inbox = new Inbox();
   #ended = false;
-  /** This side reads no more, and has not read to the end. */
+  /** This side stopped reading before the end. */
   #isCut = false;
   #error: ClusterError | null = null;
-  /** Why nothing more can be written, although the stream goes on. */
+  /** Set when the peer has stopped reading. The other direction stays open. */
   #unread: ClusterError | null = null;
-  /** Why the last write was refused; null: it was not. Without that write, the stream is not what its writer meant. */
+  /** Why the last write was rejected, or null. Ending the stream after that would truncate it silently. */
   #refusal: ClusterError | null = null;
-  /** Resolves when there is something to read; null: nobody waits. */
+  /** Resolves when there is something to read; null if no read is pending. */
   #woken: Promise<void> | null = null;
   #wakeReaders: (() => void) | null = null;
-  /** Resolves when everything that was written has been sent; null: nothing waits. */
+  /** Resolves when everything that was written has been sent; null if nothing is queued. */
   #drained: Promise<void> | null = null;
   #endDrained: Done<void> | null = null;
   #readable: ReadableBytes | null = null;
   #writable: WritableStream<Uint8Array> | null = null;
+  #hasReadToEnd = false;
+  #hasEndedWriting = false;
+  #openIterators = 0;
+  /** The handler has returned, so this side stops reading when it ends writing. */
+  #isHandlerDone = false;
+  /** Set if the stream was ended automatically. Returns the error for a write. */
+  #lateWrite: (() => ClusterError) | null = null;
+
+  static {
+    closeAfterHandler = (stream, onLateWrite) => stream.#closeAfterHandler(onLateWrite);
+  }
 
   /** @param open opens the underlying stream, which calls these handlers. */
   constructor(
@@ -135,16 +158,16 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
     if (timeoutMs !== undefined)
       deadline = clock.setTimer(timeoutMs, () => {
         const error = streamTimedOut(this.peer, timeoutMs);
-        this.#giveUp(error, error.code, `it was not over within ${timeoutMs} ms`);
+        this.#abort(error, error.code, `it did not finish within ${timeoutMs} ms`);
       });
-    stopWaiting = onAbort(signal, () => this.#giveUp(withReason(streamAborted(this.peer), signal)));
+    stopWaiting = onAbort(signal, () => this.#abort(withReason(streamAborted(this.peer), signal)));
   }
 
   get peer(): string {
     return this.#of.node;
   }
 
-  /** Aborts when the stream is gone without having ended. */
+  /** Aborts when the stream is reset or lost. It does not abort on a normal end. */
   get signal(): AbortSignal {
     this.#broken ??= new AbortController();
     if (this.#brokenBy !== null) this.#broken.abort(this.#brokenBy);
@@ -152,16 +175,16 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
   }
 
   /**
-   * Writes bytes, which are copied at once, in the order of the calls. Resolves when the peer has room for more: wait for that before you
-   * write more, or too much waits in this node.
-   * @throws ClusterError `TRANSPORT_BACKPRESSURE` when too much waits already: then this write, and those after it until the rest has been
-   * sent, are refused. `TRANSPORT_STREAM_CLOSED` after the end, `TRANSPORT_STREAM_CANCELLED` when the peer reads no more, or why the
-   * stream was reset. When only the wait is over, its `retry` is `useless`: the bytes go all the same.
+   * Writes bytes in call order, and copies them immediately. Resolves when the peer has room for more; await it for backpressure.
+   * @throws ClusterError `TRANSPORT_BACKPRESSURE` if the send queue is full; later writes fail too, until it has drained.
+   * `TRANSPORT_STREAM_CLOSED` after the end, `TRANSPORT_STREAM_CANCELLED` if the peer has stopped reading, or the reason for a reset.
+   * If only the wait times out or is aborted, the bytes are still sent, and `retry` is `useless`.
    */
   write(bytes: Uint8Array, options: StreamWaitOptions = noOptions): Promise<void> {
     if (!(bytes instanceof Uint8Array)) return Promise.reject(calls.mistake('write', { bytes }));
     const over = this.#brokenBy ?? this.#unread;
     if (over !== null) return markHandled(Promise.reject(over));
+    if (this.#lateWrite !== null) return Promise.reject(this.#lateWrite());
     if (options.signal?.aborted === true)
       return Promise.reject(withReason(waitAborted(this.peer, false), options.signal));
     if (this.#refusal !== null && this.#drained !== null) return Promise.reject(this.#refusal);
@@ -178,16 +201,36 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
   }
 
   /**
-   * Sends what waits, then the end. The peer may go on sending. After a write that was refused, the stream is reset instead: its reader
-   * must not take a part for the whole.
+   * Flushes queued writes and half-closes the stream; the peer may keep sending. If the last write was rejected, the stream is reset
+   * instead, so that the reader cannot mistake truncated data for a complete stream.
    */
   end(): void {
+    this.#hasEndedWriting = true;
     if (this.#refusal === null) this.#of.end();
     else if (this.#brokenBy === null)
-      this.#giveUp(streamTorn(this.peer), 'TRANSPORT_BACKPRESSURE', 'its writer could not send all of it');
+      this.#abort(streamTorn(this.peer), 'TRANSPORT_BACKPRESSURE', 'the writer could not send all data');
+    if (this.#isHandlerDone && !this.#isBeingRead) this.stopReading();
   }
 
-  /** Gives up both directions. */
+  get #isBeingRead(): boolean {
+    return (
+      !this.#hasReadToEnd && !this.#isCut && (this.#readable?.locked === true || this.#openIterators > 0)
+    );
+  }
+
+  #closeAfterHandler(onLateWrite: (error: ClusterError) => void): void {
+    this.#isHandlerDone = true;
+    if (this.#hasEndedWriting) return this.end();
+    if (this.#isBeingRead || this.#writable?.locked === true) return;
+    this.end();
+    let error: ClusterError | undefined;
+    this.#lateWrite = () => {
+      if (error === undefined) onLateWrite((error = writeAfterHandler(this.peer)));
+      return error;
+    };
+  }
+
+  /** Aborts both directions. The peer's reads and writes fail with `code`. */
   reset(code?: string, reason?: string): void {
     this.#inbox.clear();
     this.#of.reset(code, reason);
@@ -197,8 +240,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
   }
 
   /**
-   * Reads no more. What still comes is dropped, and the peer is told, whose writes then fail with `TRANSPORT_STREAM_CANCELLED`. This side
-   * may go on writing.
+   * Stops reading. Further data is dropped, and the peer's writes fail with `TRANSPORT_STREAM_CANCELLED`. This side may keep writing.
    */
   stopReading(): void {
     this.#isCut ||= !this.#ended || !this.#inbox.isEmpty;
@@ -207,7 +249,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
     this.#wake();
   }
 
-  /** Ends the wait of writers. */
+  /** Settles pending writes. */
   #drain(outcome: Outcome<void>): void {
     this.#endDrained?.(outcome);
     this.#endDrained = null;
@@ -220,12 +262,12 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
     this.#broken?.abort(this.#brokenBy);
   }
 
-  #giveUp(error: ClusterError, ...toPeer: [] | [code: string, reason: string]): void {
+  #abort(error: ClusterError, ...toPeer: [] | [code: string, reason: string]): void {
     this.#error ??= error;
     this.reset(...toPeer);
   }
 
-  /** The next bytes; null at the end. @throws ClusterError when the stream was reset, or is not read any more. */
+  /** Resolves to the next chunk, or null at the end. @throws ClusterError after a reset or `stopReading()`. */
   async read(options: StreamWaitOptions = noOptions): Promise<Uint8Array<ArrayBuffer> | null> {
     for (;;) {
       const bytes = this.#inbox.shift();
@@ -235,7 +277,10 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
       }
       if (this.#error !== null) throw this.#error;
       if (this.#isCut) throw streamNotRead(this.peer);
-      if (this.#ended) return null;
+      if (this.#ended) {
+        this.#hasReadToEnd = true;
+        return null;
+      }
       this.#woken ??= new Promise((resolve) => {
         this.#wakeReaders = resolve;
       });
@@ -265,18 +310,39 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
     });
   }
 
-  /** Leaving the loop early resets the stream. */
-  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array<ArrayBuffer>, void, void> {
-    let done = false;
+  /** Leaving the loop early resets the stream. `return()` takes effect immediately, even while a read is pending. */
+  [Symbol.asyncIterator](): AsyncGenerator<Uint8Array<ArrayBuffer>, void, void> {
+    let isOpen = true;
+    this.#openIterators++;
+    const leave = (): void => {
+      if (!isOpen) return;
+      isOpen = false;
+      this.#openIterators--;
+      if (!this.#hasReadToEnd && this.#error === null && !this.#isCut) this.reset();
+    };
+    const chunks = this.#chunks(leave);
+    // A generator queues `return()` and `throw()` behind a pending `next()`, which may never settle.
+    const [finish, fail] = [chunks.return.bind(chunks), chunks.throw.bind(chunks)];
+    chunks.return = (value) => {
+      leave();
+      return finish(value);
+    };
+    chunks.throw = (error) => {
+      leave();
+      return fail(error);
+    };
+    return chunks;
+  }
+
+  async *#chunks(leave: () => void): AsyncGenerator<Uint8Array<ArrayBuffer>, void, void> {
     try {
       for (let bytes = await this.read(); bytes !== null; bytes = await this.read()) yield bytes;
-      done = true;
     } finally {
-      if (!done && this.#error === null && !this.#isCut) this.reset();
+      leave();
     }
   }
 
-  /** Cancelling it is `stopReading()`. */
+  /** Cancelling it calls `stopReading()`. */
   get readable(): ReadableBytes {
     this.#readable ??= new ReadableStream<Uint8Array<ArrayBuffer>>(
       {
@@ -287,7 +353,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
         },
         cancel: () => this.stopReading(),
       },
-      // Without a buffer of its own: the stream has one already.
+      // The stream already has a buffer.
       { highWaterMark: 0 },
     ) as ReadableBytes;
     return this.#readable;
@@ -310,8 +376,8 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
 }
 
 /**
- * A writer that does not wait learns from `signal` that its stream is over. The rejection of a promise that it never looked
- * at must not end the process, or any peer that goes away could do that.
+ * A writer that does not await its writes learns about a reset from `signal`. The ignored promise must not become an unhandled
+ * rejection, or any peer could end this process by disconnecting.
  */
 function markHandled(promise: Promise<void>): Promise<void> {
   promise.catch(() => undefined);

@@ -8,6 +8,7 @@ import {
   EventHub,
   type EventsOverflow,
   isPromise,
+  type Logger,
   noRecording,
   onAbort,
   type Recording,
@@ -23,7 +24,14 @@ import type { ChannelStatus, PeerEvent, PeerStatus } from './status.ts';
 import { aborted, handlerError } from './errors.ts';
 import type { SendOptions } from './peer/calls.ts';
 import type { TransportPorts } from './ports.ts';
-import { type StreamContext, type StreamHandler, type StreamOptions, TransportStream } from './stream.ts';
+import {
+  closeAfterHandler,
+  type StreamContext,
+  type StreamHandler,
+  type StreamHandlerOptions,
+  type StreamOptions,
+  TransportStream,
+} from './stream.ts';
 
 /**
  * Called in the order of arrival within a priority, without waiting for the last one to finish. What it returns is the answer;
@@ -44,6 +52,7 @@ export class Transport {
   readonly #engine: TransportEngine;
   readonly #clock: Clock;
   readonly #events: EventHub<PeerEvent, EventsOverflow>;
+  readonly #logger: Logger | undefined;
   readonly #recording: Recording;
   #local: Address | null = null;
 
@@ -55,6 +64,7 @@ export class Transport {
   constructor(config: TransportConfigInput, ports: TransportPorts) {
     this.#engine = new TransportEngine(config, ports);
     this.#clock = ports.clock;
+    this.#logger = ports.logger;
     this.#recording = ports.recording ?? noRecording;
     this.#events = new EventHub({
       logger: ports.logger,
@@ -199,9 +209,11 @@ export class Transport {
   }
 
   /** Sets the handler of streams of a type (1-65,535), numbered apart from messages. @param options who may open them, and how often. */
-  handleStream(typeId: number, handler: StreamHandler, options: HandlerOptions = {}): void {
+  handleStream(typeId: number, handler: StreamHandler, options: StreamHandlerOptions = {}): void {
     calls.check('handleStream', { handler }, options);
     checkType(typeId, this.#engine.streams.handles(typeId), options);
+    const onLateWrite = ({ code, advice }: ClusterError): void =>
+      this.#logger?.log('error', 'write to a stream after its handler returned', { typeId, code, advice });
     const accept = (of: ByteStream): StreamHandlers => {
       let streamHandlers: StreamHandlers | undefined;
       const stream = new TransportStream((handlers) => {
@@ -227,8 +239,7 @@ export class Transport {
         const result = handler(stream, context);
         if (!isPromise(result)) return;
         await result;
-        stream.end();
-        stream.stopReading();
+        if (options.keepOpen !== true) closeAfterHandler(stream, onLateWrite);
       };
       void run()
         .catch(failed)

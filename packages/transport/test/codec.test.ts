@@ -4,7 +4,6 @@ import * as z from 'zod';
 import { ClusterError } from '@cluster/core';
 import { ObjectCodec } from '@cluster/transport/codec';
 import { describe, expect, it } from 'vitest';
-import { compileCheck } from '../src/codec/check.ts';
 
 const line = z.strictObject({ sku: z.string(), count: z.int().min(1), note: z.string().optional() });
 const order = z.strictObject({
@@ -52,7 +51,7 @@ const refusal = (act: () => unknown): string => {
 };
 
 describe('an object codec', () => {
-  it('brings an object back as it was, by the quick check and by the schema', () => {
+  it('brings an object back as it was, by decode and by parse', () => {
     const bytes = codec.encode('Order', example);
     expect(codec.decode('Order', bytes)).toEqual(example);
     expect(codec.parse('Order', bytes)).toEqual(example);
@@ -177,11 +176,11 @@ describe('an object codec', () => {
 
   it('refuses to send what does not fit, and says why', () => {
     expect(refusal(() => codec.encode('Order', { ...example, key: 'x'.repeat(17) }))).toMatch(
-      /^TRANSPORT_CODEC_INVALID: This is no Order: key: /,
+      /^TRANSPORT_CODEC_INVALID: Cannot encode Order: key: /,
     );
     expect(refusal(() => codec.encode('Nothing' as 'Note', { text: '' }))).toMatch(/no such kind/);
     const small = new ObjectCodec({ name: 'small', version: 1, kinds: { Note: note }, bytesMax: 8 });
-    expect(refusal(() => small.encode('Note', { text: 'x'.repeat(9) }))).toMatch(/8 are allowed/);
+    expect(refusal(() => small.encode('Note', { text: 'x'.repeat(9) }))).toMatch(/limit of 8 bytes/);
     expect(refusal(() => small.decode('Note', new Uint8Array(9)))).toMatch(/^TRANSPORT_CODEC_REFUSED/);
   });
 
@@ -197,98 +196,6 @@ describe('an object codec', () => {
   ])('takes no schema that %s', (_what, schema) => {
     const make = (): unknown => new ObjectCodec({ name: 'n', version: 1, kinds: { Kind: schema } });
     expect(refusal(make)).toMatch(/^TRANSPORT_CODEC_SCHEMA/);
-  });
-});
-
-describe('the quick check', () => {
-  const check = compileCheck(order, 'order');
-  const odd = fc.oneof(
-    fc.constantFrom(
-      null,
-      undefined,
-      '',
-      'new',
-      'sent',
-      0,
-      -1,
-      1.5,
-      NaN,
-      Infinity,
-      2 ** 53,
-      5n,
-      true,
-      'x'.repeat(17),
-    ),
-    fc.constantFrom(
-      [],
-      {},
-      new Uint8Array(1),
-      [{ sku: 'a', count: 0 }],
-      [{ sku: 'a', count: 1, more: 1 }],
-      { id: 1 },
-      { a: 1 },
-    ),
-    fc.array(fc.constantFrom<unknown>({ sku: 'a', count: 1 }, { sku: 'a', count: 1, note: 5 }, null), {
-      maxLength: 4,
-    }),
-  );
-  const fields = Object.keys(order.shape);
-
-  it('says yes exactly where the schema does', () => {
-    const seen = { yes: 0, no: 0 };
-    fc.assert(
-      fc.property(
-        fc.array(fc.tuple(fc.constantFrom(...fields, 'stranger'), odd), { maxLength: 2 }),
-        (changes) => {
-          const value: unknown = { ...example, ...Object.fromEntries(changes) };
-          const expected = order.safeParse(value).success;
-          seen[expected ? 'yes' : 'no']++;
-          return check(value) === expected;
-        },
-      ),
-      { numRuns: 4000 },
-    );
-    fc.assert(
-      fc.property(fc.anything({ withBigInt: true, withNullPrototype: true }), (value) => {
-        return check(value) === order.safeParse(value).success;
-      }),
-      { numRuns: 1000 },
-    );
-    for (const name of fields) {
-      const rest = Object.fromEntries(Object.entries(example).filter(([field]) => field !== name));
-      expect(check(rest)).toBe(order.safeParse(rest).success);
-    }
-    expect(seen.yes).toBeGreaterThan(300);
-    expect(seen.no).toBeGreaterThan(1000);
-  });
-
-  /** As TypeScript compiles an enum with numbers. */
-  const levels = { 0: 'low', 1: 'high', low: 0, high: 1 } as const;
-  it.each<[string, z.ZodType]>([
-    ['a text with bounds', z.string().min(1).max(2)],
-    ['a text with a pattern', z.string().regex(/^a/)],
-    ['a text with a pattern that remembers', z.string().regex(/a/g)],
-    ['an address', z.email()],
-    ['a whole number with bounds', z.number().int().min(0).max(1)],
-    ['a number between others', z.number().gt(0).lt(2)],
-    ['a multiple', z.number().multipleOf(2)],
-    ['a large number', z.bigint().min(1n)],
-    ['one of two', z.union([z.literal(1), z.string().max(1)])],
-    ['an enum of numbers', z.enum(levels)],
-    ['a condition that is only true-ish', z.custom((value) => value)],
-    [
-      'a condition on a condition',
-      z.custom((value) => value === 1 || value === 'a').refine((one) => one === 1),
-    ],
-    ['a list with bounds', z.array(z.number()).min(1).max(2)],
-    ['a list without conditions', z.array(z.string())],
-  ])('says yes to %s exactly where the schema does', (_what, schema) => {
-    const quick = compileCheck(schema, 'a value');
-    const texts = ['', 'a', 'aa', 'ba', 'aaa', 'low', 'a@b.de'];
-    const numbers = [-1, -0, 0, 0.5, 1, 2, 3, Number.NaN, Infinity, 2 ** 60, 0n, 1n];
-    const values = [...texts, ...numbers, null, undefined, true, {}, [], [1], [1, 2, 3], ['a'], [undefined]];
-    // Twice, for whatever remembers.
-    for (const value of [...values, ...values]) expect(quick(value)).toBe(schema.safeParse(value).success);
   });
 });
 

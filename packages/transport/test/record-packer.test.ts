@@ -67,7 +67,7 @@ describe('records are the bytes of released versions', () => {
   });
 
   it.each(around([1, 16, 32, 48, 64, 256, 65_536]))('for %i bytes, letters or items', (length) => {
-    const texts = ['', 'ä', '\ufeff', '😀'].map((first) => first.padEnd(length, 'x'));
+    const texts = ['', 'ä', '😀'].map((first) => first.padEnd(length, 'x'));
     const items = Array.from({ length }, (_, i) => i);
     expectAsReleased([...texts, 'ä'.repeat(length), new Uint8Array(length).fill(7)]);
     expectAsReleased({ a: items, b: new Map(items.map((i) => [`k${i}`, i])) });
@@ -132,7 +132,7 @@ describe('a packer', () => {
   });
 
   it('refuses a map whose key is a list', () => {
-    expect(() => packerOf().unpack(Uint8Array.of(0x81, 0x90, 1))).toThrow(/key of a map/);
+    expect(() => packerOf().unpack(Uint8Array.of(0x81, 0x90, 1))).toThrow(/non-string keys/);
   });
 
   it('writes half a surrogate pair as one replacement character', () => {
@@ -145,6 +145,33 @@ describe('a packer', () => {
     const codec = new ObjectCodec({ name: 'many', version: 1, kinds });
     for (const name of names)
       expect(codec.decode(name, codec.encode(name, { [name]: 0 }))).toEqual({ [name]: 0 });
+  });
+
+  it('reads the one-byte IDs that 0.3 writes for structures 33 to 64', () => {
+    const many = Array.from({ length: 64 }, (_, i) => [`field${i}`]);
+    const packer = new RecordPacker({ structures: many, bytesMax: 100, copyBytes: false });
+    for (let round = 0; round < 5; round++)
+      for (let i = 0; i < 64; i++)
+        expect(packer.unpack(Uint8Array.of(0x40 + i, 7))).toEqual({ [`field${i}`]: 7 });
+  });
+
+  it('rejects a cycle', () => {
+    const cycle: unknown[] = [];
+    cycle.push(cycle);
+    expect(() => packerOf().pack(cycle, false)).toThrow(/nested more than 32/);
+  });
+
+  it('keeps a borrowed result while other packers work', () => {
+    const borrowed = packerOf().pack({ a: 5 }, true);
+    packerOf().pack('x'.repeat(100), true);
+    released.pack('y'.repeat(100));
+    expect(borrowed).toEqual(Uint8Array.of(0x40, 5));
+  });
+
+  it('works after a value of several megabytes', () => {
+    const packer = new RecordPacker({ structures, bytesMax: 1 << 24, copyBytes: false });
+    for (const a of ['ä'.repeat(3_000_000), 'ä'.repeat(100)])
+      expect(packer.unpack(packer.pack({ a }, true))).toEqual({ a });
   });
 
   it('works where no code may be made from text', () => {

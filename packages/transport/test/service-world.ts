@@ -1,3 +1,4 @@
+import type { Logger } from '@cluster/core';
 import { type PeerIdentity, Transport, type TransportConfigInput } from '@cluster/transport';
 import { FakeClock, MemoryNetwork } from './memory-network.ts';
 
@@ -6,7 +7,7 @@ export class Service {
   readonly clock = new FakeClock();
   readonly network = new MemoryNetwork(this.clock, 1);
 
-  start(nodeId: 'a' | 'b', options: Partial<TransportConfigInput> = {}): Transport {
+  start(nodeId: 'a' | 'b', options: Partial<TransportConfigInput> = {}, logger?: Logger): Transport {
     const identity: PeerIdentity = { clusterName: 'prod', role: 'node', id: nodeId };
     const ports = { a: 7000, b: 7001 };
     const transport = new Transport(
@@ -15,6 +16,7 @@ export class Service {
         clock: this.clock,
         streams: this.network.port(identity),
         directory: { lookup: (id) => ({ host: 'memory', port: ports[id as 'a' | 'b'] }) },
+        logger,
         seed: 1,
         bootId: `boot-${nodeId}`,
       },

@@ -1,7 +1,8 @@
 /** What is written to a stream arrives in the order of the calls, whether its writer waits or not. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { ClusterError, TransportStream } from '@cluster/transport';
+import type { Logger } from '@cluster/core';
+import type { ClusterError, Transport, TransportStream } from '@cluster/transport';
 import { bytes, codeOf, Service } from './service-world.ts';
 
 const silent = (): Promise<void> => new Promise(() => undefined);
@@ -128,6 +129,86 @@ describe('a handler that returns', () => {
     await kept[0]?.write((await kept[0].read()) ?? bytes(0));
     await service.run(20);
     expect(await stream.read()).toHaveLength(5);
+  });
+});
+
+describe('an async handler that passes its stream on', () => {
+  /** Sends five bytes and ends, and returns the length of the response. */
+  async function ask(service: Service, a: Transport, meanwhile?: () => Promise<void>): Promise<number> {
+    const stream = a.openStream('b', 70);
+    void stream.write(bytes(5));
+    const response = readAll(stream);
+    await service.run(50);
+    stream.end();
+    await meanwhile?.();
+    await service.run(200);
+    return (await response).length;
+  }
+
+  it.each<[string, (stream: TransportStream) => unknown]>([
+    ['a pipe', (stream) => stream.readable.pipeTo(stream.writable)],
+    ['a loop', (stream) => readAll(stream).then((all) => stream.write(all).then(() => stream.end()))],
+  ])('leaves it open for %s', async (_what, use) => {
+    const service = new Service();
+    const [a, b] = [service.start('a'), service.start('b')];
+    b.handleStream(70, async (stream) => void use(stream));
+    expect(await ask(service, a)).toBe(5);
+    expect(b.peers()).toMatchObject([{ streams: 0 }]);
+  });
+
+  it('leaves it open for a writer, and releases it when the writer closes', async () => {
+    const service = new Service();
+    const [a, b] = [service.start('a'), service.start('b')];
+    const writers: WritableStreamDefaultWriter<Uint8Array>[] = [];
+    b.handleStream(70, async (stream) => void writers.push(stream.writable.getWriter()));
+    const length = await ask(service, a, async () => {
+      await writers[0]?.write(bytes(3));
+      await writers[0]?.close();
+    });
+    expect([length, b.peers()[0]?.streams]).toEqual([3, 0]);
+  });
+
+  it('still ends it if a locked reader has reached the end', async () => {
+    const service = new Service();
+    const [a, b] = [service.start('a'), service.start('b')];
+    b.handleStream(70, async (stream) => {
+      const reader = stream.readable.getReader();
+      while (!(await reader.read()).done) await stream.write(bytes(2));
+    });
+    expect(await ask(service, a)).toBe(2);
+  });
+
+  it.each([
+    [true, 3, 'resolved', []],
+    [false, 0, 'TRANSPORT_STREAM_CLOSED', ['write to a stream after its handler returned']],
+  ])('with keepOpen %s, delivers %i bytes of a later write', async (keepOpen, length, outcome, errors) => {
+    const service = new Service();
+    const logged: string[] = [];
+    const logger: Logger = { log: (level, message) => void (level === 'error' && logged.push(message)) };
+    const [a, b] = [service.start('a'), service.start('b', {}, logger)];
+    const kept: TransportStream[] = [];
+    b.handleStream(70, async (stream) => void kept.push(stream), { keepOpen });
+    const received = await ask(service, a, async () => {
+      const [stream] = kept as [TransportStream];
+      for (const size of [1, 2]) expect(await codeOf(stream.write(bytes(size)))).toBe(outcome);
+      stream.end();
+    });
+    expect([received, logged]).toEqual([length, errors]);
+  });
+});
+
+describe('an iterator that is waiting for data', () => {
+  it('ends as soon as return() is called, and resets the stream', async () => {
+    const service = new Service();
+    const [a, b] = [service.start('a'), service.start('b')];
+    const signals: AbortSignal[] = [];
+    b.handleStream(70, (_stream, { signal }) => void signals.push(signal));
+    const chunks = a.openStream('b', 70)[Symbol.asyncIterator]();
+    const pending = chunks.next();
+    await service.run(20);
+    expect([(await chunks.return()).done, (await pending).done]).toEqual([true, true]);
+    await service.run(20);
+    expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
   });
 });
 

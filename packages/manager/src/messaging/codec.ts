@@ -2,10 +2,9 @@
  * Messages as bytes: records of the codec of the transport, so that a message contains neither field names nor a map. Then the
  * schema of the kind decides whether what was decoded is a message.
  */
-import { BlockCopier, checkInput, describeError, failureSchema } from '@cluster/core';
+import { checkInput, describeError, failureSchema } from '@cluster/core';
 import * as z from 'zod';
 import { managerError } from '../errors.ts';
-import { CustomCodec } from './custom-codec.ts';
 import {
   type ClusterMessage,
   type ClusterMessageInput,
@@ -15,7 +14,7 @@ import {
   messageSchemas,
   sessionSchema,
 } from './messages.ts';
-import { type Check, codecHashOf, compileCheck, RecordPacker } from './record-codec.ts';
+import { codecHashOf, RecordPacker } from './record-codec.ts';
 
 /** Increase it with every change of meaning. Changes of shape change the hash by themselves. */
 const codecVersion = 1;
@@ -44,14 +43,14 @@ export interface MessageCodecOptions {
 /** What the codec knows of a kind of message. */
 interface Kind {
   readonly schema: z.ZodObject;
-  /** Whether a value is a message with every field. */
-  readonly isComplete: Check;
+  /** The compiled schema of a message that has every field. */
+  readonly complete: z.ZodObject;
   /** The same, but fields that have a default may be missing. */
-  readonly isInput: Check;
+  readonly input: z.ZodObject;
   readonly defaults: Readonly<Record<string, unknown>>;
 }
 
-function kindOf(name: string, schema: z.ZodObject): Kind {
+function kindOf(schema: z.ZodObject): Kind {
   const [complete, input] = [{ ...schema.shape }, { ...schema.shape }];
   const defaults: Record<string, unknown> = {};
   for (const [field, inner] of Object.entries(schema.shape)) {
@@ -60,8 +59,8 @@ function kindOf(name: string, schema: z.ZodObject): Kind {
     input[field] = z.optional(inner.def.innerType);
     defaults[field] = inner.def.defaultValue;
   }
-  const checkOf = (shape: z.ZodRawShape): Check => compileCheck(z.strictObject(shape), name);
-  return { schema, isComplete: checkOf(complete), isInput: checkOf(input), defaults };
+  const compile = (shape: z.ZodRawShape): z.ZodObject => z.compile(z.strictObject(shape));
+  return { schema, complete: compile(complete), input: compile(input), defaults };
 }
 
 /** A kind is compiled when it is first used, because most nodes use few. */
@@ -72,19 +71,15 @@ function kindNamed(name: MessageKind): Kind {
   if (kind !== undefined) return kind;
   if (!Object.hasOwn(messageSchemas, name))
     throw managerError('MANAGER_MESSAGE_INVALID', `There is no kind ${name}.`);
-  kinds.set(name, (kind = kindOf(name, messageSchemas[name])));
+  kinds.set(name, (kind = kindOf(messageSchemas[name])));
   return kind;
 }
 
 /** Encodes and decodes messages, and checks the bytes of peers. */
 export class MessageCodec {
-  readonly #bytesMax: number;
   readonly #packer: RecordPacker;
-  readonly #custom = new CustomCodec(structureNames.indexOf('Custom'));
-  readonly #copier = new BlockCopier();
 
   constructor({ bytesMax = 16 * 1024 * 1024 }: MessageCodecOptions = {}) {
-    this.#bytesMax = bytesMax;
     this.#packer = new RecordPacker({ structures: structureFields, bytesMax, copyBytes: true });
   }
 
@@ -100,10 +95,8 @@ export class MessageCodec {
    * @throws ClusterError as `encode`.
    */
   pack(message: ClusterMessageInput, headBytes = 0, isLent = false): Uint8Array {
-    const known = message.kind === 'Custom' ? this.#custom.encode(message, headBytes) : null;
-    if (known !== null && known.length <= this.#bytesMax) return isLent ? known : this.#copier.copy(known);
-    const { isInput, schema, defaults } = kindNamed(message.kind);
-    const checked = isInput(message) ? message : parsed(schema, message);
+    const { input, schema, defaults } = kindNamed(message.kind);
+    const checked = z.validate(input, message) ? message : parsed(schema, message);
     try {
       return this.#packer.pack(toRecord(checked, message.kind, defaults), isLent, headBytes);
     } catch (error) {
@@ -118,20 +111,14 @@ export class MessageCodec {
 
   /** @throws ClusterError `MANAGER_MESSAGE_REFUSED` for anything but a well-formed message of that kind. */
   decode<K extends MessageKind>(kind: K, whole: Uint8Array, from = 0): MessageOf<K> {
-    const isCustom = kind === 'Custom' && whole.length - from <= this.#bytesMax;
-    const known = isCustom ? this.#custom.decode(whole, from) : null;
-    return (known as MessageOf<K> | null) ?? this.#decode(kind, from === 0 ? whole : whole.subarray(from));
-  }
-
-  #decode<K extends MessageKind>(kind: K, bytes: Uint8Array): MessageOf<K> {
     let value: unknown;
     try {
-      value = this.#packer.unpack(bytes);
+      value = this.#packer.unpack(from === 0 ? whole : whole.subarray(from));
     } catch (error) {
       throw refused(kind, describeError(error));
     }
-    const { isComplete, schema } = kindNamed(kind);
-    if (isComplete(value)) return value as MessageOf<K>;
+    const { complete, schema } = kindNamed(kind);
+    if (z.validate(complete, value)) return value as MessageOf<K>;
     const checked = schema.safeParse(value);
     if (!checked.success) throw refused(kind, why(checked.error));
     return checked.data as MessageOf<K>;

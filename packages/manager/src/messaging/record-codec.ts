@@ -1,3 +1,2 @@
 /** The codec of the transport, for the messages of the manager. */
 export { codecHashOf, RecordPacker } from '@cluster/transport/codec';
-export { type Check, compileCheck } from '@cluster/transport/internal';

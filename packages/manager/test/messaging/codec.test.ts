@@ -198,7 +198,9 @@ describe('the message codec', () => {
     const entry = new Uint8Array(1024 * 1024);
     const entries = Array.from({ length: 65_536 }, () => entry);
     const message = { kind: 'ReplicationLog', term: 1, fromIndex: 1, entries } as const;
-    expect(refusal(() => codec.encode(message))).toMatch(/^MANAGER_MESSAGE_INVALID: .*more than 16777216/);
+    expect(refusal(() => codec.encode(message))).toMatch(
+      /^MANAGER_MESSAGE_INVALID: .*at least \d+ bytes exceeds the limit of 16777216/,
+    );
   });
 
   it('has a hash that two builds can compare', () => {
@@ -214,7 +216,9 @@ describe('the message codec', () => {
     );
     expect(refusal(() => codec.encode({ kind: 'Nothing' } as never))).toMatch(/^MANAGER_MESSAGE_INVALID/);
     const small = new MessageCodec({ bytesMax: 10 });
-    expect(refusal(() => small.encode(examples.Query))).toMatch(/^MANAGER_MESSAGE_INVALID: .*10 are allowed/);
+    expect(refusal(() => small.encode(examples.Query))).toMatch(
+      /^MANAGER_MESSAGE_INVALID: .*limit of 10 bytes/,
+    );
   });
 });
 

@@ -1,30 +1,28 @@
 /**
- * Encodes objects of known schemas as records (see `record-packer.ts`), and checks what it decodes.
+ * Encodes objects of known schemas as msgpackr records (see `record-packer.ts`), and validates what it decodes.
  *
- * The structures follow from the schemas, and their hash goes into the handshake (`codecHashes`): two builds that would
- * misunderstand each other do not connect.
- *
- * `decode` checks each field with functions compiled from the schema (see `check.ts`), which are fast enough for the hot path.
- * `parse` checks with the schema itself, for objects that cross a boundary of trust.
+ * The structures are derived from the schemas, and their hash goes into the handshake (`codecHashes`), so two builds with incompatible
+ * schemas do not connect.
  */
-import { ClusterError, describeError } from '@cluster/core';
-import type * as z from 'zod';
-import { type Check, compileCheck, unfit } from './check.ts';
+import { describeError } from '@cluster/core';
+import * as z from 'zod';
+import { cannotDecode, cannotEncode, firstIssue } from './errors.ts';
 import { codecHashOf, RecordPacker } from './record-packer.ts';
+import { assertStrict, unsupportedSchema } from './schema-rules.ts';
 import { type Shape, shapeOf, Shapes } from './shapes.ts';
 import { signatureOf } from './signature.ts';
 
-/** Which objects a codec knows, and how large they may be. */
+/** The schemas and the size limit of an {@link ObjectCodec}. */
 export interface ObjectCodecOptions<S extends Schemas> {
   /** Its name in `codecHashes`. */
   readonly name: string;
-  /** Increased when fields keep their names and kinds and change their meaning, or their bounds; other changes show in the hash by themselves. */
+  /** Increase it when the meaning or the constraints of a field change. Changes of names and types change the hash automatically. */
   readonly version: number;
   /** The kinds of objects, each a `z.strictObject`. */
   readonly kinds: S;
-  /** Bytes of one object at most, encoded. Default 16 MiB. */
+  /** The maximum encoded size of an object in bytes. Default 16 MiB. */
   readonly bytesMax?: number;
-  /** Byte fields of a decoded object are copies. Default false: views into the bytes that were decoded, and valid as long as these. */
+  /** Whether decoded binary fields are copies. Default false: they are views into the encoded bytes. */
   readonly copyBytes?: boolean;
 }
 
@@ -34,18 +32,17 @@ type Kind<S extends Schemas> = keyof S & string;
 interface CompiledKind {
   readonly schema: z.ZodObject;
   readonly shape: Shape;
-  readonly check: Check;
 }
 
-/** Packs objects of known schemas into few bytes, and checks what it unpacks. */
+/** A compact encoding without field names, for peers that share exactly the same schemas. For most uses, `defineMessage` is simpler. */
 export class ObjectCodec<S extends Schemas> {
-  /** For the configuration: `codecHashes: { ...codec.hash }`. Of names, order and kinds of all fields, not of the bounds of their values. */
+  /** Pass it as `codecHashes`. It covers the names, order and types of all fields, but not constraints such as `max(100)`. */
   readonly hash: Readonly<Record<string, string>>;
   readonly #name: string;
   readonly #kinds: ReadonlyMap<string, CompiledKind>;
   readonly #packer: RecordPacker;
 
-  /** @throws ClusterError `TRANSPORT_CODEC_SCHEMA` for schemas whose values a codec could not give back unchanged. */
+  /** @throws ClusterError `TRANSPORT_CODEC_SCHEMA` for a schema that transforms values or allows unknown fields. */
   constructor({
     name,
     version,
@@ -56,11 +53,14 @@ export class ObjectCodec<S extends Schemas> {
     const shapes = new Shapes();
     const compiled = Object.entries(kinds).map(([kind, schema]): [string, CompiledKind] => {
       const at = `${name}.${kind}`;
-      return [kind, { schema, shape: shapeOf(schema, at, shapes), check: compileCheck(schema, at) }];
+      const shape = shapeOf(schema, at, shapes);
+      assertStrict(schema, at);
+      return [kind, { schema: z.compile(schema), shape }];
     });
     const structures = shapes.structures();
-    // The number of a structure takes one byte on the wire, of which msgpackr has 64 values for structures.
-    if (structures.length > 64) throw unfit(name, `it has ${structures.length} structures; 64 have numbers`);
+    // A structure ID is one byte on the wire, in the range 0x40 to 0x7f.
+    if (structures.length > 64)
+      throw unsupportedSchema(name, `it has ${structures.length} object structures, and the limit is 64`);
     this.#kinds = new Map(compiled);
     this.#name = name;
     const signatures = Object.entries(kinds).map(([kind, schema]) => [kind, signatureOf(schema)]);
@@ -68,46 +68,45 @@ export class ObjectCodec<S extends Schemas> {
     this.#packer = new RecordPacker({ structures, bytesMax, copyBytes });
   }
 
-  /** Encodes an object. @throws ClusterError `TRANSPORT_CODEC_INVALID` when it does not fit its kind, or is too large. */
+  /** Encodes an object. @throws ClusterError `TRANSPORT_CODEC_INVALID` if it does not match its schema or is too large. */
   encode<K extends Kind<S>>(kind: K, value: z.output<S[K]>): Uint8Array {
     return this.#pack(kind, value, false);
   }
 
   /**
-   * Encodes an object into shared memory, which the next `lend` overwrites. Use it where the bytes are
-   * copied at once: `post`, `send` and `request` of the transport do that, and so do answers of its handlers. It leaves
-   * no garbage, which is most of what large messages cost their sender.
+   * Like `encode`, but the next `lend` overwrites the result. Use it where the bytes are copied immediately, as in `post`, `send`,
+   * `request` and handler responses. It avoids an allocation per message.
    */
   lend<K extends Kind<S>>(kind: K, value: z.output<S[K]>): Uint8Array {
     return this.#pack(kind, value, true);
   }
 
   /**
-   * Decodes an object with the fast check.
-   * @throws ClusterError `TRANSPORT_CODEC_REFUSED` for anything but a well-formed object of that kind.
+   * Decodes and validates an object.
+   * @throws ClusterError `TRANSPORT_CODEC_REFUSED` unless the bytes are a valid object of that kind.
    */
   decode<K extends Kind<S>>(kind: K, bytes: Uint8Array): z.output<S[K]> {
-    const { check, shape, schema } = this.#compiled(kind);
+    const { shape, schema } = this.#compiled(kind);
     const value = shape.fromRecord(this.#unpack(kind, bytes));
-    if (!check(value)) throw refused(kind, mismatch(schema, value));
+    if (!z.validate(schema, value)) throw cannotDecode(kind, firstIssue(schema.safeParse(value).error));
     return value as z.output<S[K]>;
   }
 
-  /** Decodes an object and checks it with the schema itself, for a boundary of trust. @throws as `decode`. */
+  /** Like `decode`, but returns the output of the schema, so that checks such as `trim()` are applied. @throws as `decode`. */
   parse<K extends Kind<S>>(kind: K, bytes: Uint8Array): z.output<S[K]> {
     const { shape, schema } = this.#compiled(kind);
     const checked = schema.safeParse(shape.fromRecord(this.#unpack(kind, bytes)));
-    if (!checked.success) throw refused(kind, firstIssue(checked.error));
+    if (!checked.success) throw cannotDecode(kind, firstIssue(checked.error));
     return checked.data as z.output<S[K]>;
   }
 
   #pack(kind: Kind<S>, value: unknown, isBorrowed: boolean): Uint8Array {
-    const { check, shape, schema } = this.#compiled(kind);
-    if (!check(value)) throw invalid(kind, mismatch(schema, value));
+    const { shape, schema } = this.#compiled(kind);
+    if (!z.validate(schema, value)) throw cannotEncode(kind, firstIssue(schema.safeParse(value).error));
     try {
       return this.#packer.pack(shape.toRecord(value), isBorrowed);
     } catch (error) {
-      throw invalid(kind, describeError(error));
+      throw cannotEncode(kind, describeError(error));
     }
   }
 
@@ -115,41 +114,13 @@ export class ObjectCodec<S extends Schemas> {
     try {
       return this.#packer.unpack(bytes);
     } catch (error) {
-      throw refused(kind, describeError(error));
+      throw cannotDecode(kind, describeError(error));
     }
   }
 
   #compiled(kind: string): CompiledKind {
     const compiled = this.#kinds.get(kind);
-    if (compiled === undefined) throw invalid(kind, `the codec ${this.#name} has no such kind`);
+    if (compiled === undefined) throw cannotEncode(kind, `the codec ${this.#name} has no such kind`);
     return compiled;
   }
 }
-
-/** Why a value does not fit its schema. */
-function mismatch(schema: z.ZodObject, value: unknown): string {
-  const { error } = schema.safeParse(value);
-  return error === undefined ? 'it does not fit its schema' : firstIssue(error);
-}
-
-function firstIssue({ issues: [issue] }: z.ZodError): string {
-  return issue === undefined ? 'it does not fit its schema' : `${issue.path.join('.')}: ${issue.message}`;
-}
-
-const invalid = (kind: string, problem: string): ClusterError =>
-  new ClusterError({
-    code: 'TRANSPORT_CODEC_INVALID',
-    fault: 'caller',
-    message: `This is no ${kind}: ${problem}.`,
-    advice: 'Give an object that fits the schema of its kind.',
-    retry: 'useless',
-  });
-
-const refused = (kind: string, problem: string): ClusterError =>
-  new ClusterError({
-    code: 'TRANSPORT_CODEC_REFUSED',
-    fault: 'peer',
-    message: `Bytes sent as ${kind} were refused: ${problem}.`,
-    advice: 'Run releases of the software that fit together, and look at who sent it.',
-    retry: 'useless',
-  });

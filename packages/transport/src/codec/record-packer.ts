@@ -1,71 +1,92 @@
 /**
- * Packs values as msgpack with fixed shared structures. A packed record contains no field names, and decodes two to three
- * times as fast as a map.
- *
- * Bytes are scanned before they are read, so a peer can send only plain values and known structures.
+ * Encodes values with msgpackr's record extension and a fixed list of shared structures. A record contains no field names, so it is
+ * smaller and faster to decode than a map.
  */
-import { scanMsgpack } from '@cluster/core';
-import { RecordReader } from './record-reader.ts';
-import { RecordWriter, type StructureTree, treeOf } from './record-writer.ts';
+import { BlockCopier, decodeMsgpack } from '@cluster/core';
+import { Packr, Unpackr } from 'msgpackr';
+import { type PackOptions, packValue, retainedBytesMax, tooLarge } from './packing.ts';
 
-/** Which records a packer knows, and how large they may be. */
+/** The structures and the size limit of a {@link RecordPacker}. */
 export interface RecordPackerOptions {
-  /** The names of the fields of each structure. Its position is its number on the wire. */
+  /** The field names of each structure, at most 64 structures. The index of a structure is its ID on the wire. */
   readonly structures: readonly (readonly string[])[];
-  /** Packed bytes at most. */
+  /** The maximum encoded size in bytes. */
   readonly bytesMax: number;
-  /** Byte fields of what is unpacked are copies, and not views into the packed bytes. */
+  /** Whether decoded binary fields are copies. Otherwise they are views into the encoded bytes. */
   readonly copyBytes: boolean;
 }
 
-/** After a larger value, a packer gives up its memory. */
-const keptBytesMax = 4 * 1024 * 1024;
+/**
+ * With more shared structures, msgpackr writes two-byte IDs, which our wire format does not have. Objects of the remaining structures are
+ * therefore written as maps. Both forms are decoded.
+ */
+const writtenStructuresMax = 32;
 
-/** Packs plain objects as records of their structure, and each `Map` with its keys. */
+/** Encodes plain objects as records of their structure, and each `Map` as a msgpack map. */
 export class RecordPacker {
-  readonly #bytesMax: number;
+  readonly #options: PackOptions;
   readonly #fieldCounts: readonly number[];
-  readonly #structures: StructureTree;
-  readonly #reader: RecordReader;
-  /** For bytes that stay, and for borrowed ones. Null while one is at work: a getter of a value may pack, too. */
-  readonly #writers: [RecordWriter | null, RecordWriter | null] = [null, null];
+  readonly #packr: Packr;
+  readonly #unpackr: Unpackr;
+  readonly #copier = new BlockCopier();
+  /** Holds the latest borrowed result. */
+  #scratch = new Uint8Array(0);
 
   constructor({ structures, bytesMax, copyBytes }: RecordPackerOptions) {
-    this.#bytesMax = bytesMax;
+    // msgpackr stores its own state on these arrays.
+    const copies = (): string[][] => structures.map((fields) => [...fields]);
+    const written = copies().slice(0, writtenStructuresMax);
+    this.#options = { bytesMax, omitsUndefined: false, checkFields: structureCheck(copies()) };
     this.#fieldCounts = structures.map(({ length }) => length);
-    this.#structures = treeOf(structures);
-    this.#reader = new RecordReader(structures, copyBytes);
+    this.#packr = new Packr({
+      structures: written,
+      maxSharedStructures: written.length,
+      maxOwnStructures: 0,
+      variableMapSize: true,
+    });
+    this.#unpackr = new Unpackr({ structures: copies(), mapsAsObjects: true, copyBuffers: copyBytes });
   }
 
   /**
-   * @param value whose objects have the fields of a structure, in its order.
-   * @param isBorrowed the next packing may overwrite the result. Otherwise it stays, in a block that lives as long
-   * as any result in it.
-   * @param headBytes so many bytes before the value are for the caller to fill.
-   * @throws Error when it is too large, or holds a value that `unpack` could not read.
+   * @param value each object in it must have the fields of a structure, in order.
+   * @param isBorrowed whether the next borrowed call may overwrite the result. Otherwise small results share a block of memory.
+   * @param headBytes the number of bytes to reserve before the value, for the caller to fill.
+   * @throws Error if the value is too large, or contains something that `unpack` could not read.
    */
   pack(value: unknown, isBorrowed: boolean, headBytes = 0): Uint8Array {
-    const use = isBorrowed ? 1 : 0;
-    const writer = this.#writers[use] ?? new RecordWriter(this.#structures, this.#bytesMax);
-    this.#writers[use] = null;
-    const bytes = writer.write(value, headBytes, isBorrowed);
-    if (bytes.length - headBytes > this.#bytesMax)
-      throw new Error(`it takes ${bytes.length} bytes, and ${this.#bytesMax} are allowed`);
-    if (bytes.length <= keptBytesMax) this.#writers[use] = writer;
+    const packed = packValue(this.#packr, value, this.#options);
+    if (!isBorrowed && headBytes === 0) return this.#copier.copy(packed);
+    const length = headBytes + packed.length;
+    const bytes = isBorrowed ? this.#borrow(length) : new Uint8Array(length);
+    bytes.set(packed, headBytes);
     return bytes;
   }
 
-  /** @throws Error that says why the bytes are refused. */
+  /** @throws Error that states why the bytes are invalid. */
   unpack(bytes: Uint8Array): unknown {
-    if (bytes.length > this.#bytesMax)
-      throw new Error(`${bytes.length} bytes are more than ${this.#bytesMax}`);
-    const problem = scanMsgpack(bytes, this.#fieldCounts);
-    if (problem !== null) throw new Error(problem);
-    return this.#reader.read(bytes);
+    if (bytes.length > this.#options.bytesMax) throw tooLarge(`${bytes.length}`, this.#options.bytesMax);
+    return decodeMsgpack(this.#unpackr, bytes, this.#fieldCounts);
+  }
+
+  #borrow(length: number): Uint8Array {
+    if (length > retainedBytesMax) return new Uint8Array(length);
+    // The length is also 0 after the caller has transferred a result to another thread.
+    if (this.#scratch.length < length) this.#scratch = new Uint8Array(length + (length >> 2) + 1024);
+    return this.#scratch.subarray(0, length);
   }
 }
 
-/** A hash for the handshake: FNV-1a over UTF-16 units, 64 bits. It tells versions apart, and protects against nobody. */
+/** Returns a function that throws unless the fields are those of a structure. */
+function structureCheck(structures: readonly (readonly string[])[]): (fields: readonly string[]) => void {
+  const byCount: (readonly string[])[][] = [];
+  for (const structure of structures) (byCount[structure.length] ??= []).push(structure);
+  return (fields) => {
+    if (byCount[fields.length]?.some((known) => known.every((name, i) => name === fields[i])) !== true)
+      throw new Error(`no structure has the fields ${JSON.stringify(fields)}`);
+  };
+}
+
+/** A 64-bit FNV-1a hash of a JSON value, for `codecHashes`. It tells versions apart and is not cryptographic. */
 export function codecHashOf(description: unknown): string {
   const text = JSON.stringify(description);
   let hash = 0xcbf29ce484222325n;

@@ -4,7 +4,7 @@
  * Objects with arbitrary keys (`z.record`) are encoded as maps.
  */
 import type * as z from 'zod';
-import { defOf, unfit } from './check.ts';
+import { defOf, unsupportedSchema } from './schema-rules.ts';
 
 /** Converts the values of a schema for msgpackr. */
 export interface Shape {
@@ -57,9 +57,9 @@ export function shapeOf(schema: z.ZodType, at: string, shapes: Shapes): Shape {
       return mapShape(shapeOf(def.valueType as z.ZodType, `${at}{}`, shapes));
     case 'union':
       if (def.options?.every((option) => shapeOf(option, at, new Shapes()) === plain) === true) return plain;
-      throw unfit(at, 'a union of objects or lists: make a kind of each');
+      throw unsupportedSchema(at, 'unions of objects or arrays are not supported; define a kind for each');
     default:
-      throw unfit(at, `it is not known what a ${def.type} holds`);
+      throw unsupportedSchema(at, `the type ${def.type} is not supported`);
   }
 }
 
@@ -102,14 +102,14 @@ function isInOrder(value: object, names: readonly string[]): boolean {
 
 function objectShape(schema: z.ZodObject, at: string, shapes: Shapes): Shape {
   const names = Object.keys(schema.shape);
-  if (names.length === 0) throw unfit(at, 'an object without fields says nothing');
+  if (names.length === 0) throw unsupportedSchema(at, 'an object must have at least one field');
   shapes.add(names);
   const fields = names.map((name) => {
     const field = schema.shape[name] as z.ZodType;
     const isOptional = field.safeParse(undefined).success;
     // In a record, null would mean both "absent" and "null".
     if (isOptional && field.safeParse(null).success)
-      throw unfit(`${at}.${name}`, 'a field may be optional or nullable, not both');
+      throw unsupportedSchema(`${at}.${name}`, 'a field may be optional or nullable, not both');
     return { name, isOptional, shape: shapeOf(field, `${at}.${name}`, shapes) };
   });
   const converted = fields.filter(({ isOptional, shape }) => isOptional || shape !== plain);

@@ -1,14 +1,13 @@
 /**
- * Describes a schema for the hash of a codec: the names and the order of fields, the type of each, and whether it may
- * be absent or null. Bounds of values (ranges, lengths, patterns, formats) are left out: a peer with other bounds
- * refuses a value, and never takes it for another one.
+ * Describes a schema for the codec hash: field names, order, types and whether a field is optional or nullable. Value constraints
+ * (ranges, lengths, patterns, formats) are left out: a peer with other constraints rejects a value, but never misreads it.
  */
 import type * as z from 'zod';
-import { defOf } from './check.ts';
+import { defOf } from './schema-rules.ts';
 
 export type Signature = string | readonly Signature[];
 
-/** The description of a schema that a codec takes. */
+/** The signature of a supported schema. */
 export function signatureOf(schema: z.ZodType): Signature {
   const def = defOf(schema);
   const { type } = def;
