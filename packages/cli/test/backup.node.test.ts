@@ -149,6 +149,6 @@ it('take the folder of a database, whose log is in a folder of its own', async (
   cpSync(join(old, 'log'), old, { recursive: true });
   await expect(startOn(old)).rejects.toMatchObject({
     code: 'MANAGER_DATA_UNREADABLE',
-    message: `There is a log in ${old}, and another one in ${join(old, 'log')}.`,
+    message: `Found two Raft logs, in ${old} and in ${join(old, 'log')}.`,
   });
 });

@@ -101,7 +101,7 @@ it('`sql` prints a table or JSON, with whole numbers and bytes as they are', asy
 it('a command says in one line that no node runs there', async () => {
   const { code, err } = await cluster('status', '--data', join(folder, 'nothing'));
   expect(code).toBe(1);
-  expect(err).toMatch(/^MANAGER_CONNECT_FAILED: No node runs on [^\n]+\n$/);
+  expect(err).toMatch(/^MANAGER_CONNECT_FAILED: No node is running on [^\n]+\n$/);
 });
 
 it('`config` says where each setting comes from, and hides keys', async () => {

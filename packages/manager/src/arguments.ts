@@ -1,4 +1,4 @@
-/** The arguments of the manager's calls, and of a client's, checked before anything happens. */
+/** Validates the arguments of manager and client calls before they have any effect. */
 import { CallChecks, rules, type ValueRule, waitRules } from '@cluster/core';
 import { splitAddress } from './config.ts';
 import { messageKinds } from './messaging/messages.ts';
@@ -16,7 +16,7 @@ const isSeed = (value: unknown): boolean =>
   typeof value === 'string' && (splitAddress(value.trim())?.port ?? 0) > 0;
 const seeds: ValueRule = {
   accepts: (value) => (Array.isArray(value) ? value.every(isSeed) : isSeed(value)),
-  expected: 'host:port of a member ([address]:port for IPv6), or an array of such',
+  expected: 'the host:port of a member ([address]:port for IPv6), or an array of them',
 };
 const session: ValueRule = {
   accepts: (value) => {
@@ -26,7 +26,7 @@ const session: ValueRule = {
     };
     return rules.whole(1).accepts(clientId) && rules.whole(1).accepts(sequence);
   },
-  expected: '{ clientId, sequence }: the id that openSession() gave, and sequences from 1',
+  expected: '{ clientId, sequence }, with the ID from openSession() and a sequence number from 1',
 };
 const message: ValueRule = {
   accepts: (value) => typeof value === 'object' && value !== null && 'kind' in value,

@@ -29,7 +29,7 @@ export interface Components {
   readonly revocations?: RevocationsComponent | null;
   /** The datacenter of a node, by gossip. `''`: not known. */
   readonly datacenterOf?: (nodeId: string) => string;
-  /** Releases further resources, e.g. the data folder, after all other parts have closed. */
+  /** Releases further resources, such as the data directory, after all other components have closed. */
   release?(): Promise<void>;
 }
 

@@ -1,4 +1,4 @@
-/** The sections of the configuration that belong to the underlying packages. These check them before anything is opened. */
+/** The configuration sections of the underlying packages. Each package validates its section before anything is opened. */
 import { parseBalancerConfig } from '@cluster/balancer';
 import { ClusterError, type Logger, parseConfig } from '@cluster/core';
 import { parseHealthConfig } from '@cluster/health';
@@ -50,7 +50,7 @@ export function checkSections(config: ManagerConfig, logger: Logger): ManagerCon
     if (wal !== undefined) parseConfig(walConfigSchema, wal, 'RAFT_CONFIG_INVALID');
   });
   const host = bind.host === 'localhost' ? '127.0.0.1' : bind.host;
-  // The membership also judges the addresses. It takes any address of a machine, but no other name than `localhost`.
+  // SWIM also validates the addresses. It accepts any local IP address, but no host name other than `localhost`.
   const isUsual = isEmpty(sections.swim) && advertise === undefined && /^[\d.]+$|:/.test(host);
   const checkSwim = (): unknown =>
     parseSwimConfig({
@@ -76,7 +76,7 @@ export function checkSections(config: ManagerConfig, logger: Logger): ManagerCon
   return { ...config, ...sections, raft: logSettings(config, sections.raft), quorum };
 }
 
-/** Removes the settings of the write-ahead log where there is no data folder, and so no such log. */
+/** Drops the WAL settings if there is no data directory, since the Raft log is then in memory. */
 function logSettings({ dataDir }: ManagerConfig, { wal, ...raft }: Settings): Settings {
   return dataDir === undefined || wal === undefined ? raft : { ...raft, wal };
 }
@@ -85,8 +85,8 @@ function withoutOwned(section: Section, settings: Settings, logger: Logger): Set
   const owned = ownedByManager[section];
   for (const name of Object.keys(settings).filter((one) => Object.hasOwn(owned, one))) {
     const option = owned[name];
-    const instead = option ? `use \`${option}\`` : 'the manager makes it itself';
-    logger.log('warn', `the setting ${section}.${name} has no effect: ${instead}`);
+    const instead = option ? `use \`${option}\`` : 'the manager sets it';
+    logger.log('warn', `ignoring setting ${section}.${name}: ${instead}`);
   }
   return Object.fromEntries(Object.entries(settings).filter(([name]) => !Object.hasOwn(owned, name)));
 }

@@ -1,6 +1,6 @@
 /**
- * What a node needs of the machine that it runs on. Node and the simulator provide it. `open-node.ts` does everything else, so a simulated node
- * is the same node as a real one.
+ * What a node needs from its host. Node and the simulator each provide these ports; `open-node.ts` does the rest, so a
+ * simulated node runs the same code as a real one.
  */
 import type { Clock, Logger, Metrics, Tracer, WallClock } from '@cluster/core';
 import type { EtcdConfig, EtcdStore, LeaseTimings } from '@cluster/leases';
@@ -33,7 +33,7 @@ export interface NodePorts {
     ports: ProtocolPorts & { readonly directory: MemberDirectory },
   ) => Promise<Transport>;
   readonly startSwim: (config: SwimConfigInput, ports: ProtocolPorts) => Promise<Swim>;
-  /** Opens the records where they are in etcd. */
+  /** Connects to etcd, if that is the control store. */
   readonly openEtcd: (etcd: EtcdConfig, timings: LeaseTimings) => Promise<EtcdStore>;
   /** Runs something in the next turn of the event loop; absent: time does not pass while a node works. */
   readonly nextTurn?: (run: () => void) => void;

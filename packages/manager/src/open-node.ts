@@ -1,4 +1,7 @@
-/** Composes a node from its ports: opens each part after those that it needs. After a failure, closes those that were opened. */
+/**
+ * Opens the components of a node from its ports, each after those it depends on. After a failure, it closes those
+ * already open.
+ */
 import { Balancer } from '@cluster/balancer';
 import {
   type Address,
@@ -138,7 +141,7 @@ async function openNode(
     const directory = new MemberDirectory(config.peers);
     const transport = await ports.startTransport(
       {
-        // Acknowledgements travel with the heartbeats of the log, also while it rests, and wake nobody.
+        // Acknowledgements are piggybacked on Raft heartbeats, also during quiescence, so they cause no extra wake-ups.
         ackDelayMs: senderBounds.some((name) => config.messaging[name] !== undefined) ? 100 : 1500,
         ...config.messaging,
         ...(config.relay === undefined ? {} : { relay: config.relay }),

@@ -57,9 +57,9 @@ describe('a section of the configuration', () => {
     const input = { raft: { voters: ['x'], groupId: 3 }, swim: { tags: { a: 'b' } } };
     expect(checkSections(parseManagerConfig(input), logger)).toMatchObject({ raft: {}, swim: {} });
     expect(told).toEqual([
-      'warn: the setting raft.voters has no effect: use `voters`',
-      'warn: the setting raft.groupId has no effect: the manager makes it itself',
-      'warn: the setting swim.tags has no effect: use `metadata`',
+      'warn: ignoring setting raft.voters: use `voters`',
+      'warn: ignoring setting raft.groupId: the manager sets it',
+      'warn: ignoring setting swim.tags: use `metadata`',
     ]);
   });
 });

@@ -1,12 +1,12 @@
 /**
- * Limits how often work runs that follows a change and looks at everything: at once after a few changes, and in intervals while there are
- * many. The interval grows with the number of things that the work looks at. When a hundred nodes start, each of them sees two hundred
- * changes within seconds, and looking at all nodes after each change would take a seventh of the start.
+ * Throttles a full scan that follows each change: it runs immediately after a few changes, and at intervals during a
+ * burst. The interval grows with the size of the scan. When a hundred nodes start, each sees two hundred changes within
+ * seconds, and scanning all nodes after each one would take a seventh of the startup time.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 
 const immediateMax = 8;
-/** Things that work done at once may look at between two pauses, all together. */
+/** Total number of items that immediate scans may visit between two pauses. */
 const immediateThings = 50;
 const pauseMinMs = 50;
 const pauseMaxMs = 1000;
@@ -16,14 +16,14 @@ export class BurstLimiter {
   readonly #clock: Clock;
   readonly #run: () => void;
   readonly #things: () => number;
-  /** Number of changes since the pause began that were followed at once. */
+  /** Number of changes since the last pause that were followed by an immediate scan. */
   #taken = 0;
   #isPostponed = false;
   #pause: TimerHandle | null = null;
 
   /**
-   * @param run does the postponed work.
-   * @param things number of things that the work looks at.
+   * @param run performs the deferred scan.
+   * @param things number of items that a scan visits.
    */
   constructor(clock: Clock, run: () => void, things: () => number) {
     this.#clock = clock;
@@ -58,7 +58,7 @@ export class BurstLimiter {
       this.#taken = 0;
       return;
     }
-    // More changes may come, so no work runs at once until a pause has passed without a change.
+    // More changes may follow, so no scan runs immediately until a whole interval has passed without one.
     this.#isPostponed = false;
     this.#beginPause();
     this.#run();

@@ -1,4 +1,4 @@
-/** Passes the events of a service to a function until the service ends. */
+/** Forwards the events of a service to a listener until the service stops. */
 export function pump<T>(
   events: AsyncIterable<T>,
   onEvent: (event: T) => void,

@@ -3,25 +3,24 @@ import type { Counter, Metrics } from '@cluster/core';
 
 const counterHelp = {
   queries_served: 'Reads executed on this node',
-  queries_failed: 'Queries that ended in an error, the statement’s own included',
-  queries_retried: 'Reads tried again on another replica',
-  reads_behind: 'Reads refused here because this replica is too far behind',
-  reads_waited: 'Reads that had to wait here for the point in the log that they asked for',
-  retries_refused: 'Retries that the retry budget did not allow',
-  writes_proposed: 'Writes taken into the replicated log through this node',
+  queries_failed: 'Queries that failed, including SQL errors',
+  queries_retried: 'Reads retried on another replica',
+  reads_behind: 'Reads rejected because of the replication lag of this replica',
+  reads_waited: 'Reads that waited for this replica to apply the required log index',
+  retries_refused: 'Retries denied by the retry budget',
+  writes_proposed: 'Writes proposed to Raft through this node',
   routes_given: 'Routes chosen for queries',
-  partition_detections: 'Times this node was cut off from half of the members or more',
-  messages_refused: 'Messages from peers that were none',
-  session_opens_refused: 'Sessions a client wanted to open faster than it may',
-  failover_events:
-    'Failovers of nodes that are done and were not planned; changes of leader while no node needs a lease',
-  leader_elections: 'Leaders of the replicated log seen',
-  session_migrations: 'Sessions opened here that another node has served',
-  rolling_restarts: 'Rolling restarts carried out from here to their end',
-  role_changes: 'Changes of this node’s role in the replicated log',
-  transaction_recoveries: 'Prepared transactions settled here without their coordinator',
-  copies_differ: 'Times the data here was found to differ from that of another node',
-  log_failures: 'Times the replicated log of this node stopped by an error',
+  partition_detections: 'Times this node lost contact with at least half of the members',
+  messages_refused: 'Malformed messages received from peers',
+  session_opens_refused: 'Client session requests rejected by the rate limit',
+  failover_events: 'Completed unplanned node failovers, or leader changes while no node holds a lease',
+  leader_elections: 'Raft leader changes seen by this node',
+  session_migrations: 'Sessions that migrated to this node',
+  rolling_restarts: 'Rolling restarts that this node coordinated to completion',
+  role_changes: 'Changes of the Raft role of this node',
+  transaction_recoveries: 'In-doubt transactions resolved on this node without their coordinator',
+  copies_differ: 'Times this replica was found to have diverged from another',
+  log_failures: 'Failures of the local Raft log',
 } as const;
 
 export type CounterName = keyof typeof counterHelp;
@@ -55,7 +54,7 @@ export class ManagerMetrics {
     this.#counters = Object.fromEntries(
       names.map((name) => [name, metrics.counter(name, { help: counterHelp[name] })]),
     ) as Record<CounterName, Counter>;
-    this.#latency = metrics.histogram('query_latency_ms', { help: 'Time from query() to its result' });
+    this.#latency = metrics.histogram('query_latency_ms', { help: 'Latency of query()' });
   }
 
   add(name: CounterName): void {

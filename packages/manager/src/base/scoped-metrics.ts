@@ -1,4 +1,4 @@
-/** One registry for all packages: each sees it through a label of its own, since names like `messages_sent` recur. */
+/** One metrics registry for all packages. Each writes under its own label, since names such as `messages_sent` recur. */
 import type { MetricOptions, Metrics } from '@cluster/core';
 
 export function scopedMetrics(metrics: Metrics, scope: Readonly<Record<string, string>>): Metrics {

@@ -1,13 +1,13 @@
 /**
- * Calls that wait for something of which there is a limited number. They get it in the order in which they came, and each is woken once. If all were
- * woken to try again, the time for a burst would grow with the square of its size.
+ * A FIFO wait queue for a limited resource. Each waiter is woken once: waking all of them to compete would make the cost
+ * of a burst quadratic.
  */
 import { type Clock, Fifo, onAbort } from '@cluster/core';
 import type { Deadline } from '../deadline.ts';
 import type { ManagerErrorCode } from '../errors.ts';
 
 interface Waiter<T> {
-  /** Null: it has given up. */
+  /** Null if the waiter has cancelled. */
   give: ((item: T) => void) | null;
 }
 
@@ -15,7 +15,7 @@ export class WaitingLine<T> {
   readonly #clock: Clock;
   readonly #take: () => T | null;
   readonly #waiters = new Fifo<Waiter<T>>();
-  /** How many have got their item, and have not run yet. Nobody overtakes them either. */
+  /** Waiters that were granted an item and have not run yet. New callers queue behind them too. */
   #woken = 0;
 
   /** @param take null: there is nothing now. */
@@ -76,8 +76,8 @@ export class WaitingLine<T> {
 }
 
 /**
- * The requests of one kind that a client has under way. More than a node takes of one client would be refused or answered late, and sent again, until
- * the nodes do little else.
+ * Limits the requests of one kind that a client has in flight. Requests above a node's per-client limit would be
+ * rejected or delayed and then retried, until the nodes did little else.
  */
 export class RequestPlaces {
   readonly #line: WaitingLine<number>;

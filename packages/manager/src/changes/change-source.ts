@@ -1,4 +1,4 @@
-/** Answers `ReplicationLog`: the commands that were applied here from an index on, as soon as there are any. */
+/** Serves `ReplicationLog` requests as a long poll: the commands applied on this node from an index on. */
 import type { Clock } from '@cluster/core';
 import type { LogComponent } from '../replication/ports.ts';
 import { Deadline } from '../deadline.ts';
@@ -41,7 +41,7 @@ export class ChangeSource {
     for (;;) {
       const log = this.#logOf(group);
       if (log?.applied === undefined)
-        throw managerError('MANAGER_NOT_VOTER', `This node holds no replica of the log ${group}.`);
+        throw managerError('MANAGER_NOT_VOTER', `This node has no replica in Raft group ${group}.`);
       const { appliedIndex, term } = log.status();
       if (next === 0) return { ...answer, term, fromIndex: appliedIndex + 1, entries: [] };
       const { commands, nextIndex } = log.applied(next);

@@ -21,7 +21,7 @@ export function decodeChange(bytes: Uint8Array): AppliedEntry {
     ? [0, 8, 16, 24].map((at) => Number(view.getBigUint64(at)))
     : [];
   if (![index, term, clientId, sequence].every(Number.isSafeInteger) || index < 1)
-    throw managerError('MANAGER_MESSAGE_REFUSED', 'What came is no entry of a replicated log.');
+    throw managerError('MANAGER_MESSAGE_REFUSED', 'The response contains a malformed Raft log entry.');
   return {
     index,
     term,

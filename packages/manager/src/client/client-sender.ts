@@ -1,7 +1,8 @@
 /**
- * Requests to sessions from outside the cluster. A client sends them to any node, which passes them on to the owner.
+ * Session calls from a client. It sends them to any node, which forwards them to the owner.
  *
- * When a node fails or is silent, the client asks the next node. Caller and number of the request stay the same, so the session runs it once.
+ * When a node fails or does not respond, the client retries on the next. The caller ID and request number stay the same,
+ * so the session deduplicates the retry.
  */
 import type { Clock, ClusterError } from '@cluster/core';
 import {
@@ -34,7 +35,7 @@ export interface ClientSenderOptions {
 const pauseMs = 25;
 /** The default `inboundCallsMax`: a node refuses more. */
 const callsMax = 4096;
-/** How long the message may take that tells a session that its caller has given up. */
+/** Timeout of the message that cancels a call. */
 const giveUpMs = 1000;
 
 export class ClientSender {
@@ -55,7 +56,7 @@ export class ClientSender {
     return () => this.#giveUp(request);
   };
 
-  /** Tells the session that the caller has given up, so that its handler may end early. If the message is lost, the handler goes on. */
+  /** Cancels a call, so that its handler can end early. If the message is lost, the handler runs to completion. */
   #giveUp(request: SessionRequest): void {
     const { messenger, targets } = this.#options;
     const nodes = targets();
@@ -101,7 +102,7 @@ export class ClientSender {
       const attemptMs = isListening ? leftMs : attemptTimeoutMs;
       try {
         if (to === undefined)
-          throw managerError('MANAGER_NO_ENDPOINT', 'No node is known that could be asked.');
+          throw managerError('MANAGER_NO_ENDPOINT', 'No node is known to send the call to.');
         const bytes = encodeSessionRequest(
           { ...request, isRouted: false },
           { epoch, isRepeated, timeoutMs: leftMs },
@@ -161,8 +162,8 @@ function timedOut(
   isRepeated: boolean,
   cause: ClusterError | undefined,
 ): ClusterError {
-  const reason = cause === undefined ? '' : ` The last attempt said: ${cause.message}`;
-  return managerError('MANAGER_SESSION_TIMEOUT', `Session ${sessionId} has not answered in time.${reason}`, {
+  const reason = cause === undefined ? '' : ` Last error: ${cause.message}`;
+  return managerError('MANAGER_SESSION_TIMEOUT', `The call to session ${sessionId} timed out.${reason}`, {
     retry: isRepeated ? 'unsafe' : 'safe',
     ...(cause === undefined ? {} : { cause }),
   });

@@ -1,6 +1,7 @@
 /**
- * The Raft group of the records, at this node. It opens when it is first needed, here or at another member, so a cluster without
- * coordination has no second log. It begins with the configured voters. From then on its members follow those of the data log.
+ * The Raft group of the control store on this node. It opens on first use, by this node or another member, so a cluster
+ * that needs no coordination has no second Raft log. It is bootstrapped with the configured voters, and its
+ * configuration then follows that of the data group.
  */
 import { type Clock, type ClusterError, describeError, type Logger } from '@cluster/core';
 import { type LeaseTimings, LogStore, RecordsReplica } from '@cluster/leases';
@@ -33,7 +34,7 @@ export const recordsSettings = {
   snapshotEntries: 5000,
   logTailEntries: 1000,
   commandBytesMax: 4 * 1024 * 1024,
-  // Nobody asks who leads it to do something else by that.
+  // No application acts on the leadership of this group.
   rests: true,
 };
 
@@ -107,13 +108,16 @@ export class RecordsGroup {
     if (this.#opening !== null || this.#closed) return;
     this.#opening = this.#start().catch((error: unknown) => {
       this.#isBroken = true;
-      this.#options.logger.log('error', `the log of the records did not open: ${describeError(error)}`);
+      this.#options.logger.log(
+        'error',
+        `the control store failed to open its Raft log: ${describeError(error)}`,
+      );
       this.#options.clock.setTimer(pauseMs, () => (this.#opening = null));
       return null;
     });
   }
 
-  /** The log of the data may still work, so this node goes on, and asks the other members for the records. */
+  /** The data group may still work, so this node continues, and uses the control store replicas of other members. */
   #failed(error: ClusterError): void {
     this.#options.logger.log('error', error.line);
     this.#opened?.following.cancel();

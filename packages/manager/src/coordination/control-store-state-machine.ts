@@ -1,4 +1,7 @@
-/** The records as the state machine of a log. Volatile: each start reads them from the latest snapshot and the log behind it. */
+/**
+ * The control store as a Raft state machine. It is in memory, and is rebuilt at each start from the latest snapshot and
+ * the log.
+ */
 import { runTask, type Task } from '@cluster/core';
 import type { RecordsReplica } from '@cluster/leases';
 import type { ByteSource, StateMachine } from '@cluster/transactions';
@@ -27,5 +30,5 @@ export function recordsMachine(replica: RecordsReplica): StateMachine {
 function* install(replica: RecordsReplica, image: ByteSource): Task<void> {
   // The checksum of the image was right, so another version wrote it, or this version has a bug.
   if (!replica.install(yield* readImage(image)))
-    throw managerError('MANAGER_INTERNAL', 'The image of the records cannot be read.');
+    throw managerError('MANAGER_INTERNAL', 'The control store snapshot is corrupt.');
 }

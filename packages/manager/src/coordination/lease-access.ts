@@ -1,4 +1,4 @@
-/** `manager.leases`: exists from the beginning, and refuses calls while the manager does not run. */
+/** `manager.leases`: available from construction, and rejects calls while the manager is not running. */
 import type { CallOptions } from '@cluster/core';
 import { type HeldLease, leaseCalls, type LeaseHolder, type NamedLeases } from '@cluster/leases';
 

@@ -1,4 +1,4 @@
-/** Composes the coordination of a node: its records, in a log of the cluster or in etcd, and the messages between nodes about them. */
+/** Opens the control store of a node, in a Raft group or in etcd, and registers its messages. */
 import { type Clock, complete, type Logger, type Tracer, type WallClock } from '@cluster/core';
 import {
   type Ask,
@@ -32,7 +32,7 @@ export interface OpenCoordinationInput {
   /** Letters and digits, a new one at each call. */
   readonly randomId: () => string;
   readonly logs: Pick<Logs, 'channelOf' | 'openBeside'>;
-  /** Opens the records where they are in etcd instead. */
+  /** Connects to etcd, if that is the control store. */
   readonly openEtcd: (etcd: EtcdConfig, timings: LeaseTimings) => Promise<EtcdStore>;
   readonly data: LogComponent | null;
   readonly messenger: MessengerComponent;

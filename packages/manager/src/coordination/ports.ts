@@ -3,18 +3,18 @@ import type { Coordination } from '@cluster/leases';
 import type { Deadline } from '../deadline.ts';
 import type { LogComponent, LogStatus } from '../replication/ports.ts';
 
-/** The coordination of this node: the records, its lease, and the lease controller where this node is that. */
+/** The control store, the node lease, and the lease controller if this node is elected to it. */
 export interface CoordinationComponent {
   readonly coordination: Coordination;
-  /** Why the records cannot be reached where they are in etcd; null: they can. */
+  /** Why etcd is unreachable; null if it is reachable. */
   problem?(): string | null;
-  /** This node's replica of the records; null where it has none, and with etcd. */
+  /** The local replica of the control store; null if there is none, and with etcd. */
   log?(): LogComponent | null;
   /** The state of that log, also where this node is no member: null while it opens, undefined where there is none. */
   logStatus?(): LogStatus | null | undefined;
-  /** Gives up the log of the records, because this node gives up that of its data. From now on it asks other nodes for the records. */
+  /** Discards the local control store replica along with the data log. The node then uses the replicas of other nodes. */
   leaveGroup(): Promise<void>;
-  /** Takes part in the log of the records again, as in the log of the data that was opened anew. */
+  /** Rejoins the control store group after the data log was reopened. */
   enterGroup(): void;
   stop(): Promise<void>;
 }

@@ -1,6 +1,6 @@
 /**
- * The certificates that the cluster refuses although its authority has issued them. The list is among the records. Each node also keeps the names on its
- * own disk, because it has to refuse them from its first moment on, before it has read the records.
+ * Certificate revocation. The list is in the control store. Each node also caches it on disk, because it must reject
+ * revoked certificates from its start, before it has read the control store.
  */
 import { type Disk, type DiskFile, toPromise } from '@cluster/core';
 import { type CommitResult, type Coordination, revokedRecord, type Snapshot } from '@cluster/leases';

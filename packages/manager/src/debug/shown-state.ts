@@ -1,6 +1,6 @@
 /**
- * The state of a node from which the simulator can go on, without what must not leave the process. Membership and logs do
- * not read what they carry, so they behave the same without it: all bytes are left out but those of the protocols themselves.
+ * The redacted state of a node, from which the simulator can resume. SWIM and Raft do not interpret their payloads, so
+ * they behave the same when all bytes but their own are removed.
  */
 import { type CoreState, nodeCore, packPlain, type TraceCheckpoint, type Tracer } from '@cluster/core';
 

@@ -1,4 +1,4 @@
-/** The trace of a node as text, without the secrets of its configuration: traces are shown to others. */
+/** Serializes the trace of a node without the secrets in its configuration, since traces are shared. */
 import { encodeTrace, traceFormat, type TraceHeader, traceVersion } from '@cluster/core';
 import { managerError } from '../errors.ts';
 import type { NodeContext } from '../context.ts';
@@ -13,7 +13,7 @@ export function traceOf(
   hasValues: boolean,
 ): string {
   if (recorder === null)
-    throw managerError('MANAGER_CONFIG_INVALID', 'trace.steps is 0: nothing was recorded.');
+    throw managerError('MANAGER_CONFIG_INVALID', 'No trace was recorded, because trace.steps is 0.');
   const { coordination } = config;
   const shown = {
     ...config,
@@ -28,7 +28,7 @@ export function traceOf(
     version: traceVersion,
     versions,
     config: { manager: shown },
-    note: `live node ${nodeId}; ${recorder.dropped} older records are gone`,
+    note: `live node ${nodeId}; ${recorder.dropped} older records were dropped`,
   };
   const records = [...recorder.dump(header)];
   return encodeTrace(hasValues ? records : withoutValues(records));

@@ -1,10 +1,10 @@
 /**
- * Takes the data out of a trace: whoever looks for a fault needs the steps, and the trace may be sent to others. Commands, their results and the
- * pieces of snapshots are replaced by as many zeros, and statements by numbers.
+ * Redacts application data from a trace, so that it can be shared for debugging. Commands, results and snapshot chunks
+ * become zeros of the same length, and statements become numbers.
  */
 import { packPlain, type TraceRecord, unpackPlain } from '@cluster/core';
 
-/** @returns what stands in place of a value; undefined: look into it. */
+/** @returns the replacement of a value; undefined to descend into it. */
 type Replace = (value: unknown, field: string) => unknown;
 
 export function withoutValues(records: readonly TraceRecord[]): readonly TraceRecord[] {
@@ -26,7 +26,7 @@ const inLog: Replace = (value) => {
   return kind === 'configuration' || kind === 'noop' ? value : undefined;
 };
 
-/** Equal statements stay equal, and long ones long. The balancer looks at nothing else. */
+/** Preserves equality and length, which is all that the balancer uses. */
 function numberingStatements(): Replace {
   const numbers = new Map<string, number>();
   return (value, field) => {

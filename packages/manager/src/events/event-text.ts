@@ -1,9 +1,31 @@
-/** What happens in a cluster, as a line for people. */
+/** Cluster events as log lines. */
 import { printable } from '@cluster/core';
-import type { ClusterEvent } from '../types.ts';
+import type { ClusterEvent, LifecycleState, MembershipEvent } from '../types.ts';
 
-/** On one line, and nothing in it is obeyed by a terminal: members name their keys and themselves. */
+/** Describes an event in one line. Control characters are escaped, because peers choose their own names and keys. */
 export const eventText = (event: ClusterEvent): string => printable(describe(event));
+
+const lifecycleText: Readonly<Record<LifecycleState, string>> = {
+  created: 'this node is created',
+  starting: 'this node is starting',
+  'running.alone': 'this node is running without peers',
+  'running.joining': 'this node is joining a cluster',
+  'running.member': 'this node is a cluster member',
+  leaving: 'this node is leaving',
+  left: 'this node has left',
+  stopping: 'this node is stopping',
+  stopped: 'this node is stopped',
+  failed: 'this node has failed',
+};
+
+const memberText: Readonly<Record<MembershipEvent['type'], string>> = {
+  Joined: 'joined',
+  Updated: 'was updated',
+  Suspect: 'is suspected to have failed',
+  Dead: 'is dead',
+  Left: 'left',
+  Reaped: 'was removed from the member list',
+};
 
 function describe(event: ClusterEvent): string {
   switch (event.type) {
@@ -16,18 +38,18 @@ function describe(event: ClusterEvent): string {
     case 'RosterChanged':
       return `the voters are ${event.voters.join(', ')}`;
     case 'StorageReplaced':
-      return `${event.nodeId} has come back with another storage, and has no vote${event.isTakenIn ? ' until it has caught up' : ''}`;
+      return `${event.nodeId} restarted with a wiped or replaced data directory, and is suspended from voting${event.isTakenIn ? ' until it has caught up' : ''}`;
     case 'StorageTakenIn':
-      return `${event.nodeId} has caught up, and has its vote again`;
+      return `${event.nodeId} has caught up and is a voter again`;
     case 'StrangerHeard':
-      return `${event.nodeId} has another log, and is not believed`;
+      return `ignoring ${event.nodeId}: log ID mismatch, it belongs to a different cluster`;
     case 'PartitionDetected':
     case 'PartitionHealed':
     case 'QuorumLost':
     case 'QuorumRegained':
-      return `${event.type}; missing: ${event.missing.join(', ') || 'nobody'}`;
+      return `${event.type}; missing: ${event.missing.join(', ') || 'none'}`;
     case 'StoodDown':
-      return `this node stands down: ${event.reason}`;
+      return `this node steps down: ${event.reason}`;
     case 'TakenOver':
       return `this node has taken over from ${event.nodeIds.join(', ')}`;
     case 'CopyDiffers':
@@ -40,37 +62,37 @@ function describe(event: ClusterEvent): string {
     case 'PeerDown':
       return `${event.nodeId} is disconnected: ${event.reason}`;
     case 'MetadataChanged':
-      return `${event.nodeId} ${event.value === null ? 'has deleted' : 'says'} ${event.key}`;
+      return `${event.nodeId} ${event.value === null ? 'deleted' : 'set'} metadata key ${event.key}`;
     case 'LifecycleChanged':
-      return `this node is ${event.state}`;
+      return lifecycleText[event.state];
     case 'FailoverStarted':
-      return `the lease of ${event.nodeId} has ended; others take over what it owned`;
+      return `the lease of ${event.nodeId} has expired: starting failover`;
     case 'FailoverStepped':
-      return `the failover of ${event.nodeId} comes to its ${event.step}`;
+      return `failover of ${event.nodeId}: step ${event.step}`;
     case 'FailoverCompleted':
-      return `the failover of ${event.nodeId} is done: ${event.sessions} slots of sessions moved, ${event.lost} of them lost their state; ${event.transactions} transactions finished`;
+      return `failover of ${event.nodeId} completed: ${event.sessions} session slots moved, ${event.lost} of them lost their state, ${event.transactions} transactions resolved`;
     case 'SlotMoved':
-      return `slot ${event.slot} of the sessions moved from ${event.from} to ${event.to}`;
+      return `session slot ${event.slot} moved from ${event.from} to ${event.to}`;
     case 'RestartProgressed':
       return `rolling restart: ${event.step} ${event.nodeId ?? ''}; ${event.left.length} nodes left`;
     case 'TransactionSettled':
       return `transaction ${event.transactionId} is ${event.outcome} at ${event.participant}`;
     case 'HotspotDetected':
-      return `${event.nodeId} is a hot spot: ${Math.round(event.queriesPerSecond)} queries a second${event.keys[0] === undefined ? '' : `, most for ${event.keys[0].key}`}`;
+      return `${event.nodeId} is a hotspot: ${Math.round(event.queriesPerSecond)} queries per second${event.keys[0] === undefined ? '' : `, most for ${event.keys[0].key}`}`;
     case 'HotspotCleared':
-      return `${event.nodeId} is no hot spot any more`;
+      return `${event.nodeId} is no longer a hotspot`;
     case 'HotKeyRelieved':
-      return `the hot key ${event.key} is relieved by ${event.by}`;
+      return `mitigating hot key ${event.key} by ${event.by}`;
     case 'SessionMoved':
-      return `the queries of session ${event.sessionId} go to ${event.to} instead of ${event.nodeId}`;
+      return `sticky session ${event.sessionId} moved from ${event.nodeId} to ${event.to}`;
     case 'Overflow':
-      return `${event.dropped} events were missed`;
+      return `${event.dropped} events were dropped`;
     case 'Joined':
     case 'Updated':
     case 'Suspect':
     case 'Dead':
     case 'Left':
     case 'Reaped':
-      return `${event.node.id} is ${event.type}`;
+      return `${event.node.id} ${memberText[event.type]}`;
   }
 }

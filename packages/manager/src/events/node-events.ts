@@ -99,7 +99,7 @@ export class NodeEvents {
       case 'StrangerHeard':
         return this.publish(change);
       case 'LeftOut':
-        return logger.log('warn', 'this node is no member of the replicated log any more');
+        return logger.log('warn', 'this node was removed from the Raft configuration');
       case 'SnapshotTaken':
       case 'SnapshotInstalled':
       case 'SnapshotFailed':
@@ -119,8 +119,8 @@ export class NodeEvents {
   }
 
   /**
-   * Programs that act by the leadership learn at once that this node has none, although its log may lead until it is closed. After that, no
-   * change of leader or role is published.
+   * Tells the application immediately that this node is no longer the leader, although its Raft log may lead until it is
+   * closed. No later change of leader or role is published.
    */
   resign(log: LogComponent | null): void {
     if (this.#hasResigned) return;
@@ -132,7 +132,7 @@ export class NodeEvents {
   /** @returns the error with which the node fails. */
   nameLost(cause: ClusterError): ClusterError {
     const { logger, nodeId } = this.#context;
-    const message = `Another process with the name and the certificate of ${nodeId} has started since.`;
+    const message = `Another process has started with the name and certificate of ${nodeId}.`;
     const error = managerError('MANAGER_NAME_LOST', message, { cause });
     logger.log('error', error.line);
     this.publish({ type: 'NameLost', error });

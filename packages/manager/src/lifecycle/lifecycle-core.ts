@@ -1,4 +1,4 @@
-/** The life-cycle as a core: commands and completions are its inputs, and the work to do its effects. */
+/** The lifecycle as a pure core: commands and completions are its inputs, and the work to perform is its effects. */
 import {
   MachineInstance,
   packPlain,

@@ -1,6 +1,7 @@
 /**
- * The life of a manager. It decides what start, join, leave and stop may do now, and whether ordinary calls are accepted: the
- * gate opens on entering `running` and closes on leaving it, so a call costs a boolean, not an event.
+ * The lifecycle of a manager. It decides which of start, join, leave and stop are allowed, and whether ordinary calls
+ * are accepted. The gate opens on entering `running` and closes on leaving it, so a call checks a boolean instead of
+ * sending an event.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
@@ -62,12 +63,12 @@ export const lifecycleMachine = setup({
       on: { START: 'starting', STOP: 'stopped' },
     },
     starting: {
-      description: 'Opening transport, membership and log; all of it or nothing.',
+      description: 'Opening the transport, membership and Raft log; a failure closes all of them.',
       entry: 'openComponents',
       on: { OPENED: 'running', OPEN_FAILED: 'failed', STOP: 'stopping' },
     },
     running: {
-      description: 'Open and answering calls.',
+      description: 'Running and accepting calls.',
       entry: 'openGate',
       exit: 'closeGate',
       initial: 'alone',
@@ -78,7 +79,7 @@ export const lifecycleMachine = setup({
           on: { JOIN: 'joining', MEMBER_SEEN: 'member' },
         },
         joining: {
-          description: 'Asking seeds for the members. Others may be heard of before the seeds have answered.',
+          description: 'Contacting the seed nodes. Other members may be discovered before a seed responds.',
           entry: 'contactSeeds',
           on: {
             JOINED: 'member',
@@ -87,20 +88,20 @@ export const lifecycleMachine = setup({
           },
         },
         member: {
-          description: 'Has met other members; they may all be dead by now.',
+          description: 'Has met other members, which may have failed since.',
           // More seeds may be asked at any time; how that ends changes nothing here.
           on: { JOIN: { actions: 'contactSeeds' } },
         },
       },
     },
     leaving: {
-      description: 'Telling the others that it goes, before anything closes.',
+      description: 'Draining, and announcing the leave before any component closes.',
       entry: 'announceLeave',
       after: { leaveTimeout: 'left' },
       on: { LEFT: 'left', STOP: 'stopping' },
     },
     left: {
-      description: 'No member any more; sockets are still open so that the last messages drain.',
+      description: 'No longer a member; sockets stay open so that the last messages are delivered.',
       on: { STOP: 'stopping' },
     },
     stopping: {
@@ -110,10 +111,10 @@ export const lifecycleMachine = setup({
       on: { CLOSED: 'stopped' },
     },
     stopped: {
-      description: 'Holds nothing. The end.',
+      description: 'All resources are released.',
     },
     failed: {
-      description: 'Could not open, or lost a component it cannot do without; what was open has been closed.',
+      description: 'Failed to start, or lost an essential component; everything is closed.',
       entry: 'closeComponents',
       on: { STOP: 'stopping' },
     },

@@ -1,4 +1,4 @@
-/** Runs the life-cycle core: turns calls into inputs, and effects into work on the components. */
+/** Drives the lifecycle core: turns calls into inputs, and effects into work on the components. */
 import { type Clock, type ClusterError, Driver, type Tracer } from '@cluster/core';
 import type { Command, LifecycleEvent } from './lifecycle.machine.ts';
 import { LifecycleCore, type LifecycleEffect } from './lifecycle-core.ts';
@@ -53,7 +53,7 @@ export class Lifecycle {
   #broken = false;
   #hasSeenMember = false;
   #failure: ClusterError | null = null;
-  /** What this node could not give away before it left. */
+  /** What this node failed to migrate before it left. */
   #unfinishedLeave: ClusterError | null = null;
   #opened: Promise<void> = Promise.resolve();
   #closed: Promise<void> | null = null;
@@ -107,7 +107,7 @@ export class Lifecycle {
   }
 
   async leave(): Promise<void> {
-    // It is no member any more, and the others need no notice.
+    // A failed node has nothing to announce.
     if (this.state === 'failed') return;
     await this.#command('leave', 'LEAVE');
   }
@@ -128,7 +128,7 @@ export class Lifecycle {
     this.#driver.dispatch({ type: 'COMPONENT_FAILED' });
   }
 
-  /** To be called while this node leaves: it takes no calls any more. */
+  /** Called during a leave, when the node stops accepting calls. */
   refuseCalls(): void {
     this.#isHandingOver = false;
   }
@@ -250,6 +250,6 @@ export class Lifecycle {
     const reason = this.#failure === null ? '' : ` ${this.#failure.code}: ${this.#failure.message}`;
     const isSecondStart = what === 'start' && state === 'starting';
     const code = isSecondStart ? 'MANAGER_ALREADY_STARTED' : refusals[state];
-    return managerError(code, `${what} was refused: the manager is ${state}.${reason}`, details);
+    return managerError(code, `${what} was rejected: the manager is in state ${state}.${reason}`, details);
   }
 }

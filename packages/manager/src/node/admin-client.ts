@@ -1,4 +1,4 @@
-/** Asks a running node over the socket in its data folder. */
+/** The client of a running node's admin socket, which is in its data directory. */
 import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { text as textOf } from 'node:stream/consumers';
@@ -20,9 +20,9 @@ interface NodeConversation {
 }
 
 /**
- * Asks the node that runs on a data folder of this machine.
- * @param path `/status`, `/readyz` or another that the node answers; with a body, a command such as `/add`.
- * @throws ClusterError `MANAGER_CONNECT_FAILED` when no node runs there; an error of the node with its code.
+ * Sends a request to the node that is running on a local data directory.
+ * @param path an endpoint such as `/status` or `/readyz`; with a body, a command such as `/add`.
+ * @throws ClusterError `MANAGER_CONNECT_FAILED` if no node is running there, or the node's error with its code.
  */
 export async function askRunning(dataDir: string, path: string, body?: object): Promise<string> {
   const { response } = await open(dataDir, path, body === undefined ? undefined : JSON.stringify(body));
@@ -34,7 +34,7 @@ export async function askRunning(dataDir: string, path: string, body?: object): 
   return text;
 }
 
-/** Begins a command during which both sides go on talking, each line a JSON value. */
+/** Starts a bidirectional command, with one JSON value per line. */
 async function talkToRunning(dataDir: string, path: string, first: object): Promise<NodeConversation> {
   const { response, call } = await open(dataDir, path, undefined, first);
   return {
@@ -51,7 +51,7 @@ async function open(
   first?: object,
 ): Promise<{ readonly response: IncomingMessage; readonly call: ReturnType<typeof request> }> {
   const noNode = (cause: unknown): ClusterError =>
-    managerError('MANAGER_CONNECT_FAILED', `No node runs on ${dataDir}.`, { cause });
+    managerError('MANAGER_CONNECT_FAILED', `No node is running on ${dataDir}.`, { cause });
   const socket = await socketOfRunning(dataDir, adminSocketName).catch((cause: unknown) => {
     throw noNode(cause);
   });
@@ -75,10 +75,13 @@ function errorOf(failure: unknown): ClusterError {
   const parsed = failureSchema.safeParse(failure);
   return parsed.success
     ? new ClusterError(parsed.data)
-    : managerError('MANAGER_CONNECT_FAILED', 'The answer of the node is none that this release knows.');
+    : managerError(
+        'MANAGER_CONNECT_FAILED',
+        'The node sent a response that this version does not understand.',
+      );
 }
 
-/** Runs one statement at the node that runs on a data folder of this machine. */
+/** Executes one statement on the node that is running on a local data directory. */
 export async function queryRunning(
   dataDir: string,
   sql: string,
@@ -105,7 +108,7 @@ export interface RestartCalls {
 const lookAgainMs = 500;
 const returnMsMax = 600_000;
 
-/** What a node answers, or nobody does, while its process ends and the next one starts. */
+/** The errors seen between the exit of a node's process and the start of the next. */
 const awayCodes: ReadonlySet<string> = new Set([
   'MANAGER_CONNECT_FAILED',
   'MANAGER_LEFT',
@@ -114,8 +117,8 @@ const awayCodes: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Restarts all nodes one after another, like `manager.rollingRestart()`, from another process. The node on this data folder is the last: it
- * is asked again when it is back.
+ * Runs `manager.rollingRestart()` from another process. The node on this data directory restarts last, and the command
+ * resumes when it is back.
  */
 export async function restartRunning(dataDir: string, calls: RestartCalls): Promise<void> {
   let isBackByMs = -Infinity;
@@ -166,5 +169,5 @@ async function restartThrough(dataDir: string, calls: RestartCalls): Promise<'do
     close();
   }
   if (restarted === own) return 'gone';
-  throw managerError('MANAGER_CONNECT_FAILED', `The node on ${dataDir} has gone.`);
+  throw managerError('MANAGER_CONNECT_FAILED', `The node on ${dataDir} closed the connection.`);
 }

@@ -1,4 +1,4 @@
-/** The commands that a running node takes at the socket in its data folder, each a POST with JSON. */
+/** The commands that a running node accepts on its admin socket, each a POST with a JSON body. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createInterface } from 'node:readline';
 import { describeError, failureOf } from '@cluster/core';
@@ -87,7 +87,7 @@ function parsed<S extends z.ZodType>(schema: S, text: string): z.output<S> {
     return schema.parse(JSON.parse(text));
   } catch (cause) {
     const why = cause instanceof z.ZodError ? z.prettifyError(cause) : describeError(cause);
-    throw managerError('MANAGER_ARGUMENT_INVALID', `The body is not as expected: ${why}`, { cause });
+    throw managerError('MANAGER_ARGUMENT_INVALID', `Invalid request body: ${why}`, { cause });
   }
 }
 
@@ -97,15 +97,19 @@ async function bodyOf(request: IncomingMessage): Promise<string> {
   for await (const piece of request as AsyncIterable<Buffer>) {
     length += piece.length;
     if (length > bodyBytesMax)
-      throw managerError('MANAGER_ARGUMENT_INVALID', `The body is longer than ${bodyBytesMax} bytes.`);
+      throw managerError(
+        'MANAGER_ARGUMENT_INVALID',
+        `The request body exceeds the limit of ${bodyBytesMax} bytes.`,
+      );
     pieces.push(piece);
   }
   return Buffer.concat(pieces).toString('utf8');
 }
 
 /**
- * Each side writes lines of JSON while the restart goes on: the node `{"restart": id, "epoch": n}`, the caller `{"restarted": id}` or
- * `{"failed": text}`. At the end comes `{"done": true}` or `{"failure": error}`. When the caller goes, the restart halts.
+ * Both sides stream JSON lines during the restart: the node `{"restart": id, "epoch": n}`, the caller `{"restarted":
+ * id}` or `{"failed": text}`. The last line is `{"done": true}` or `{"failure": error}`. If the caller disconnects, the
+ * restart halts.
  */
 async function restart(
   manager: PortableManager,
@@ -117,7 +121,7 @@ async function restart(
   const lines = createInterface({ input: request })[Symbol.asyncIterator]();
   const next = async (): Promise<string> => {
     const { done, value } = await lines.next();
-    if (done === true) throw managerError('MANAGER_ABORTED', 'The caller has gone.');
+    if (done === true) throw managerError('MANAGER_ABORTED', 'The caller has disconnected.');
     return value;
   };
   const say = (line: object): void => void response.write(`${JSON.stringify(line)}\n`);

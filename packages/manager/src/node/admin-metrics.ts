@@ -1,4 +1,4 @@
-/** The text that Prometheus reads: all metrics of the node, whether it is healthy, and what its process needs. */
+/** The Prometheus exposition of a node: its metrics, its health checks and its process metrics. */
 import { readdirSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
@@ -21,26 +21,29 @@ export async function metricsText(
   for (const name of healthCheckNames) {
     const failed = checks.some((check) => check.name === name && !check.ok);
     node
-      .gauge('check_failed', { help: '1 while a check of healthCheck() fails.', labels: { check: name } })
+      .gauge('check_failed', {
+        help: '1 while this check of healthCheck() is failing.',
+        labels: { check: name },
+      })
       .set(Number(failed));
   }
   const labels = { node: manager.nodeId, version };
-  node.gauge('node_info', { help: 'Name of the node, and version of the application.', labels }).set(1);
+  node.gauge('node_info', { help: 'Node name and application version.', labels }).set(1);
   const { failover } = manager.getAllMetrics();
   set(node, {
-    ready: { help: '1 while the node can do its work.', value: Number(ready) },
+    ready: { help: '1 while the node is ready.', value: Number(ready) },
     transactions_in_doubt: {
-      help: 'Transactions that wait for their outcome here.',
+      help: 'In-doubt transactions on this node.',
       value: failover['transactions_in_doubt'] ?? 0,
     },
     oldest_transaction_in_doubt_ms: {
-      help: 'How long the oldest transaction has been waiting for its outcome here.',
+      help: 'Age of the oldest in-doubt transaction on this node.',
       value: failover['oldest_transaction_in_doubt_ms'] ?? 0,
     },
   });
   const own = new MetricsRegistry('');
   set(own, processMetrics(utilization));
-  own.counter('process_cpu_seconds_total', { help: 'Processor time of the process.' }).add(cpuSeconds());
+  own.counter('process_cpu_seconds_total', { help: 'CPU time of the process.' }).add(cpuSeconds());
   return [registry, node, own].map((one) => one.prometheus({ baseUnits: true })).join('');
 }
 
@@ -58,23 +61,21 @@ function processMetrics(utilization: () => number): Family {
   const { rss, heapUsed } = process.memoryUsage();
   const openFiles = openFileCount();
   return {
-    process_resident_memory_bytes: { help: 'Memory of the process.', value: rss },
+    process_resident_memory_bytes: { help: 'Resident memory of the process.', value: rss },
     process_start_time_seconds: {
       help: 'When the process started, in seconds since the Unix epoch.',
       value: Math.round(performance.timeOrigin) / 1000,
     },
     nodejs_heap_used_bytes: { help: 'Heap in use.', value: heapUsed },
     nodejs_heap_limit_bytes: {
-      help: 'Greatest size of the heap.',
+      help: 'Heap size limit.',
       value: getHeapStatistics().heap_size_limit,
     },
     nodejs_eventloop_utilization_ratio: {
-      help: 'Share of the recent time in which the event loop was busy.',
+      help: 'Recent event loop utilization.',
       value: utilization(),
     },
-    ...(openFiles === null
-      ? {}
-      : { process_open_fds: { help: 'Open files and sockets.', value: openFiles } }),
+    ...(openFiles === null ? {} : { process_open_fds: { help: 'Open file descriptors.', value: openFiles } }),
   };
 }
 

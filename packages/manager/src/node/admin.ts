@@ -1,8 +1,9 @@
 /**
- * Answers operators and their tools by HTTP, in two places:
+ * The HTTP endpoints for operators:
  *
- * - a port, if `admin.bind` names one: probes and metrics. It can only be read, by everybody who reaches it.
- * - a socket in the data folder: the same, the state of the cluster, and commands. Who may use the folder may run the node.
+ * - on a TCP port, if `admin.bind` is set: health probes and metrics, read-only and unauthenticated.
+ * - on a Unix socket in the data directory: the same, plus cluster status and commands. Access to the directory grants
+ * control of the node.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -28,7 +29,7 @@ export interface AdminServerOptions {
   readonly metrics: Pick<MetricsRegistry, 'prometheus'>;
   /** Null: there is no port. */
   readonly bind: Address | null;
-  /** Called when the port cannot be opened, and the node goes on without it. Null: it does not start. */
+  /** Called if the port cannot be opened and the node continues without it. Null: the start fails instead. */
   readonly onUnavailable: ((error: ClusterError) => void) | null;
   /** Version of the application. */
   readonly version: string;
@@ -53,7 +54,7 @@ interface Answer {
 type Page = (manager: PortableManager, options: AdminServerOptions) => Answer | Promise<Answer>;
 
 const probesAndMetrics: Readonly<Record<string, Page>> = {
-  // The node is alive when it can answer. This looks at nothing else: a restart would help neither peers nor disks.
+  // Liveness only means that the node responds: a restart would fix neither peers nor disks.
   '/livez': ({ state }) =>
     state === 'failed' ? { status: 503, text: 'failed\n' } : { status: 200, text: 'ok\n' },
   '/startupz': ({ state }) =>
@@ -88,7 +89,7 @@ async function untilStarted(manager: PortableManager): Promise<void> {
   for (let waitedMs = 0; manager.state === 'starting'; waitedMs += 50) {
     if (waitedMs >= silentMsMax)
       throw managerError('MANAGER_CONNECT_FAILED', 'The node is still starting.', {
-        advice: 'It reads its log. Try again when `/startupz` answers 200.',
+        advice: 'It is replaying its Raft log. Retry when `/startupz` returns 200.',
       });
     await setTimeout(50);
   }
@@ -122,14 +123,14 @@ export class AdminServer {
       // The listener stays: later, the process may have no file descriptor left for a reader, which must not end the node.
       port.on('error', reject).listen(bind.port, bind.host, resolve);
     }).catch((cause: unknown) => {
-      const message = `${formatAddress(bind)} cannot be opened for probes and metrics: ${describeError(cause)}.`;
+      const message = `Cannot listen on ${formatAddress(bind)} for health probes and metrics: ${describeError(cause)}.`;
       const error = managerError('MANAGER_ADMIN_UNAVAILABLE', message, { cause });
       if (onUnavailable === null) throw error;
       onUnavailable(error);
     });
   }
 
-  /** Opens the socket in the data folder, which this process has locked. */
+  /** Opens the socket in the data directory, which this process has locked. */
   async openIn(dataDir: string): Promise<void> {
     if (process.platform === 'win32') return;
     const server = this.#server(forOperators, adminCommands(this.#options.manager()));
@@ -171,9 +172,9 @@ export class AdminServer {
             (error: unknown) => sendFailure(response, error),
           );
         else if (request.method !== 'GET' && request.method !== 'HEAD')
-          send(response, { status: 405, text: 'This can only be read, with GET.\n' });
+          send(response, { status: 405, text: 'This endpoint is read-only: use GET.\n' });
         else if (!Object.hasOwn(pages, path))
-          send(response, { status: 404, text: `Here are ${Object.keys(pages).join(', ')}.\n` });
+          send(response, { status: 404, text: `Available endpoints: ${Object.keys(pages).join(', ')}.\n` });
         else void answer(response, () => (pages[path] as Page)(options.manager(), options));
       },
     );
@@ -186,11 +187,11 @@ export class AdminServer {
 
   /** A web page can send requests to this machine, too, from the browser of a user. */
   #refusalOf({ headers }: IncomingMessage): string | null {
-    if (headers.origin !== undefined) return 'A web page may not read this.';
+    if (headers.origin !== undefined) return 'Cross-origin requests are not allowed.';
     const { bind } = this.#options;
     const host = (headers.host ?? 'localhost').replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
     return bind !== null && isLoopback(bind.host) && !isLoopback(host)
-      ? 'Ask for 127.0.0.1 or localhost: another name is refused.'
+      ? 'The Host header must be 127.0.0.1 or localhost.'
       : null;
   }
 }

@@ -32,9 +32,9 @@ const socketName = 'backup.sock';
 const answers = { bytes: 1, error: 2 };
 
 /**
- * Offers backups of the running node to the `backup` command, by a socket in the data folder.
+ * Serves backups of the running node to the `backup` command, on a socket in the data directory.
  *
- * @param backup makes a new copy for each request.
+ * @param backup creates a new backup for each request.
  * @returns a function that closes the socket.
  */
 export async function serveBackups(
@@ -78,20 +78,20 @@ async function* answer(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Ar
 }
 
 /**
- * A backup of the node that uses this data folder, in any process of this machine.
+ * Streams a backup from the local node that is running on this data directory.
  * @throws ClusterError `MANAGER_BACKUP_FAILED`
  */
 export async function* backupOfRunning(dataDir: string): AsyncGenerator<Uint8Array> {
   const { path, folder } = await socketOfRunning(dataDir, socketName).catch((cause: unknown) => {
-    throw managerError('MANAGER_BACKUP_FAILED', `${dataDir} is no data folder.`, { cause });
+    throw managerError('MANAGER_BACKUP_FAILED', `${dataDir} is not a data directory.`, { cause });
   });
   const socket = createConnection(path);
   try {
     const chunks = socket[Symbol.asyncIterator]() as AsyncIterableIterator<Buffer>;
     const first = await chunks.next().catch((cause: unknown) => {
-      throw managerError('MANAGER_BACKUP_FAILED', `No node runs on ${dataDir}.`, { cause });
+      throw managerError('MANAGER_BACKUP_FAILED', `No node is running on ${dataDir}.`, { cause });
     });
-    if (first.done === true) throw managerError('MANAGER_BACKUP_FAILED', 'The node ended the connection.');
+    if (first.done === true) throw managerError('MANAGER_BACKUP_FAILED', 'The node closed the connection.');
     if (first.value[0] !== answers.bytes) {
       const text = Buffer.concat([first.value.subarray(1), await buffer(chunks)]).toString('utf8');
       throw managerError('MANAGER_BACKUP_FAILED', text);

@@ -1,4 +1,4 @@
-/** The data folder of a node. Before anything uses it, it exists, is writable, and belongs to this node. */
+/** The data directory of a node. Before first use, it is checked to exist, be writable and belong to this node. */
 import { constants } from 'node:fs';
 import { access, open, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -9,7 +9,7 @@ import * as z from 'zod';
 import { holdsLog as holdsLogOn } from '../bootstrap/own-log-files.ts';
 import { managerError } from '../errors.ts';
 
-/** The owner of a data folder. The first start in the folder writes it down. */
+/** The owner of a data directory, recorded at the first start. */
 export interface FolderOwner {
   readonly clusterName: string;
   readonly nodeId: string;
@@ -20,7 +20,7 @@ const format = 1;
 const identitySchema = z.object({ format: z.int(), cluster: z.string(), node: z.string() });
 
 /**
- * Creates the folder, writes down its owner, and locks it until it is released.
+ * Creates the directory, records its owner, and locks it until it is released.
  * @throws ClusterError `MANAGER_DATA_UNREADABLE`, `MANAGER_DATA_LOCKED`, `MANAGER_DATA_FOREIGN`
  */
 export async function takeDataFolder(path: string, owner: FolderOwner): Promise<FolderLock> {
@@ -31,7 +31,7 @@ export async function takeDataFolder(path: string, owner: FolderOwner): Promise<
     else if (before.nodeId !== owner.nodeId || before.clusterName !== owner.clusterName)
       throw managerError(
         'MANAGER_DATA_FOREIGN',
-        `The data folder ${path} belongs to ${describeOwner(before)}, and this is ${describeOwner(owner)}.`,
+        `The data directory ${path} belongs to ${describeOwner(before)}, not to ${describeOwner(owner)}.`,
       );
     return lock;
   } catch (error) {
@@ -40,7 +40,7 @@ export async function takeDataFolder(path: string, owner: FolderOwner): Promise<
   }
 }
 
-/** The owner of a folder; null where no node has started, or only a node of a release that did not write it down. */
+/** The owner of a directory; null if no node has used it, or only a release that recorded no owner. */
 export async function ownerOfFolder(path: string): Promise<FolderOwner | null> {
   const text = await readFile(join(path, identityFile), 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return null;
@@ -49,21 +49,29 @@ export async function ownerOfFolder(path: string): Promise<FolderOwner | null> {
   if (text === null) return null;
   const identity = identityIn(text);
   if (identity === null)
-    throw managerError('MANAGER_DATA_UNREADABLE', `${join(path, identityFile)} does not say whose it is.`);
+    throw managerError(
+      'MANAGER_DATA_UNREADABLE',
+      `${join(path, identityFile)} does not contain a valid node identity.`,
+    );
   if (identity.format > format)
-    throw managerError('MANAGER_DATA_UNREADABLE', `The data folder ${path} is of a later release.`, {
-      advice: 'Start that release, or give this node an empty data folder.',
-    });
+    throw managerError(
+      'MANAGER_DATA_UNREADABLE',
+      `The data directory ${path} was written by a newer version.`,
+      {
+        advice: 'Start that version, or give this node an empty data directory.',
+      },
+    );
   return { clusterName: identity.cluster, nodeId: identity.node };
 }
 
-/** Whether the folder has the files of a replicated log, perhaps of a node that still waits to be added. */
+/** Whether the directory contains Raft log files, possibly of a node that is still waiting to be added. */
 export const holdsLog = (path: string): Promise<boolean> => holdsLogOn(fileDisk(path));
 
 const nameOfLogFolder = 'log';
 
 /**
- * The folder that holds the log, where a person names a folder: the log of `sqlite({ dir })` is in `<dir>/log`, and commands take either.
+ * Resolves a directory that a user names to the one with the Raft log: that of `sqlite({ dir })` is in `<dir>/log`, and
+ * commands accept either.
  */
 export async function dataFolderAt(path: string): Promise<string> {
   const inner = join(path, nameOfLogFolder);
@@ -71,27 +79,23 @@ export async function dataFolderAt(path: string): Promise<string> {
 }
 
 /**
- * The folder for the log of a database that keeps it beside its data. A log that was restored into the folder of the database itself is used
- * there.
- * @throws ClusterError `MANAGER_DATA_UNREADABLE` when both folders hold a log.
+ * The Raft log directory of a database that keeps the log beside its data. A log restored into the database directory
+ * itself is used in place.
+ * @throws ClusterError `MANAGER_DATA_UNREADABLE` if both directories contain a log.
  */
 export async function folderBesideDatabase(logDir: string): Promise<string> {
   const folder = dirname(logDir);
   if (basename(logDir) !== nameOfLogFolder || !(await holdsLog(folder))) return logDir;
   if (!(await holdsLog(logDir))) return folder;
-  throw managerError(
-    'MANAGER_DATA_UNREADABLE',
-    `There is a log in ${folder}, and another one in ${logDir}.`,
-    {
-      advice: `Decide which one counts, and move the other one away: ${join(folder, 'wal')} and what is beside it, or ${logDir}. To restore a backup, name a new folder.`,
-    },
-  );
+  throw managerError('MANAGER_DATA_UNREADABLE', `Found two Raft logs, in ${folder} and in ${logDir}.`, {
+    advice: `Keep one and move the other away: either ${join(folder, 'wal')} with the files beside it, or ${logDir}. Restore a backup into a new directory.`,
+  });
 }
 
 async function lockDataFolder(path: string, nodeId: string): Promise<FolderLock> {
   try {
     await promisify(makeFolder)(path);
-    if (!(await stat(path)).isDirectory()) throw new Error('it is no folder');
+    if (!(await stat(path)).isDirectory()) throw new Error('it is not a directory');
     await access(path, constants.R_OK | constants.W_OK | constants.X_OK);
     return await lockFolder(path, { name: 'node', owner: `node ${nodeId}` });
   } catch (cause) {
@@ -101,7 +105,7 @@ async function lockDataFolder(path: string, nodeId: string): Promise<FolderLock>
   }
 }
 
-/** Writes the whole file or nothing. After a crash in between, the folder has no owner, and the next start sets it. */
+/** Writes the file atomically. After a crash the directory has no owner, and the next start records one. */
 async function writeOwner(path: string, { clusterName, nodeId }: FolderOwner): Promise<void> {
   const name = join(path, identityFile);
   const file = await open(`${name}.new`, 'w', 0o600);
@@ -130,7 +134,7 @@ function unreadable(path: string, cause: unknown): ClusterError {
   const { code, message } = cause as NodeJS.ErrnoException;
   return managerError(
     'MANAGER_DATA_UNREADABLE',
-    `The data folder ${path} cannot be used (${code ?? message}).`,
+    `The data directory ${path} cannot be used (${code ?? message}).`,
     { cause },
   );
 }

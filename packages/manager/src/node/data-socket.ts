@@ -1,4 +1,4 @@
-/** Sockets in a data folder: whoever may use the folder may ask the node that runs on it. They need no network. Not on Windows. */
+/** Unix sockets in a data directory, protected by the directory's permissions. Not available on Windows. */
 import { constants } from 'node:fs';
 import { chmod, type FileHandle, open, rm } from 'node:fs/promises';
 import type { Server } from 'node:net';
@@ -8,7 +8,7 @@ import { dataFolderAt } from './data-folder.ts';
 // The system takes 107 bytes for a socket's path.
 const socketPathBytesMax = 100;
 
-/** A path to the socket that is short enough, and the folder handle that keeps it valid. */
+/** A socket path within the length limit, and the directory handle that keeps it valid. */
 export interface DataSocket {
   readonly path: string;
   readonly folder: FileHandle | null;
@@ -22,13 +22,16 @@ async function socketIn(dataDir: string, name: string): Promise<DataSocket> {
   return { path: `/proc/self/fd/${folder.fd}/${name}`, folder };
 }
 
-/** Where the node on this data folder listens. Close `folder` when the connection is over. @throws where there is no such folder. */
+/**
+ * The socket of the node on this data directory. Close `folder` after the connection. @throws if the directory does not
+ * exist.
+ */
 export const socketOfRunning = async (dataDir: string, name: string): Promise<DataSocket> =>
   socketIn(await dataFolderAt(dataDir), name);
 
 /**
- * Lets the server listen in the folder, which this process has locked. It does not keep the process alive.
- * @returns a function that ends it; the server ends its own connections.
+ * Makes the server listen in the directory, which this process has locked. It does not keep the process alive.
+ * @returns a function that stops listening; the server closes its own connections.
  */
 export async function listenInFolder(
   server: Server,

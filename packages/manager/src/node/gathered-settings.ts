@@ -1,6 +1,6 @@
 /**
- * The settings of a node from options, environment variables and a file, in this order. Every setting of `create()` that is text has a
- * variable: `transport.bind` is `CLUSTER_TRANSPORT_BIND`.
+ * Reads the settings of a node. Options override environment variables, which override the config file. Every scalar
+ * setting of `create()` has an environment variable: `transport.bind` is `CLUSTER_TRANSPORT_BIND`.
  */
 import { closestName, type ConfigEntry, describeConfig } from '@cluster/core';
 import { readJsonFile, readTextFile } from '@cluster/core/node';
@@ -9,7 +9,7 @@ import { managerError } from '../errors.ts';
 import type { CreateOptions } from './create.ts';
 import { completeAddresses } from './short-addresses.ts';
 
-/** Where `settings()` looks. */
+/** The sources of `settings()`. */
 export interface SettingsSources {
   /** Default: that of this process. */
   readonly env?: Readonly<Record<string, string | undefined>>;
@@ -74,7 +74,7 @@ export async function givenSettings({
   if (file !== undefined && file !== '') {
     const content = await read(file, readJsonFile);
     if (typeof content !== 'object' || content === null || Array.isArray(content))
-      throw invalid(`${file} holds no object of settings.`);
+      throw invalid(`${file} must contain a JSON object of settings.`);
     for (const [key, value] of flat(content as Record<string, unknown>, entries)) add(key, value, file);
   }
   const keys = new Map([...entries.keys()].map((key) => [variableOf(key), key]));
@@ -85,10 +85,12 @@ export async function givenSettings({
     if (entry === undefined) {
       if (ofService.test(name)) continue;
       const nearest = closestName(name, [...keys.keys()]);
-      throw invalid(`${name} is no setting.${nearest === undefined ? '' : ` Did you mean ${nearest}?`}`);
+      throw invalid(
+        `${name} is not a known setting.${nearest === undefined ? '' : ` Did you mean ${nearest}?`}`,
+      );
     }
     if (plain !== name && env[plain] !== undefined)
-      throw invalid(`${plain} and ${name} are both given: keep one.`);
+      throw invalid(`${plain} and ${name} are both set: keep one.`);
     const value = plain === name ? text : (await read(text, readTextFile)).trim();
     add(entry.key, parse(value, entry, name), name);
   }
@@ -121,7 +123,7 @@ async function read<T>(path: string, how: (path: string) => Promise<T>): Promise
   }
 }
 
-/** The values of a file by the keys that the schema has; what it does not know goes on to `create()`, which refuses it by name. */
+/** The values of a config file by schema key. Unknown keys are passed on to `create()`, which rejects them by name. */
 function flat(
   object: Record<string, unknown>,
   entries: ReadonlyMap<string, ConfigEntry>,
@@ -148,7 +150,7 @@ function parse(text: string, { type }: ConfigEntry, name: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch (cause) {
-    throw invalid(`${name} must be ${type.includes('object') ? 'an object as JSON' : `a ${type}`}.`, cause);
+    throw invalid(`${name} must be ${type.includes('object') ? 'a JSON object' : `a ${type}`}.`, cause);
   }
 }
 

@@ -1,4 +1,4 @@
-/** Checks the objects that an application gives to the manager, before anything is opened. */
+/** Validates the objects that an application passes to the manager, before anything is opened. */
 import { CallChecks, rules } from '@cluster/core';
 
 const stateMachine = rules.supplied('restore', 'apply');

@@ -1,4 +1,4 @@
-/** The records in etcd, over connections whose certificates are renewed like those of the node. */
+/** The control store in etcd, over connections whose certificates are reloaded like those of the node. */
 import type { Logger } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
 import { type EtcdConfig, EtcdStore, type LeaseTimings } from '@cluster/leases';

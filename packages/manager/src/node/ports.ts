@@ -1,4 +1,4 @@
-/** The ports of a node on Node: sockets with TLS, and a folder. */
+/** The ports of a node on Node: TLS sockets and a data directory. */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { describeError, type Logger, memoryDisk, type Metrics } from '@cluster/core';
@@ -24,11 +24,11 @@ export interface NodePortsInput {
   readonly gossipKeys: readonly string[];
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Opens the socket for commands in the data folder. */
+  /** Opens the admin socket in the data directory. */
   readonly admin: { openIn(dataDir: string): Promise<void> };
 }
 
-/** What a node without a data folder uses in its place. */
+/** The in-memory substitute for a data directory. */
 const folderInMemory = (): NodeFolder => ({
   disk: memoryDisk(),
   openLogs: async () => ({
@@ -61,7 +61,11 @@ export function nodePorts({
     const lock = await takeDataFolder(dataDir, { clusterName, nodeId });
     await admin.openIn(dataDir).catch((error: unknown) => {
       const problem = { error: describeError(error) };
-      logger.log('warn', 'commands cannot reach this node: its data folder takes no socket', problem);
+      logger.log(
+        'warn',
+        'cannot create the admin socket in the data directory: `cluster` commands cannot reach this node',
+        problem,
+      );
     });
     return {
       disk: fileDisk(dataDir),
@@ -83,7 +87,7 @@ export function nodePorts({
     takeFolder: async () => {
       const folder = await takeFolder();
       const release = async (): Promise<void> => {
-        // The folder is the last that a node gives back.
+        // The directory lock is released last.
         renewal.stop();
         await folder.release();
       };
@@ -102,7 +106,11 @@ export function nodePorts({
       return serveBackups(dataDir, backup).catch((error: unknown) => {
         // Some file systems have no sockets. Then the node works, but the command cannot back it up.
         const problem = { error: describeError(error) };
-        logger.log('warn', 'the backup command cannot reach this node: use manager.backup()', problem);
+        logger.log(
+          'warn',
+          'cannot create the backup socket in the data directory: use manager.backup() instead of `cluster backup`',
+          problem,
+        );
         return none;
       });
     },

@@ -1,9 +1,9 @@
 /**
- * Renews certificates in a running process: when their files change, and on request.
+ * Certificate rotation in a running process, on request and when the files change.
  *
- * The files are read at intervals instead of watched, because Kubernetes swaps links, other tools write in place, and certificate and key
- * change one after the other. Changed files are read a second time before they are used, so that no half-written file is. While certificate
- * and key do not match, the old pair stays in use, and the new one is tried again.
+ * The files are polled instead of watched, because Kubernetes swaps symlinks, other tools write in place, and
+ * certificate and key change one after the other. Changed files are read twice before use, to skip partial writes. While
+ * certificate and key do not match, the old pair stays in use and the new one is retried.
  */
 import type { Clock, Logger, TimerHandle } from '@cluster/core';
 import { asClusterError, managerError } from '../errors.ts';
@@ -55,11 +55,14 @@ export class CertificateRenewal<Tls extends object> {
   async renew(load: () => Promise<Tls> = this.#options.load): Promise<void> {
     const tls = await load();
     if (this.#use === null)
-      throw managerError('MANAGER_NOT_RUNNING', 'Certificates are taken by a node that runs.');
+      throw managerError(
+        'MANAGER_NOT_RUNNING',
+        'Certificates can be reloaded only while the node is running.',
+      );
     await this.#use(tls);
     this.#inUse = this.#lastRead = JSON.stringify(tls);
     this.#lastReason = '';
-    this.#options.logger.log('info', `the certificates ${this.#options.what} were renewed`);
+    this.#options.logger.log('info', `reloaded the certificates ${this.#options.what}`);
   }
 
   #checkIn(delayMs: number): void {
@@ -84,8 +87,8 @@ export class CertificateRenewal<Tls extends object> {
       const { line } = asClusterError(error);
       if (line !== this.#lastReason) {
         this.#lastReason = line;
-        const again = `the old ones stay, and it is tried again every ${everyMs / 1000} s`;
-        const message = `the certificate files ${this.#options.what} have changed and are not taken yet: ${again}`;
+        const again = `keeping the old ones, and retrying every ${everyMs / 1000} s`;
+        const message = `cannot load the changed certificate files ${this.#options.what}: ${again}`;
         this.#options.logger.log('warn', message, { reason: line });
       }
       return true;

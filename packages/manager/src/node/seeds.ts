@@ -1,4 +1,4 @@
-/** The entries of `join` as addresses. Names of hosts stay: the membership tries all addresses of a name. */
+/** Resolves the entries of `join`. Host names are kept, since SWIM tries all addresses of a name. */
 import dns from 'node:dns/promises';
 import { describeError } from '@cluster/core';
 import { managerError } from '../errors.ts';
@@ -21,9 +21,13 @@ async function recordsOf(name: string): Promise<readonly string[]> {
     // An imported function would go on asking the servers from before a `setServers()` of the program.
     return (await dns.resolveSrv(name)).map(({ name: host, port }) => `${host}:${port}`);
   } catch (cause) {
-    throw managerError('MANAGER_JOIN_FAILED', `DNS lists no service ${name}: ${describeError(cause)}.`, {
-      cause,
-      retry: 'safe',
-    });
+    throw managerError(
+      'MANAGER_JOIN_FAILED',
+      `The DNS SRV lookup of ${name} failed: ${describeError(cause)}.`,
+      {
+        cause,
+        retry: 'safe',
+      },
+    );
   }
 }

@@ -1,4 +1,4 @@
-/** Addresses as people write them for other servers, too: `:7946`, a host alone, an IPv6 address without brackets. */
+/** Shorthand addresses that other servers accept too: `:7946`, a bare host, an IPv6 address without brackets. */
 import { networkInterfaces } from 'node:os';
 import { isWildcard, splitAddress } from '../config.ts';
 import { managerError } from '../errors.ts';
@@ -87,7 +87,7 @@ function reachable(bind: unknown, ownAddresses: () => readonly string[]): string
   if (others.length === 0) return `${only.includes(':') ? `[${only}]` : only}:${port}`;
   throw managerError(
     'MANAGER_CONFIG_INVALID',
-    `This machine has several addresses (${addresses.join(', ')}): say by \`advertise\` which one other nodes dial.`,
+    `This host has several addresses (${addresses.join(', ')}): set \`advertise\` to the one that other nodes should connect to.`,
   );
 }
 

@@ -60,7 +60,7 @@ export async function loadPem(name: string, value: string): Promise<string> {
     );
   }
   if (isPem(text)) return text;
-  throw managerError('MANAGER_CERTIFICATE_UNREADABLE', `${name}: ${value} holds no PEM.`);
+  throw managerError('MANAGER_CERTIFICATE_UNREADABLE', `${name}: ${value} does not contain PEM data.`);
 }
 
 /** The identity in the certificate of this key; null when it has none. The transport checks the rest. */
@@ -90,7 +90,7 @@ function leafOf(cert: string, key: string): X509Certificate {
   } catch (cause) {
     throw managerError(
       'MANAGER_CERTIFICATE_UNREADABLE',
-      'tls.cert holds no certificate, or tls.key no key.',
+      'tls.cert does not contain a certificate, or tls.key does not contain a private key.',
       {
         cause,
       },

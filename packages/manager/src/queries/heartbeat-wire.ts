@@ -1,4 +1,7 @@
-/** The heartbeat that nodes with data send to the nodes that route queries to them. Unknown fields, of a later release, are ignored. */
+/**
+ * The heartbeat that replicas send to the nodes that route queries to them. Unknown fields from later releases are
+ * ignored.
+ */
 import { decodeJson, encodeJson } from '@cluster/core';
 import * as z from 'zod';
 

@@ -1,7 +1,7 @@
 /**
- * A node that routes queries asks every replica once a second how far it has applied the log, and how many queries it gets. Answers to
- * queries also contain the first, but only for replicas that get queries. Without queries there are no heartbeats, so that the connections
- * of an idle cluster stay idle.
+ * A node that routes queries polls every replica once a second for its applied index and query rate. Query responses
+ * also carry the applied index, but only from replicas that receive queries. Without queries there are no heartbeats, so
+ * an idle cluster stays idle.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 import type { MessengerComponent } from '../messaging/ports.ts';

@@ -1,6 +1,6 @@
 /**
- * The leader of the log, for a process that has no log. A write that goes straight to it is passed on by nobody. What is known may be
- * outdated: then the node that is asked passes the write on.
+ * A cache of the Raft leader for gateways and clients, so that writes need no forwarding. If it is stale, the receiving
+ * node forwards the write.
  */
 import type { Clock } from '@cluster/core';
 import type { MessengerComponent } from '../messaging/ports.ts';
@@ -10,7 +10,7 @@ import { controlTypeIds } from '../messaging/messages.ts';
 const freshMs = 1000;
 const timeoutMs = 1000;
 
-/** Asks a node who leads. The question is empty, and so is the answer of a node that knows no leader. */
+/** Asks a node for the leader. The request is empty, and so is the response of a node that knows no leader. */
 export async function askLeader(
   messenger: Pick<MessengerComponent, 'request'>,
   to: string,
@@ -32,14 +32,14 @@ export class KnownLeader {
     this.#ask = ask;
   }
 
-  /** The leader, if it is one of these nodes. If the answer is old, asks the node `at` again, and nobody waits for that. */
+  /** The leader, if it is one of these nodes. If the cache is stale, refreshes it from node `at` in the background. */
   among(nodes: readonly string[], at: string | undefined): string | null {
     const nowMs = this.#clock.nowMs();
     if (at !== undefined && nowMs - this.#askedMs >= freshMs) {
       this.#askedMs = nowMs;
       this.#ask(at).then(
         (leader) => (this.#leader = leader),
-        // An older release does not know the question.
+        // An older release does not know this request.
         () => this.failed(),
       );
     }

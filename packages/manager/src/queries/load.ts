@@ -13,7 +13,7 @@ export class LoadMeter {
     this.#utilization = utilization;
   }
 
-  /** Counts an operation while it is under way. */
+  /** Counts an operation while it is in flight. */
   async count<T>(operation: () => Promise<T>): Promise<T> {
     this.#inFlight++;
     try {

@@ -1,9 +1,9 @@
 /**
- * Lets a process read its own writes, on whichever replica.
+ * Read-your-writes consistency on any replica.
  *
- * The answer to a write contains the index at which it was applied. Later reads ask for a replica that has applied this index: most have
- * within a few milliseconds, and a replica that has not waits. A transaction returns no index. So the first read after it is linearizable,
- * and returns one.
+ * The response to a write carries its log index, and later reads require a replica that has applied it. Most replicas
+ * have within a few milliseconds; one that has not waits. A transaction returns no index, so the first read after it is
+ * linearizable, and returns one.
  */
 /** The requirements of a read for the replica that answers it. */
 export interface ReadNeeds {

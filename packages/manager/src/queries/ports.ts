@@ -5,7 +5,7 @@ import type { LoadReport, RoutingChange, RoutingStrategy } from '../types.ts';
 /** The node that was chosen for a query. */
 export interface Route extends Disposable {
   readonly nodeId: string;
-  /** `ok` is null for a query that was given up. */
+  /** `ok` is null for a cancelled query. */
   done(outcome: {
     readonly ok: boolean | null;
     readonly latencyMs?: number;
@@ -62,7 +62,7 @@ export interface BalancerComponent {
   /** The queries that this node answers. */
   demand?(): Demand;
   reportDemand?(nodeId: string, demand: Demand): void;
-  /** Asks the question, or shares the pending answer to an equal question about this hot key. */
+  /** Sends the request, or shares the pending response to an identical request for this hot key. */
   coalesce?<T>(key: string, question: string, ask: () => Promise<T>): Promise<T>;
   /**
    * Asks the node `nodeId` and, when its answer is late, another one (null: there is none). The first answer counts, and the signal of the other

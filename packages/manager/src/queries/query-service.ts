@@ -1,9 +1,9 @@
 /**
- * Queries: a write goes through the replicated log, a read to the replica that the balancer prefers, this node included.
+ * Executes queries: a write through Raft, a read on the replica that the balancer picks, which may be this node.
  *
- * Any node takes a query and finds the right node for it (gateway). A query that another node has already routed here is executed here and
- * never forwarded, so it cannot circulate. Every answer carries the load of the answering node, which keeps the balancer up to date (loads
- * from gossip would be a second old).
+ * Any node accepts a query and routes it. A query that another node has already routed here is never forwarded again, so
+ * it cannot loop. Every response carries the load of the serving node, since load reports by gossip would be a second
+ * old.
  */
 import { type CallOptions, type Clock, ClusterError, failureOf, notBegun, Shares } from '@cluster/core';
 import type { Database, QueryResult, SessionMark, SqlParams, SqlValue } from '@cluster/transactions';
@@ -140,7 +140,7 @@ export class QueryService {
   readonly #choice: ReplicaChoice;
   readonly #waits = new RecentMaximum();
   readonly #self: string;
-  /** Queries under way, by those who sent them. */
+  /** Queries in flight, by sender. */
   readonly #pending: Shares;
   /** Null without a log. */
   readonly #writes: WriteLine | null;
@@ -164,15 +164,16 @@ export class QueryService {
     const { maxPending } = this.#options;
     const { actor = this.#self } = origin;
     if (isClient(actor)) return this.#ofClient(actor, () => this.#query(text, options, origin));
-    if (this.pending >= maxPending) return overloaded(`${maxPending} queries are under way already.`);
+    if (this.pending >= maxPending)
+      return overloaded(`This node has reached its limit of ${maxPending} queries in flight.`);
     return this.#count(actor, this.#query(text, options, origin));
   }
 
-  /** Runs a query of a client, unless it has more under way than its share. */
+  /** Runs a client's query, unless the client already has its fair share in flight. */
   #ofClient<T>(client: string, work: () => Promise<T>): Promise<T> {
     if (!this.#pending.fits(client))
       return overloaded(
-        `${client} has ${this.#pending.of(client)} queries under way at this node, and the rest is for others.`,
+        `${client} has reached its fair share of ${this.#pending.of(client)} queries in flight on this node.`,
       );
     return this.#count(client, work());
   }
@@ -295,15 +296,19 @@ export class QueryService {
 
   #database(): Database {
     const { database } = this.#options;
-    if (database === null) throw managerError('MANAGER_DATABASE_REQUIRED', 'There is no database to query.');
+    if (database === null)
+      throw managerError('MANAGER_DATABASE_REQUIRED', 'This node has no database to query.');
     return database;
   }
 
   async #gateway(message: MessageOf<'Query'>, actor: string, deadline: Deadline): Promise<QueryResult> {
     const { sql, params, session, key, consistency, minIndex } = message;
-    // The sender repeats a failed query, which is only safe with a mark of its own.
+    // The sender retries a failed query, which is safe only with its own session mark.
     if (session === null && !this.#database().classify(sql, params).readOnly) {
-      throw managerError('MANAGER_SESSION_REQUIRED', 'A write came without a session.');
+      throw managerError(
+        'MANAGER_SESSION_REQUIRED',
+        'A write must carry a client session and a sequence number.',
+      );
     }
     const options = {
       params,
@@ -319,9 +324,13 @@ export class QueryService {
     const { sql, params, session } = message;
     if (this.#database().classify(sql, params).readOnly)
       return this.#readHere({ caller: actor, ...message }, deadline.ofRead());
-    if (session === null) throw managerError('MANAGER_SESSION_REQUIRED', 'A write came without a session.');
+    if (session === null)
+      throw managerError(
+        'MANAGER_SESSION_REQUIRED',
+        'A write must carry a client session and a sequence number.',
+      );
     if (this.#options.proposer === null)
-      throw managerError('MANAGER_NOT_VOTER', 'A write was sent to this node, which takes part in no log.');
+      throw managerError('MANAGER_NOT_VOTER', 'A write was routed to this node, which is not a replica.');
     return this.#write(sql, params, { session }, { actor }, deadline);
   }
 
@@ -343,7 +352,7 @@ export class QueryService {
         key: null,
         minIndex: 0,
         routed: true,
-        // With its own writer, this node acts as itself, whoever asked.
+        // With its own client session, this node acts under its own identity.
         actor: session === undefined || actor === this.#self ? null : actor,
       } as const;
       return remote.write(query, session, priority, deadline);
@@ -376,8 +385,8 @@ export class QueryService {
   }
 
   /**
-   * Answers a query at once, if this replica can: to choose another and to ask it would cost more. Null: it cannot, or the query belongs to another
-   * node.
+   * Serves a query locally if this replica can do so immediately, which is cheaper than routing it. Null if it cannot,
+   * or if the query belongs on another node.
    */
   async #readNow(
     sql: string,
@@ -421,7 +430,7 @@ export class QueryService {
     budget.deposit(clock.nowMs());
     const failed: string[] = [];
     let last: ClusterError | undefined;
-    /** Whether the last replica refused at once because it is too far behind, or is about to go. */
+    /** Whether the last replica rejected the query immediately, because it lags or is leaving. */
     let isRefused = false;
     for (;;) {
       deadline.check('MANAGER_QUERY_TIMEOUT', last);
@@ -542,7 +551,10 @@ export class QueryService {
     if (log === null) throw managerError('MANAGER_REPLICA_BEHIND', 'This node has no running replica.');
     if (request.consistency === 'stale' && !this.#options.isFresh()) {
       metrics.add('reads_behind');
-      throw managerError('MANAGER_REPLICA_BEHIND', 'This replica is behind by more than maxStalenessMs.');
+      throw managerError(
+        'MANAGER_REPLICA_BEHIND',
+        'The replication lag of this replica exceeds maxStalenessMs.',
+      );
     }
     if (request.consistency === 'linearizable') {
       index = await log.barrier({ timeoutMs: deadline.leftMs, signal: deadline.signal });
@@ -582,7 +594,10 @@ export class QueryService {
         continue;
       }
       if (clock.nowMs() > giveUpMs || deadline.leftMs <= 0) {
-        throw managerError('MANAGER_REPLICA_BEHIND', `This replica has applied ${applied} of ${minIndex}.`);
+        throw managerError(
+          'MANAGER_REPLICA_BEHIND',
+          `This replica has applied index ${applied}, but the read requires index ${minIndex}.`,
+        );
       }
       const leftMs = Math.max(0, giveUpMs - clock.nowMs()) + 1;
       await deadline.sleep(leftMs, (wake) => this.#applying.until(minIndex, wake));

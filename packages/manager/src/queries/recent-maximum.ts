@@ -1,4 +1,4 @@
-/** The longest recent time, e.g. that a read had to wait. */
+/** The maximum of recent durations, such as read waits. */
 const spanMs = 1000;
 
 export class RecentMaximum {

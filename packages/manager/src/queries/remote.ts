@@ -1,8 +1,8 @@
 /**
- * Sends queries to other nodes, for a process that cannot answer them: a client outside the cluster, or a node that does not vote.
+ * Sends queries to other nodes on behalf of a gateway or a client.
  *
- * Any node can take a query. When one fails, the next is asked with the same client id and sequence, so that a write is not executed twice
- * when its answer was lost.
+ * When a node fails, the query is retried on the next one with the same client ID and sequence number, so a write whose
+ * response was lost is not executed twice.
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
@@ -170,7 +170,7 @@ export class RemoteQueries {
       const to = leader ?? next;
       try {
         if (to === undefined)
-          throw managerError('MANAGER_NO_ENDPOINT', 'No node is known that could be asked.');
+          throw managerError('MANAGER_NO_ENDPOINT', 'No node is known to send the query to.');
         const timeoutMs = Math.min(this.#options.attemptTimeoutMs, deadline.leftMs);
         return await ask(to, Math.max(1, Math.ceil(timeoutMs)), attempt);
       } catch (error) {

@@ -39,18 +39,22 @@ export class ReplicaReads {
     const shard = replicas.databases.find((one) => one.group === group);
     const ofShard = group === 0 ? null : replicas.shards.take(group);
     const database = group === 0 ? context.database : (shard?.database ?? null);
-    if (database === null) throw managerError('MANAGER_DATABASE_REQUIRED', 'There is no database to read.');
+    if (database === null)
+      throw managerError('MANAGER_DATABASE_REQUIRED', 'This node has no database to read.');
     const held = ofShard ?? replicas.requireData('read');
     const deadline = queryDeadline(context, options).ofRead();
     if (!database.classify(sql, params).readOnly) {
       const advice = 'Use query() for statements that write.';
-      throw managerError('MANAGER_MESSAGE_INVALID', 'read takes statements that only read.', { advice });
+      throw managerError('MANAGER_MESSAGE_INVALID', 'read() accepts read-only statements only.', { advice });
     }
     if (consistency !== 'stale') {
       await held.log.barrier({ consistency, timeoutMs: deadline.leftMs, signal: deadline.signal });
       await shard?.decided(deadline);
     } else if (!held.freshness.isFresh) {
-      throw managerError('MANAGER_REPLICA_BEHIND', 'This replica is behind by more than maxStalenessMs.');
+      throw managerError(
+        'MANAGER_REPLICA_BEHIND',
+        'The replication lag of this replica exceeds maxStalenessMs.',
+      );
     }
     return (
       (await database.readNow?.(sql, params)) ??
@@ -63,7 +67,8 @@ export class ReplicaReads {
     const { context, messenger, replicas } = this.#options;
     const log = replicas.logOf(0);
     const { database } = context;
-    if (database === null) throw managerError('MANAGER_DATABASE_REQUIRED', 'There is no database to read.');
+    if (database === null)
+      throw managerError('MANAGER_DATABASE_REQUIRED', 'This node has no database to read.');
     throwIfAborted(options.signal);
     if (log === null) {
       const others = replicas.hosts().filter((id) => id !== context.nodeId);
@@ -88,7 +93,11 @@ export class ReplicaReads {
       const { group, database: its } = replica.shard;
       return this.#rowsOf({ group, database: its, log: replica.log }, sql, params, {}, reader);
     }
-    if (replica === undefined) throw managerError('MANAGER_NO_ENDPOINT', 'This node has no such database.');
+    if (replica === undefined)
+      throw managerError(
+        'MANAGER_NO_ENDPOINT',
+        'This node has no replica of the database that the client uses.',
+      );
     if (log === null || database === null) return this.rows(sql, params, {});
     return this.#rowsOf({ group: 0, database, log }, sql, params, {}, reader);
   }

@@ -1,6 +1,6 @@
 /**
- * How many retries a node may add to the load of a cluster in trouble (Finagle's retry budget): a share of the first tries of
- * the last ten seconds, and a floor for callers that try rarely. Without it a brown-out turns into a storm of repeats.
+ * A retry budget, as in Finagle: a fraction of the first attempts of the last ten seconds, plus a floor for callers with
+ * little traffic. Without it, a brownout turns into a retry storm.
  */
 const windowMs = 10_000;
 const slots = 10;

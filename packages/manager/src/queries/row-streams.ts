@@ -1,9 +1,9 @@
 /**
- * Results of any size, from a node that has the data to one that has none, or to a client. The reader asks for one page after the other, so a slow
- * reader costs no memory.
+ * Streams results of any size from a replica to a gateway or client. The reader requests one page at a time, which gives
+ * backpressure.
  *
- * A question is a `Query`, and a page is a `QueryResult`. The field `index` of a page is the number of its stream, which the reader sends back in
- * `minIndex` for the next page. A page without it is the last one.
+ * A request is a `Query`, and a page is a `QueryResult`. The page's `index` field is the stream ID, which the reader
+ * returns in `minIndex` to get the next page. The last page has none.
  */
 import {
   type CallOptions,
@@ -40,7 +40,7 @@ export type ReadRows = (sql: string, params: readonly SqlValue[], reader: string
 
 /** The streams that other processes read from this node. */
 export class RowStreams {
-  /** The streams that wait for the question for their next page. */
+  /** The streams that wait for their next page request. */
   readonly #waiting = new Map<string, { readonly rows: AsyncIterator<Row>; readonly timer: TimerHandle }>();
   /** All open streams, by their readers. */
   readonly #shares = new Shares(streamsMax);
@@ -56,7 +56,7 @@ export class RowStreams {
     this.#read = read;
   }
 
-  /** Answers a question with a page. */
+  /** Serves one page. */
   async answer(bytes: Uint8Array, reader: string): Promise<Uint8Array> {
     const { sql, params, minIndex, routed: isOver } = this.#codec.decode('Query', bytes);
     const page = { kind: 'QueryResult', nodeId: this.#nodeId } as const;
@@ -90,7 +90,7 @@ export class RowStreams {
     if (!this.#shares.fits(reader))
       throw managerError(
         'MANAGER_OVERLOADED',
-        `${reader} reads ${this.#shares.of(reader)} results from this node, and the rest is for others.`,
+        `${reader} has reached its fair share of ${this.#shares.of(reader)} open result streams on this node.`,
       );
     this.#shares.add(reader);
     return this.#read(sql, params, reader)[Symbol.asyncIterator]();
@@ -101,7 +101,7 @@ export class RowStreams {
     if (found === undefined)
       throw managerError(
         'MANAGER_QUERY_FAILED',
-        `This result is closed: nobody read on for ${idleMs / 1000} s.`,
+        `The result stream was closed after ${idleMs / 1000} s without a read.`,
       );
     found.timer.cancel();
     this.#waiting.delete(name);
@@ -161,7 +161,7 @@ export async function* rowsOfNodes(
     if (page.failure !== null) throw new ClusterError(page.failure);
     return page;
   };
-  let failure = managerError('MANAGER_NO_ENDPOINT', 'No node with the data is known.');
+  let failure = managerError('MANAGER_NO_ENDPOINT', 'No replica is known to read from.');
   for (const node of nodes) {
     let page: Awaited<ReturnType<typeof ask>>;
     try {

@@ -1,6 +1,6 @@
 /**
- * Queries that an application sends to a node itself, e.g. along a route of `routeQuery`. This adds what only the manager knows: that a
- * node which holds the data executes the query instead of forwarding it, and the mark with which a write happens once.
+ * Queries that the application sends to a node itself, for example one chosen by `routeQuery`. This marks them as routed
+ * if the target is a replica, and adds the session mark that makes a write exactly-once.
  */
 import { ClusterError } from '@cluster/core';
 import type { Database, SessionMark } from '@cluster/transactions';

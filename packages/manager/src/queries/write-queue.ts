@@ -1,9 +1,10 @@
 /**
- * Lets clients take turns with their writes. The replicas apply all writes one after the other, so what a client has in the log holds up whoever writes
- * after it. While the database cannot keep up with the log, fewer writes are in the log at once, and the others wait here.
+ * Fair scheduling and backpressure for client writes. Replicas apply writes serially, so one client's entries delay
+ * everyone who writes later. While the database lags behind the Raft log, fewer writes are admitted, and the rest queue
+ * here.
  *
- * The limit halves when the database is behind, and else grows with each write while others wait, as the window of TCP does. A slow disk or network does
- * not lower it: then it is the log that is late.
+ * The limit is AIMD, like TCP's congestion window: it halves when the database lags, and otherwise grows with each write
+ * while others wait. A slow disk or network does not lower it, since then the log itself is the bottleneck.
  */
 import { type Clock, FairQueue, notBegun } from '@cluster/core';
 import type { LogComponent } from '../replication/ports.ts';

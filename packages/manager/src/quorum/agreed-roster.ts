@@ -1,8 +1,8 @@
 /**
- * The roster of quorum, as agreed on in the coordinator's log: the voters of that log. Its epoch is the index of their entry.
+ * The quorum roster: the committed voters of the quorum's Raft group. Its epoch is the log index of that configuration.
  *
- * Only committed rosters are reported. After a restart, a node may know an earlier epoch than before until it hears from a leader. That is
- * safe under `lease-majority`, for which this is made: there the lease decides, and not the count.
+ * After a restart, a node may report an older epoch until it hears from a leader. That is safe under `lease-majority`,
+ * the only strategy used here, because the lease decides and not the member count.
  */
 import type { Outcome } from '@cluster/core';
 import type { Roster, RosterChange, RosterPort } from '@cluster/swim';

@@ -1,4 +1,7 @@
-/** The lease's ledger as the state machine of a log. Volatile: each start reads it from the latest snapshot and the log behind it. */
+/**
+ * The quorum lease as a Raft state machine. It is in memory, and is rebuilt at each start from the latest snapshot and
+ * the log.
+ */
 import { runTask, type Task } from '@cluster/core';
 import type { LeaseReplica } from '@cluster/swim/quorum-lease';
 import type { ByteSource, StateMachine } from '@cluster/transactions';
@@ -29,5 +32,5 @@ export function leaseMachine(replica: LeaseReplica, onApplied: (index: number) =
 function* install(replica: LeaseReplica, image: ByteSource): Task<void> {
   // The checksum of the image was right, so another version wrote it, or this version has a bug.
   if (!replica.install(yield* readImage(image)))
-    throw managerError('MANAGER_INTERNAL', 'The image of the lease cannot be read.');
+    throw managerError('MANAGER_INTERNAL', 'The quorum lease snapshot is corrupt.');
 }

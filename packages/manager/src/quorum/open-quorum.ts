@@ -1,4 +1,7 @@
-/** Quorum of swim under `lease-majority`, over a small log of its own: its roster, its lease, and the events that follow from its decisions. */
+/**
+ * Runs the `lease-majority` quorum strategy of `@cluster/swim` on a small Raft group, and reports its decisions as
+ * events.
+ */
 import type { Clock, Logger, Metrics, Tracer } from '@cluster/core';
 import type { Raft } from '@cluster/raft';
 import { parseQuorumConfig, type QuorumConfigInput, type QuorumEngine, type Swim } from '@cluster/swim';

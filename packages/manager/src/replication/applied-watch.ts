@@ -1,6 +1,6 @@
 /**
- * Wakes those who wait until this node has applied enough of a log. It looks for all of them together, and only when the log has
- * applied something. A log that does not tell that is polled.
+ * Wakes callers that wait for this node to apply a log index. It checks all of them together, and only after the Raft
+ * log reports progress. A log without progress notifications is polled.
  */
 import type { Clock } from '@cluster/core';
 import type { LogComponent } from './ports.ts';
@@ -17,13 +17,13 @@ export class AppliedWatch {
   readonly #everyMs: number;
   readonly #log: () => Log | null;
   readonly #waiting = new Set<Waiting>();
-  /** Cancels the next look. */
+  /** Cancels the next check. */
   #cancel: (() => void) | null = null;
   #lookedMs = -Infinity;
 
   /**
-   * @param everyMs the least time between two looks, so that a busy log wakes nobody for each entry.
-   * @param log null where it is gone: then all are woken.
+   * @param everyMs the minimum interval between checks, so that a busy log does not cause one for each entry.
+   * @param log null once it is closed, which wakes all waiters.
    */
   constructor(clock: Clock, everyMs: number, log: () => Log | null) {
     this.#clock = clock;
@@ -73,7 +73,7 @@ export class AppliedWatch {
     this.#lookedMs = this.#clock.nowMs();
     this.#awaitProgress();
     const applied = this.#appliedIndex();
-    // Whoever is woken stops waiting.
+    // A waiter that is woken removes itself.
     for (const { index, wake } of this.#waiting) if (index <= applied) wake();
   };
 }

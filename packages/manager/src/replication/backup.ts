@@ -1,9 +1,9 @@
-/** A consistent copy of the replicated logs of a running node. */
+/** A consistent online backup of the replicas of a node. */
 import { throwIfAborted } from '@cluster/core';
 import type { LogComponent } from './ports.ts';
 import { managerError } from '../errors.ts';
 
-/** The folder that the logs of shards share, within a node's data folder. */
+/** The subdirectory of the data directory that the Raft logs of all shards share. */
 const shardsFolder = 'shards';
 
 export interface BackupSource {
@@ -27,7 +27,7 @@ export async function* backupOf(
   ];
   for (const { log: one, folder } of logs) {
     if (one.backup === undefined)
-      throw managerError('MANAGER_BACKUP_FAILED', 'This log was composed without backups.');
+      throw managerError('MANAGER_BACKUP_FAILED', 'This Raft log does not support backups.');
     for await (const piece of await one.backup({ folder, signal })) {
       throwIfAborted(signal);
       yield piece;

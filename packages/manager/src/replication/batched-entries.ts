@@ -1,8 +1,10 @@
 /**
- * Lets writes travel together. Those that begin in the same turn of the event loop share an entry. While several entries of this node are under way,
- * or results are still being given out, further writes wait, and share the next one. So a lone write is not delayed, and many cost little more than one.
+ * Batches writes into shared log entries. Writes that start in the same event loop iteration share an entry. While
+ * several entries of this node are in flight, or results are still being delivered, further writes wait for the next
+ * entry. A single write is therefore not delayed, and many cost little more than one.
  *
- * An entry has one exactly-once mark, and is repeated as it is until its result comes. Each write keeps its own result and deadline.
+ * An entry has one session mark, and is retried unchanged until its result arrives. Each write keeps its own result and
+ * deadline.
  */
 import { type Clock, type ClusterError, type Due, DueTimes, notBegun, onAbort } from '@cluster/core';
 import type { WriteSharing } from '@cluster/transactions';
@@ -19,7 +21,7 @@ export interface SharedEntriesOptions {
   readonly propose: (command: Uint8Array, deadline: Deadline) => Promise<Committed>;
 }
 
-/** With more entries under way, a slow disk would get no larger ones. */
+/** With more entries in flight, batches would not grow on a slow disk. */
 const entriesMax = 4;
 const writesMax = 128;
 const bytesMax = 256 * 1024;

@@ -36,21 +36,21 @@ export function checkDatabases(
   for (const [at, name] of names.entries()) {
     if (typeof name !== 'string' || !namePattern.test(name))
       refuse(
-        `${JSON.stringify(name)} is no name of a database: use 1 to 32 letters, digits, hyphens or underscores`,
+        `${JSON.stringify(name)} is not a valid database name: use 1 to 32 letters, digits, hyphens or underscores`,
       );
-    if (name === mainParticipant) refuse(`${mainParticipant} is the name of \`database\``);
-    if (names.indexOf(name) !== at) refuse(`two databases are called ${name}`);
+    if (name === mainParticipant) refuse(`the name ${mainParticipant} is reserved for \`database\``);
+    if (names.indexOf(name) !== at) refuse(`two databases are named ${name}`);
   }
   for (const [name, participant] of Object.entries(participants))
     for (const call of calls)
-      if (typeof participant?.[call] !== 'function') refuse(`the participant ${name} has no ${call}()`);
+      if (typeof participant?.[call] !== 'function') refuse(`participant ${name} has no method ${call}()`);
   for (const [at, { group, name, database: own }] of shards.entries()) {
     if (!Number.isInteger(group) || group < groups.first || group > groups.last)
-      refuse(`the group of ${name} must be a whole number from ${groups.first} to ${groups.last}`);
+      refuse(`the group of ${name} must be an integer from ${groups.first} to ${groups.last}`);
     if (shards.findIndex((other) => other.group === group) !== at) refuse(`two shards have group ${group}`);
-    if (typeof own?.stateMachine?.apply !== 'function') refuse(`the shard ${name} has no database`);
+    if (typeof own?.stateMachine?.apply !== 'function') refuse(`shard ${name} has no database`);
     if (own === database || shards.findIndex((other) => other.database === own) !== at)
-      refuse(`the database of ${name} belongs to another log as well`);
+      refuse(`the database of ${name} is already used by another Raft group`);
   }
   const main = database === undefined ? [] : [{ group: 0, name: mainParticipant, database }];
   return [...main, ...shards].map((shard) => new Shard({ ...shard, clock }));

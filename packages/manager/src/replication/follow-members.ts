@@ -1,12 +1,13 @@
 /**
- * Makes the members of one log follow those of another. The leader of the following log adds missing members and removes former ones, one
- * at a time. If it dies, the next leader sees and finishes the change. A leader that is no member any more hands over to one that is.
+ * Makes the Raft configuration of one group follow that of another. The leader of the following group adds and removes
+ * members one at a time. If it fails, the next leader completes the change. A leader that is being removed transfers
+ * leadership first.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 import type { LogComponent, LogStatus, MemberChange } from './ports.ts';
 
 const checkIntervalMs = 1000;
-/** Somebody waits for a change that is under way. */
+/** A caller is waiting for a change in progress. */
 const soonMs = 50;
 const changeTimeoutMs = 30_000;
 
@@ -33,7 +34,7 @@ export function followMembers(data: LogComponent, follower: LogComponent, clock:
   const check = async (): Promise<void> => {
     timer = null;
     const [from, to] = [data.status(), follower.status()];
-    // Only what is agreed on counts: a change that is under way may be taken back.
+    // Only committed configurations count: an uncommitted one may be overwritten.
     const isAgreed = from.membersIndex <= from.commitIndex && from.voters.length > 0;
     // If a change was refused or is late, the next check sees what is left to do.
     if (to.role === 'leader' && from.standing === 'none') await handOver(from, to, follower);

@@ -1,13 +1,12 @@
 /**
  * Whether this replica is fresh enough for a stale read.
  *
- * After a start or a disconnection, a replica has an old state until its log has caught up. It cannot tell from its own log how old that
- * state is, because it does not know what it has missed. So it asks the leader for a point in the log (a barrier), and counts as behind
- * until that is applied here. Everything that the leader had committed by then is applied too. After that it stays fresh while it has a
- * leader and applies what it knows to be committed. Without either for longer than `maxStalenessMs` it is behind again, and takes a new
- * barrier when there is a leader again.
+ * After a start or a disconnection, a replica cannot tell its replication lag from its own log. So it requests a read
+ * index from the leader (a barrier), and counts as behind until it has applied that index. It then stays fresh while it
+ * has a leader and applies what it knows to be committed. If either is missing for longer than `maxStalenessMs`, it is
+ * behind again, and requests a new barrier once there is a leader.
  *
- * Limit: a process that was suspended still believes in its old leader until its next election timeout.
+ * Limit: a process that was suspended trusts its old leader until its next election timeout.
  */
 import { type Clock, ClusterError, type TimerHandle } from '@cluster/core';
 import type { LogComponent, LogPosition } from './ports.ts';
@@ -59,7 +58,7 @@ export class Freshness {
     return !this.#isLeaderLongGone && this.#appliesInTime(position);
   }
 
-  /** A log that rests may have lost its leader a rest before it noticed. */
+  /** A quiesced group may notice the loss of its leader one quiescence period late. */
   get #isLeaderLongGone(): boolean {
     const { leaderlessMs } = this;
     const { log, maxStalenessMs } = this.#options;
@@ -106,7 +105,7 @@ export class Freshness {
     void this.#catchUp().finally(() => (this.#isCatchingUp = false));
   }
 
-  /** Ends when the replica has caught up, or when the log has stopped. A replica without a vote goes on, to know how old its data is. */
+  /** Ends when the replica has caught up or the Raft log has stopped. A learner continues, to track its staleness. */
   async #catchUp(): Promise<void> {
     const { clock, log, maxStalenessMs } = this.#options;
     for (;;) {

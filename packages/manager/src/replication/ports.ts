@@ -123,7 +123,7 @@ export interface LogComponent {
   onProgress?(listener: () => void): (() => void) | null;
   /** Keeps the log from resting, so that a change of its leader is known as early as possible. */
   stayAwake?(): void;
-  /** How much later this node may notice that it is cut off, because the log rests. */
+  /** How much later this node may notice a partition because the group is quiesced. */
   restMs?(): number;
   /**
    * The commands that were applied from this index on, as many as are available and fit into an answer. `nextIndex`: where to continue.
@@ -131,8 +131,8 @@ export interface LogComponent {
    */
   applied?(fromIndex: number): { readonly commands: readonly AppliedEntry[]; readonly nextIndex: number };
   /**
-   * A consistent copy of the state that was applied here at the time of the call, and of the log's sessions.
-   * @param options `folder`: where the log lies in the node's data folder.
+   * A consistent snapshot of the applied state and the client sessions at the time of the call.
+   * @param options `folder`: the path of this Raft log within the data directory.
    */
   backup?(options: {
     readonly folder: string;

@@ -1,8 +1,9 @@
 /**
- * Keeps the leadership of the logs in one datacenter, where most writes come from: a write there needs no trip to another one to find the leader.
+ * Keeps the Raft leaders in the datacenter where most writes originate, which saves those writes a WAN round trip.
  *
- * Elections know nothing of datacenters, so that a cluster always gets a leader at once. Whoever leads elsewhere hands over afterwards, when a voter in
- * the preferred datacenter has been there for a while. The log stops for a moment then, so after a failure the next attempt waits longer.
+ * Elections ignore datacenters, so that a cluster always gets a leader quickly. A leader elsewhere transfers leadership
+ * afterwards, once a voter in the preferred datacenter has been stable for a while. A transfer briefly blocks writes, so
+ * failed attempts back off.
  */
 import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
 import type { LogComponent } from './ports.ts';
@@ -29,7 +30,7 @@ export interface PreferredLeaderOptions {
 
 export class PreferredLeader {
   readonly #options: PreferredLeaderOptions;
-  /** Nodes that could lead at the last look. */
+  /** The eligible nodes at the last poll. */
   #able: readonly string[] = [];
   #pauseMs = lookMs;
   #attempts = 0;
@@ -82,7 +83,7 @@ export class PreferredLeader {
       return true;
     } catch (error) {
       const { logger, prefer } = this.#options;
-      logger.log('info', `the lead was not handed over to ${to} in ${prefer}`, {
+      logger.log('info', `leadership transfer to ${to} in ${prefer} failed`, {
         error: describeError(error),
       });
       return false;

@@ -1,10 +1,10 @@
 /**
- * Proposes commands to the replicated log, each exactly once.
+ * Proposes commands to Raft so that each is applied exactly once.
  *
- * When a leader dies, it is unknown whether it has committed the commands that it had. So every command carries (client id, sequence). The
- * replica gives such a command to each new leader until its result comes back, and it is proposed again here when the replica gives up
- * earlier. The log remembers the results of the last 256 sequences of a writer, so a writer never has more than that in doubt. The Raft thesis
- * calls writers client sessions (6.3).
+ * When a leader fails, it is unknown whether its pending commands were committed. So every command carries a client ID
+ * and a sequence number (client sessions, Raft thesis 6.3). The replica resends it to each new leader until its result
+ * arrives, and this class proposes it again if the replica times out first. Raft caches the results of the last 256
+ * sequence numbers of a session, so a writer never has more than that in doubt.
  */
 import { type Clock, ClusterError, complete, type Done } from '@cluster/core';
 import type { SessionMark, WriteSharing } from '@cluster/transactions';
@@ -21,7 +21,7 @@ const applyPollMs = 2;
 const refusedBeforeLog: ReadonlySet<string> = new Set(['RAFT_NO_LEADER', 'RAFT_BUSY']);
 const notProposed: ManagerErrorDetails = {
   advice:
-    'No leader took it, and nothing was written: check that a majority of the voters runs, then repeat it.',
+    'No leader accepted the write, and nothing was written. Check that a majority of the voters is up, then retry.',
   retry: 'safe',
 };
 
@@ -108,8 +108,8 @@ export class Proposer {
   }
 
   /**
-   * Proposes a command with a mark: a repetition with the same mark gives the same result.
-   * @param isOfCaller whether the caller has the mark, and so can repeat the command elsewhere.
+   * Proposes a command with a session mark: a retry with the same mark returns the same result.
+   * @param isOfCaller whether the caller owns the mark, and can therefore retry on another node.
    */
   proposeAs(
     command: Uint8Array,
@@ -117,7 +117,7 @@ export class Proposer {
     deadline: Deadline,
     isOfCaller = true,
   ): Promise<Committed> {
-    // The first attempt has no `async` function, whose state would be much of the memory of a proposal under way.
+    // The first attempt avoids an `async` function, whose state would dominate the memory of a proposal in flight.
     const { leftMs: timeoutMs, signal } = deadline;
     if (timeoutMs <= 0 || signal?.aborted === true)
       return Promise.reject(deadline.with(notProposed).error('MANAGER_QUERY_TIMEOUT'));
@@ -169,15 +169,18 @@ export class Proposer {
       if (owner !== undefined) {
         const known = typeof actors === 'string' ? [actors] : actors;
         if (known.includes(owner)) return;
-        throw managerError('MANAGER_SESSION_FORBIDDEN', `Session ${clientId} is not of ${known[0]}.`);
+        throw managerError(
+          'MANAGER_SESSION_FORBIDDEN',
+          `Client session ${clientId} does not belong to ${known[0]}.`,
+        );
       }
       const { appliedIndex } = log.status();
       if (appliedIndex >= clientId)
-        throw managerError('MANAGER_SESSION_EXPIRED', 'The log has closed this session.', { retry: 'safe' });
+        throw managerError('MANAGER_SESSION_EXPIRED', 'The client session has expired.', { retry: 'safe' });
       if (clock.nowMs() >= giveUpMs)
         throw managerError(
           'MANAGER_REPLICA_BEHIND',
-          `This replica has applied ${appliedIndex}, and the session was opened at ${clientId}.`,
+          `This replica has applied index ${appliedIndex}, but the client session was opened at index ${clientId}.`,
         );
       await deadline.sleep(applyPollMs);
       deadline.check('MANAGER_QUERY_TIMEOUT');
@@ -209,7 +212,7 @@ const stoppedMeanwhile = ({ code, fault, message, cause }: ClusterError): Cluste
     fault,
     message,
     advice:
-      'The log of this node has stopped, and the write may have happened all the same: look before you repeat it at another node.',
+      'The local Raft log has stopped, and the write may have been applied. Check the data before you retry on another node.',
     stateChanged: true,
     retry: 'unsafe',
     cause,
@@ -222,7 +225,7 @@ const isFinal = ({ code, retry }: ClusterError): boolean =>
 function sessionFailure(error: unknown, isFirstAttempt: boolean): ClusterError {
   const failure = asClusterError(error);
   if (failure.code !== 'RAFT_SESSION_EXPIRED') return failure;
-  return managerError('MANAGER_SESSION_EXPIRED', 'The log has closed this session.', {
+  return managerError('MANAGER_SESSION_EXPIRED', 'The client session has expired.', {
     cause: failure,
     // Only after the first attempt is it certain that the command is not in the log.
     retry: isFirstAttempt ? 'safe' : 'unsafe',

@@ -1,6 +1,6 @@
 /**
- * Messages of the replicated log over the transport: one way, in order, without confirmation. When the queue is full they are dropped, as
- * in a network; Raft sends them again.
+ * Raft messages over the transport: one-way, ordered and unacknowledged. They are dropped when the queue is full, and
+ * Raft retransmits.
  */
 import type { RaftChannel } from '@cluster/raft';
 import type { Transport } from '@cluster/transport';
@@ -18,7 +18,7 @@ export function raftChannel(
     onMessage: (receive) =>
       transport.handle(
         controlTypeIds.raft,
-        // The transport only lends these bytes, and whoever receives them may keep them.
+        // The transport reuses this buffer, and the receiver may retain the bytes.
         (bytes, { from }) => receive(from, new Uint8Array(bytes)),
         { roles: ['node'], lent: true },
       ),

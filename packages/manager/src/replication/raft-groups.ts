@@ -46,7 +46,7 @@ export interface LogsOptions {
   readonly machines: readonly ReplicatedMachine[];
   readonly ports: { readonly clock: Clock; readonly seed: () => number };
   readonly folder: Pick<NodeFolder, 'openLogs'>;
-  /** Whether the folder contains a log. */
+  /** Whether the data directory contains a Raft log. */
   readonly hasLog: boolean;
   readonly channel: RaftChannel;
   readonly onError: (error: unknown) => void;
@@ -61,7 +61,10 @@ type GroupSettings = Pick<
 
 const dataGroup = 0;
 const applyEveryMs = 10;
-/** A rest lasts 21 heartbeats. A log rests only where that is short: for health checks, and beside the age of stale reads. */
+/**
+ * A quiescence period lasts 21 heartbeats. A group quiesces only if that is short enough for health checks and for
+ * `maxStalenessMs`.
+ */
 const resting = { heartbeatMsMax: 100, stalenessMsMin: 5000 } as const;
 const smallWal: WalConfigInput = { segmentBytes: 1024 * 1024, growthBytes: 1024 * 1024 };
 
@@ -107,7 +110,7 @@ export class Logs {
       // A single node has this by default, for development. In a cluster it is a risk: a restarted voter has forgotten its votes.
       logger.log(
         this.#voters.length > 1 ? 'warn' : 'info',
-        'the replicated log is kept in memory only: give dataDir to keep it over a restart',
+        'the Raft log is in memory only and is lost on restart: set dataDir to make it durable',
       );
     const ports = { channel: this.channelOf(dataGroup), stateMachine: main.stateMachine };
     const data = logComponent(await this.#start('.', this.#dataSettings(dataGroup), ports), onError);
@@ -195,7 +198,7 @@ export class Logs {
     return this.#options.config.raft['wal'] as WalConfigInput | undefined;
   }
 
-  /** Starts a replica in a folder of its own. */
+  /** Starts a replica in its own subdirectory. */
   async #start(
     name: string,
     settings: GroupSettings,

@@ -1,4 +1,7 @@
-/** The message for a change of the roster, which is sent to the leader, and its answer. They are JSON, because they are rare. */
+/**
+ * The request that forwards a Raft configuration change to the leader, and its response. Both are JSON, since they are
+ * rare.
+ */
 import { ClusterError, decodeJson, encodeJson, failureOf, failureSchema } from '@cluster/core';
 import * as z from 'zod';
 import type { MessengerComponent } from '../messaging/ports.ts';

@@ -1,12 +1,12 @@
 /**
- * Changes the members of the replicated log, and its voters among them, by agreement while the cluster runs.
+ * Changes the Raft configuration while the cluster runs.
  *
- * Only the leader can begin a change, one at a time. Any member takes the call and forwards it to the leader. A change that is already in
- * effect is no error, so after a failure the call is simply repeated until the time is up. A new node first gets the log as a learner,
- * which does not vote, and becomes a voter once it has nearly caught up (Raft thesis 4.2.1).
+ * Only the leader can start a change, one at a time; any member forwards the call to it. A change that is already in
+ * effect is not an error, so after a failure the call is retried until its deadline. A new node first joins as a
+ * learner, and is promoted to voter once it has nearly caught up (Raft thesis 4.2.1).
  *
- * Other logs follow the members of this one: those of the shards and of the records. A change ends when they have followed. Otherwise a node
- * could be stopped after its removal, though it had the only copy of a shard.
+ * The groups of the shards and of the control store follow this configuration, and a change completes only when they
+ * have. Otherwise a removed node could be stopped while it held the only replica of a shard.
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import type { LogComponent, LogStatus, RosterCall, RosterChange, RosterComponent } from './ports.ts';
@@ -30,7 +30,7 @@ export interface RosterOptions {
 
 /** Time within which all members learn of a new one. */
 const gossipMs = 3000;
-/** These errors pass. While another change is under way, perhaps that of an earlier attempt, this one waits for its turn. */
+/** These errors are transient. While another change is in progress, possibly from an earlier attempt, this one waits. */
 const passing: ReadonlySet<string> = new Set([
   'MANAGER_NO_LEADER',
   'MANAGER_NOT_VOTER',
@@ -60,7 +60,10 @@ export class RosterChanges implements RosterComponent {
       if (isAgreed(status) && isVoter && this.#haveFollowed([nodeId])) return;
       const isLearner = status.learners.includes(nodeId);
       if (wasLearner && !isLearner && !isVoter && isAgreed(status))
-        throw managerError('MANAGER_CHANGE_UNFINISHED', `${nodeId} was taken off again meanwhile.`);
+        throw managerError(
+          'MANAGER_CHANGE_UNFINISHED',
+          `${nodeId} was removed again before it had caught up.`,
+        );
       wasLearner = isLearner;
       await deadline.sleep(pauseMs);
       deadline.check('MANAGER_CHANGE_UNFINISHED');
@@ -109,7 +112,10 @@ export class RosterChanges implements RosterComponent {
     const status = log.status();
     const { voters, membersIndex, role } = status;
     if (epoch !== null && (epoch !== membersIndex || !isAgreed(status)))
-      throw managerError('MANAGER_ROSTER_CHANGED', `The roster is that of ${membersIndex}, not ${epoch}.`);
+      throw managerError(
+        'MANAGER_ROSTER_CHANGED',
+        `The Raft configuration is at index ${membersIndex}, not at the expected ${epoch}.`,
+      );
     // It has what it is to get.
     if (role === 'leader' && becomes === 'staged' && voters.includes(nodeId)) return;
     if (becomes !== 'removed') return log.changeMembers([{ nodeId, becomes }], { timeoutMs, signal });
@@ -144,7 +150,9 @@ export class RosterChanges implements RosterComponent {
     const call = { timeoutMs: Math.min(attemptTimeoutMs, deadline.leftMs), signal: deadline.signal };
     if (leaderId === nodeId) return this.serve(change, call);
     if (leaderId === null)
-      throw managerError('MANAGER_NO_LEADER', 'This node knows no leader.', { retry: 'safe' });
+      throw managerError('MANAGER_NO_LEADER', 'This node does not know the current leader.', {
+        retry: 'safe',
+      });
     await forward(leaderId, change, call);
   }
 }

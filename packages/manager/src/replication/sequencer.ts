@@ -1,8 +1,8 @@
 /**
- * Hands out the sequence numbers of one writer.
+ * Allocates the sequence numbers of one client session.
  *
- * The log remembers the results of a writer's last 256 sequences. A repeat older than that would be refused, so a number is
- * only handed out while the oldest one still in doubt is inside the window.
+ * Raft caches the results of a session's last 256 sequence numbers, and rejects a retry of an older one. So a number is
+ * allocated only while the oldest one in doubt is inside that window.
  */
 export class Sequencer {
   readonly clientId: number;

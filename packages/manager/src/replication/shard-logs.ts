@@ -1,4 +1,7 @@
-/** The logs of this node's shards, and the way of commands to them. `query-service.ts` does this for the main database. */
+/**
+ * The local replicas of the shards, and the path of commands to them. `query-service.ts` does the same for the main
+ * database.
+ */
 import type { Clock } from '@cluster/core';
 import type { SessionMark } from '@cluster/transactions';
 import type { Committed, LogComponent } from './ports.ts';
@@ -68,10 +71,7 @@ export class ShardLogs {
   take(group: number): ShardReplica {
     const held = this.of(group);
     if (held !== null) return held;
-    throw managerError(
-      'MANAGER_NOT_VOTER',
-      `This node holds no replica of a database with the log ${group}.`,
-    );
+    throw managerError('MANAGER_NOT_VOTER', `This node has no replica in Raft group ${group}.`);
   }
 
   async propose(

@@ -59,7 +59,7 @@ export class Shard {
     return toPromise<void>((done) => this.watch.decided(Math.max(1, deadline.leftMs), done));
   }
 
-  /** Puts a command of the application into the log. If a transaction holds the data, the command is repeated until the data is free. */
+  /** Proposes an application command. While a transaction holds the write lock, the command is retried. */
   async propose(
     { proposer }: Pick<ShardLog, 'proposer'>,
     command: Uint8Array,
@@ -115,7 +115,7 @@ export class Shard {
 function unable(name: string): Participant {
   const error = managerError(
     'MANAGER_PARTICIPANT_UNKNOWN',
-    `The database ${name} cannot take part in transactions: it has no \`transactions\`.`,
+    `Database ${name} cannot take part in transactions: it does not implement \`transactions\`.`,
   );
   const refuse = (...args: unknown[]): void => (args.at(-1) as Done<never>)({ ok: false, error });
   return { work: refuse, prepare: refuse, finish: refuse, inDoubt: refuse };

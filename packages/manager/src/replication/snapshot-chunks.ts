@@ -1,4 +1,4 @@
-/** Splits a state that fits into memory into the pieces of an image, and joins them again. */
+/** Splits an in-memory state into snapshot chunks, and reassembles them. */
 import { type Task, wait } from '@cluster/core';
 import type { ByteSource } from '@cluster/transactions';
 

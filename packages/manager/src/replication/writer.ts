@@ -1,6 +1,7 @@
 /**
- * The writer of a process numbers its writes, so that each happens exactly once. The log gives it a client id before the first write, and another
- * one when it has forgotten the first. A program that numbers its writes itself gets a client id from `openSession()`.
+ * The client session of a process, which numbers its writes so that each is applied exactly once. Raft assigns it a
+ * client ID before the first write, and a new one after the session has expired. An application that numbers its own
+ * writes gets a client ID from `openSession()`.
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import type { SessionMark } from '@cluster/transactions';
@@ -12,8 +13,8 @@ const openTimeoutMs = 60_000;
 const heldPauseMs = 5;
 
 /**
- * Repeats the work while a transaction holds the data.
- * @param released waits for its end. False: this node knows of no such transaction.
+ * Retries the work while a transaction holds the write lock.
+ * @param released waits for the end of that transaction. False: this node knows of none.
  */
 export async function untilFree<T>(
   deadline: Deadline,

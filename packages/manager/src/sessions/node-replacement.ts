@@ -1,6 +1,6 @@
 /**
- * What has to be waited for when nodes are replaced one by one, also by nodes with other names. A new node is ready when every session is at two
- * nodes. An old one goes when no session needs it. So there is always a node that has the state.
+ * Keeps session state safe while nodes are replaced one by one, also under new names. A new node is ready once every
+ * session has two replicas. An old node leaves once no session depends on it.
  */
 import type { Clock } from '@cluster/core';
 import {
@@ -22,8 +22,8 @@ export interface NodeReplacementOptions {
   readonly engine: Pick<SessionEngine, 'isServing' | 'stopServing' | 'slots'>;
   readonly isAlive: (nodeId: string) => boolean;
   /**
-   * When the records could not be read for so long, nobody has them, and no session either: most members are of a release without records.
-   * Infinity with etcd, which has the records whatever the members are.
+   * If the control store is unreachable for this long, it is assumed not to exist, because most members run a release
+   * without one. Infinity with etcd, which does not depend on the members.
    */
   readonly withoutRecordsMs: number;
 }
@@ -37,7 +37,7 @@ export interface LeftBehind {
 }
 
 const pollMs = 50;
-/** A node that could not renew its lease for so long does not wait any more. */
+/** A node that has failed to renew its lease for this long stops waiting. */
 const powerlessMs = 10_000;
 
 /** Says when this node is ready, and when it can go. */
@@ -46,7 +46,7 @@ export class NodeReplacement {
   readonly #watch: Cancellable;
   /** Every session was at two nodes since this node began to serve. */
   #wasComplete = false;
-  /** Since when this node has asked for the records without an answer. */
+  /** Since when the control store has not responded. */
   #unansweredMs: number | null = null;
   #isStopped = false;
 
@@ -60,16 +60,17 @@ export class NodeReplacement {
   }
 
   /**
-   * What a node that has just begun to serve sessions waits for before it is ready. Null: nothing. Whoever replaces nodes takes the next one down
-   * when this one is ready, and that node may have the only copy of a session. After that the node stays ready, because it can do its work.
+   * What a node that has just started serving sessions waits for before it reports ready; null if nothing. An
+   * orchestrator stops the next node once this one is ready, and that node may hold the only replica of a session. Once
+   * ready, the node stays ready.
    */
   awaits(): string | null {
     const { engine, isAlive, lease, nodeId, records } = this.#options;
     if (this.#wasComplete || !engine.isServing || this.#isWithoutRecords()) return null;
     const own = records.get(nodeLeaseRecord, nodeId)?.value;
     if (own === undefined || own.id !== lease.id || !own.sessions || !lease.isHeld())
-      return 'this node may not serve sessions yet';
-    // The lease of a dead node goes on for some seconds.
+      return 'this node cannot serve sessions yet';
+    // The lease of a dead node stays valid for a few seconds.
     const stands = (one: string | null): boolean =>
       one !== null && records.stands(one) && isAlive(nodeOfLease(one));
     const obstacle = slotObstacle(records, stands);
@@ -78,8 +79,9 @@ export class NodeReplacement {
   }
 
   /**
-   * Gives every slot and every copy of this node to other nodes. Completes when no session needs this node any more, or no other node can take one.
-   * @param done gets what was left when the time was up, else null.
+   * Migrates every slot and backup replica of this node to other nodes. Completes when no session depends on this node,
+   * or no other node can take one.
+   * @param done receives what remained at the timeout, or null.
    */
   drain(timeoutMs: number, done: (left: LeftBehind | null) => void): void {
     const { clock, engine, lease } = this.#options;

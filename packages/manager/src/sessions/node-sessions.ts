@@ -1,4 +1,7 @@
-/** Connects the parts for sessions and rolling restarts at one node: the engine, its messages, and the services that the manager offers. */
+/**
+ * Sessions and rolling restarts on one node: the session engine, its messages, and the services that the manager
+ * exposes.
+ */
 import { type Clock, complete, type Done, type Tracer, type WallClock } from '@cluster/core';
 import type { Coordination } from '@cluster/leases';
 import {
@@ -54,7 +57,7 @@ export interface NodeSessionsOptions {
   readonly transactions: () => { readonly count: number; readonly oldestMs: number };
   readonly onMoved: (move: SlotMove) => void;
   readonly onMigrated: () => void;
-  /** Null: no rolling restart is under way any more. */
+  /** Null when no rolling restart is in progress. */
   readonly onRestartProgress: (progress: RestartProgress | null) => void;
   readonly onRestarted: () => void;
   readonly onBug: (error: unknown) => void;

@@ -35,7 +35,7 @@ export interface OpenSessionsOptions extends Pick<
 }
 
 const handoverMs = 2000;
-/** Longer than an election of the records' log. */
+/** Longer than a leader election in the control store group. */
 const withoutRecordsMs = 5000;
 /** During these steps of its restart, a node gets no queries. */
 const downSteps: ReadonlySet<string> = new Set(['draining', 'restarting', 'returning']);

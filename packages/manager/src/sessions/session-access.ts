@@ -1,4 +1,4 @@
-/** `manager.sessions`: exists from the beginning, and refuses calls while the manager does not run. */
+/** `manager.sessions`: available from construction, and rejects calls while the manager is not running. */
 import type { CallOptions } from '@cluster/core';
 import {
   type ListenOptions,

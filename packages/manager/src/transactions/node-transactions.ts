@@ -1,4 +1,7 @@
-/** Connects the parts for transactions at one node: the transactions that it coordinates, its databases, and the messages to other nodes. */
+/**
+ * Distributed transactions on one node: those that it coordinates, its local participants, and the messages to remote
+ * ones.
+ */
 import { type Clock, type ClusterError, type Outcome, toPromise, type Tracer } from '@cluster/core';
 import {
   type Cancellable,
@@ -178,7 +181,7 @@ export class NodeTransactions {
     this.#serve();
   }
 
-  /** Begins to settle unfinished transactions, and declares in the records which databases this node can act for. */
+  /** Starts the recovery of in-doubt transactions, and registers this node's participants in the control store. */
   start(): void {
     const { coordination, participants, shards } = this.#options;
     const names = [...Object.keys(participants), ...shards.map(({ name }) => name)].filter(
@@ -221,7 +224,7 @@ export class NodeTransactions {
   #logOf(shard: Shard): ShardLog {
     const log = this.#options.logOf(shard);
     if (log !== null) return log;
-    throw managerError('MANAGER_NOT_VOTER', `This node takes no part in the log of ${shard.name}.`);
+    throw managerError('MANAGER_NOT_VOTER', `This node has no replica of database ${shard.name}.`);
   }
 
   #isHere(name: string): boolean {
@@ -319,7 +322,7 @@ export class NodeTransactions {
 }
 
 const foreign = (transactionId: string): ClusterError =>
-  managerError('MANAGER_MESSAGE_REFUSED', `${transactionId} is no transaction of whoever sent this.`);
+  managerError('MANAGER_MESSAGE_REFUSED', `Transaction ${transactionId} does not belong to the sender.`);
 
 /** @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
 function partOf(

@@ -1,6 +1,7 @@
 /**
- * Messages that carry a statement of a transaction to a participant at another node: the names of the transaction and the participant, then the
- * statement as a `Query`. The answer is a `QueryResult`. Both use the codec of all messages, which accepts any value and limits the size.
+ * The messages that carry a transaction's statement to a remote participant: the transaction ID and the participant
+ * name, then the statement as a `Query`. The response is a `QueryResult`. Both use the manager's message codec, which
+ * limits their size.
  */
 import { ClusterError, failureOf, type Outcome } from '@cluster/core';
 import type { PartKey, Statement, StatementResult } from '@cluster/transactions';
@@ -46,7 +47,8 @@ export function encodeWork(codec: MessageCodec, { statement, timeoutMs, ...key }
 export function decodeWork(codec: MessageCodec, bytes: Uint8Array): WorkRequest {
   const end = 1 + (bytes[0] ?? 0);
   const key = parsePartName(new TextDecoder().decode(bytes.subarray(1, end)));
-  if (key === null) throw managerError('MANAGER_MESSAGE_REFUSED', 'A statement came for no transaction.');
+  if (key === null)
+    throw managerError('MANAGER_MESSAGE_REFUSED', 'The statement does not name a transaction.');
   const { sql, params, timeoutMs } = codec.decode('Query', bytes.subarray(end));
   return { ...key, statement: { sql, params }, timeoutMs };
 }

@@ -140,7 +140,7 @@ describe('the certificates of a running node', () => {
     files = tls('2', '1');
     await clock.advance(20_000);
     expect([taken, lines.length]).toEqual([[], 1]);
-    expect(lines[0]).toContain('the old ones stay, and it is tried again');
+    expect(lines[0]).toContain('keeping the old ones, and retrying');
     expect(String(await rejection(renewal.renew()))).toContain('not the key');
     files = tls('2', '2');
     await clock.advance(5000);

@@ -74,7 +74,7 @@ describe('the settings of a node', () => {
 
   it('that are misspelt, given twice or unreadable are refused by name', async () => {
     await expect(settings({ env: { CLUSTER_NODEID: 'a', CLUSTER_VOTRES: 'b' } })).rejects.toMatchObject(
-      refused('CLUSTER_NODEID is no setting. Did you mean CLUSTER_NODE_ID?'),
+      refused('CLUSTER_NODEID is not a known setting. Did you mean CLUSTER_NODE_ID?'),
     );
     const twice = { CLUSTER_NODE_ID: 'a', CLUSTER_NODE_ID_FILE: '/x' };
     await expect(settings({ env: twice })).rejects.toMatchObject(refused('both given'));

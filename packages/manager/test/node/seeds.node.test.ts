@@ -71,13 +71,13 @@ zone:
       await second.start();
       const says = async (text: string): Promise<void> =>
         vi.waitFor(async () => expect((await second.healthCheck()).reasons.join()).toContain(text), 20_000);
-      await says('DNS lists no service _gossip._tcp.db.test: querySrv ENOTFOUND');
+      await says('The DNS SRV lookup of _gossip._tcp.db.test failed: querySrv ENOTFOUND');
       relist('_gossip._tcp 0 SRV 0 0 1 localhost.\n');
       await says('localhost:1');
       relist(`_gossip._tcp 0 SRV 0 0 ${first.gossipAddress.port} localhost.\n`);
       await vi.waitFor(() => expect(others()).toContain('a'), 20_000);
       relist();
-      await vi.waitFor(() => expect(seedsOf([service])).rejects.toThrow('DNS lists no'), 20_000);
+      await vi.waitFor(() => expect(seedsOf([service])).rejects.toThrow('The DNS SRV lookup'), 20_000);
       expect(others()).toContain('a');
     } finally {
       await Promise.all([first.stop(), second.stop()]);

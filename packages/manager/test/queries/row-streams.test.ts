@@ -57,7 +57,7 @@ it('a reader that stops closes the result at the node, and one that is silent lo
   const rest = async (): Promise<void> => {
     for await (const row of silent) void row;
   };
-  await expect(rest()).rejects.toThrow('nobody read on for 60 s');
+  await expect(rest()).rejects.toThrow('closed after 60 s without a read');
 });
 
 it('an error of the statement is told at once, and no other node is asked', async () => {
