@@ -8,6 +8,7 @@ import { calls } from './arguments.ts';
 import { AffinityTable } from './affinity.ts';
 import type { HotKey } from './heavy-hitters.ts';
 import {
+  abortable,
   argumentError,
   askUser,
   type Clock,
@@ -34,14 +35,14 @@ import type { BalancerEffect, BalancerInput, EndpointChange, Restrictions } from
 import { placeIn, routeId, usesIn } from './core/open-routes.ts';
 import type { PickRequest } from './core/pickers.ts';
 import { type Demand, DemandMeter } from './demand.ts';
-import { balancerBroken, balancerStopped, endpointInvalid, tooManyEndpoints } from './errors.ts';
+import { aborted, balancerBroken, balancerStopped, endpointInvalid, tooManyEndpoints } from './errors.ts';
 import { type Ask, hedge, Hedging } from './hedging.ts';
 import { HotKeys } from './hot-keys.ts';
 import { type HotKeyRelief, type HotspotEvent, Hotspots } from './hotspots.ts';
 import { BalancerMetrics, type TotalName, totalNames } from './metrics.ts';
 import type { BalancerPorts } from './ports.ts';
 import { type Close, type Outcome, Route } from './route.ts';
-import { abortable, type Attempt, Runner, type RunOptions } from './run.ts';
+import { type Attempt, Runner, type RunOptions } from './run.ts';
 
 /** A change of an endpoint, a hot spot, a hot key or a session. */
 export type BalancerEvent =
@@ -355,7 +356,7 @@ export class Balancer {
     options?: Pick<RunOptions, 'signal'>,
   ): Promise<T> {
     calls.check('coalesce', { send }, options);
-    return abortable(options?.signal, () => this.#hotKeys.coalesce(key, request, send));
+    return abortable(options?.signal, aborted, () => this.#hotKeys.coalesce(key, request, send));
   }
 
   /**
@@ -379,7 +380,7 @@ export class Balancer {
       if (second !== null) this.#add('hedged_requests');
       return second;
     };
-    return abortable(signal, () =>
+    return abortable(signal, aborted, () =>
       hedge(this.#hedging, this.#clock, send, another, isHeavy ? undefined : nodeId, signal),
     );
   }

@@ -39,16 +39,6 @@ const [budgetMax, budgetPerRequest] = [100, 0.1];
 const isEndpointErrorByDefault = (error: unknown): boolean =>
   !(ClusterError.is(error) && error.fault === 'caller');
 
-/** Rejects with `BALANCER_ABORTED` as soon as the signal aborts, even if the work ignores it. */
-export function abortable<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
-  if (signal === undefined) return work();
-  if (signal.aborted) return Promise.reject(aborted(signal));
-  return new Promise<T>((resolve, reject) => {
-    const removeListener = onAbort(signal, () => reject(aborted(signal)));
-    void new Promise<T>((started) => started(work())).then(resolve, reject).finally(removeListener);
-  });
-}
-
 export class Runner {
   readonly #clock: Clock;
   readonly #pick: (request: PickRequest) => Route | null;

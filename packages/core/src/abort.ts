@@ -54,3 +54,17 @@ export async function withFirstAbort<T>(
     for (const stop of stops) stop();
   }
 }
+
+/** Rejects with `abortError(signal)` as soon as the signal aborts, even if the work ignores it. After an abort, the work is not started. */
+export function abortable<T>(
+  signal: AbortSignal | undefined,
+  abortError: (signal: AbortSignal) => Error,
+  work: () => Promise<T>,
+): Promise<T> {
+  if (signal === undefined) return work();
+  if (signal.aborted) return Promise.reject(abortError(signal));
+  return new Promise<T>((resolve, reject) => {
+    const removeListener = onAbort(signal, () => reject(abortError(signal)));
+    void new Promise<T>((started) => started(work())).finally(removeListener).then(resolve, reject);
+  });
+}

@@ -1,5 +1,5 @@
 /** @packageDocumentation What all packages share: ports, the stepper, the driver, the trace, errors, configuration, metrics. */
-export { onAbort, withFirstAbort } from './abort.ts';
+export { abortable, onAbort, withFirstAbort } from './abort.ts';
 export {
   argumentCheck,
   argumentError,
