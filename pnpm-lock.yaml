@@ -210,6 +210,28 @@ importers:
         specifier: workspace:^
         version: link:../sim
 
+  packages/lab:
+    dependencies:
+      '@cluster/core':
+        specifier: workspace:^
+        version: link:../core
+      commander:
+        specifier: 'catalog:'
+        version: 14.0.3
+      picocolors:
+        specifier: 'catalog:'
+        version: 1.1.1
+    devDependencies:
+      '@cluster/sim':
+        specifier: workspace:^
+        version: link:../sim
+      vitest:
+        specifier: 'catalog:'
+        version: 4.1.12(@opentelemetry/api@1.9.1)(@types/node@20.19.43)(vite@8.3.8(@types/node@20.19.43)(esbuild@0.28.2)(tsx@4.23.15))
+      xstate:
+        specifier: 'catalog:'
+        version: 5.33.3
+
   packages/leases:
     dependencies:
       '@cluster/core':
@@ -559,6 +581,9 @@ importers:
         version: link:../fuzz
       '@cluster/lab':
         specifier: workspace:^
+        version: link:../../packages/lab
+      '@cluster/lab-page':
+        specifier: workspace:^
         version: link:../lab
       '@cluster/manager':
         specifier: workspace:^
@@ -581,12 +606,6 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 14.0.3
-      picocolors:
-        specifier: 'catalog:'
-        version: 1.1.1
-      xstate:
-        specifier: 'catalog:'
-        version: 5.33.3
 
   tools/demo:
     dependencies:
@@ -665,6 +684,9 @@ importers:
       '@cluster/diagrams':
         specifier: workspace:^
         version: link:../diagrams
+      '@cluster/lab':
+        specifier: workspace:^
+        version: link:../../packages/lab
       '@cluster/sim':
         specifier: workspace:^
         version: link:../../packages/sim
@@ -687,6 +709,9 @@ importers:
       '@cluster/manager':
         specifier: workspace:^
         version: link:../../packages/manager
+      '@cluster/release':
+        specifier: workspace:^
+        version: link:../release
       playwright-core:
         specifier: 'catalog:'
         version: 1.66.1

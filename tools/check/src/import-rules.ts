@@ -58,6 +58,7 @@ const builtins = new Set(builtinModules);
 const protocols = new Set(['swim', 'transport', 'raft', 'balancer', 'health']);
 /** What each package above the protocols may know besides core. The manager joins everything. */
 const known: Readonly<Record<string, readonly string[]>> = {
+  lab: [],
   leases: [],
   sessions: ['leases'],
   transactions: ['leases'],

@@ -8,7 +8,6 @@ export {
   type GeneratedFolder,
   writeGenerated,
 } from './generated.ts';
-export { type GuardSources, guardSources } from './guard-sources.ts';
 export { type ExportedMachine, exportedMachines } from './machines.ts';
 export { type MutateOptions, type MutationResult, runMutation, type Survivor } from './mutation/mutate.ts';
 export { reportLines } from './mutation/report.ts';
@@ -19,4 +18,4 @@ export { reference } from './reference/reference.ts';
 export { checkSteps } from './steps.ts';
 export { runTests, type TestOptions } from './tests.ts';
 export { canUseCache, runCached } from './turbo-cache.ts';
-export { workspaceRoot } from './workspace.ts';
+export { sourceFiles, workspaceRoot } from './workspace.ts';

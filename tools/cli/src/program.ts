@@ -6,7 +6,7 @@ import { demoCommand } from './commands/demo.ts';
 import { diagramsCommand } from './commands/diagrams.ts';
 import { fuzzCommand } from './commands/fuzz.ts';
 import { interopCommand } from './commands/interop.ts';
-import { labCommand } from './commands/lab.ts';
+import { labCommand, stepCommand } from './commands/lab.ts';
 import { modelCommand } from './commands/model.ts';
 import { mutateCommand } from './commands/mutate.ts';
 import { nemesisCommand } from './commands/nemesis.ts';
@@ -15,7 +15,6 @@ import { rehearseCommand } from './commands/rehearse.ts';
 import { releaseCommand } from './commands/release.ts';
 import { simCommand } from './commands/sim.ts';
 import { soakCommand } from './commands/soak.ts';
-import { stepCommand } from './commands/step.ts';
 import { testCommand } from './commands/test.ts';
 
 const commands: readonly MakeCommand[] = [

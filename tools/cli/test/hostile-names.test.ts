@@ -8,8 +8,7 @@ import { afterAll, expect, it } from 'vitest';
 import { matrixText } from '@cluster/cli/internal';
 import { eventText } from '@cluster/manager/internal';
 import { runCli } from '../src/program.ts';
-import { clip } from '../src/step/terminal.ts';
-import { toyTrace } from './toy-trace.ts';
+import { toyTrace } from '@cluster/lab/testing';
 
 /** Clears the screen, sets a title, forges a line, goes back over it, and turns the direction of what follows. */
 const hostile = 'n1\u001b[2J\u001b]0;title\u0007\r\nforged line\u009b1A\u007f\u2028\u202edetrever\u2066';
@@ -88,10 +87,6 @@ it('in an edited trace', async () => {
     expect(said).toContain('detrever');
     expect(isHarmless(said)).toBe(true);
   }
-  // The interactive screen keeps its own colours.
-  const shown = clip(`\u001b[1m${hostile}\u001b[22m`, 500);
-  expect([shown.startsWith('\u001b[1mn1\\u001b[2J'), shown.endsWith('\u001b[22m')]).toEqual([true, true]);
-  expect(isHarmless(shown.slice(4, -5))).toBe(true);
 });
 
 it('of a member, of its metadata, and in the log', () => {

@@ -1,22 +1,11 @@
 /** Builds the page as a single HTML file that loads nothing else, so that it can be opened from a disk and passed on. */
-import { readFileSync } from 'node:fs';
-import { basename, join, parse, resolve } from 'node:path';
-import { gzipSync } from 'node:zlib';
+import { join, parse, resolve } from 'node:path';
 import { build, type Plugin, stop } from 'esbuild';
-import type { GuardSources } from '@cluster/check';
-import type { Chart } from '@cluster/diagrams';
-
-export interface PageOptions {
-  readonly charts: readonly Chart[];
-  /** The guards of the machines, by the id of the machine. */
-  readonly guards?: Readonly<Record<string, GuardSources>>;
-  /** Files that are opened with the page. */
-  readonly traces?: readonly string[];
-  /** Files with a world or with machines of the user, which the page runs. */
-  readonly modules?: readonly string[];
-  /** Addresses of live nodes that are watched from the beginning. */
-  readonly live?: readonly string[];
-}
+import { machineCharts, workspaceRoot } from '@cluster/check';
+import { ClusterError, describeError } from '@cluster/core';
+import { type Chart, layoutOutline, outlineOf } from '@cluster/diagrams';
+import { pageDataMarker } from '@cluster/lab/node';
+import { machineSources } from './machine-sources.ts';
 
 /** The page can neither load nor send anything, whatever a trace contains. It may only connect to live nodes on this machine. */
 const policy = [
@@ -28,16 +17,19 @@ const policy = [
   'connect-src http://127.0.0.1:*',
 ].join('; ');
 
-export async function buildPage({
-  charts,
-  guards = {},
-  traces = [],
-  modules = [],
-  live = [],
-}: PageOptions): Promise<string> {
+/**
+ * @param modules source files with the user's own worlds or machines, which the page runs.
+ * @returns the page, into which `cluster-lab` inserts traces and options.
+ */
+export async function buildPage(modules: readonly string[] = []): Promise<string> {
+  const root = workspaceRoot();
+  const ours = await machineCharts(root);
+  const charts = [...ours, ...(modules.length === 0 ? [] : await ownCharts(modules))];
   const [page, simulator] = await Promise.all([
     bundle(`import './main.tsx';`),
-    bundle(simulatorWith(modules)),
+    bundle(simulatorWith(modules)).catch((error: unknown) => {
+      throw modules.length === 0 ? error : notForBrowsers(modules, error);
+    }),
   ]);
   await stop();
   return [
@@ -50,14 +42,11 @@ export async function buildPage({
     '<link rel="icon" href="data:,">',
     `<style>${page.css}</style>`,
     '<div id="page"></div>',
-    `<script type="application/json" id="charts">${inScript(JSON.stringify(charts))}</script>`,
-    `<script type="application/json" id="guards">${inScript(JSON.stringify(guards))}</script>`,
-    ...traces.map(enclosed),
-    ...(live.length === 0
-      ? []
-      : [`<script type="application/json" id="live">${inScript(JSON.stringify(live))}</script>`]),
+    embedJson('charts', charts),
+    pageDataMarker,
     `<script>${page.js}</script>`,
     `<script type="text/plain" id="simulator">${simulator.js}</script>`,
+    embedJson('sources', machineSources(root, ours)),
     '</html>',
     '',
   ].join('\n');
@@ -123,12 +112,25 @@ async function bundle(contents: string): Promise<Bundle> {
   };
 }
 
-/** Text in a script element ends at the first `</script`, and a comment's beginning may hide that end. */
-const inScript = (json: string): string => json.replaceAll('<', '\\u003c');
+/** `<` is escaped because `</script` or `<!--` would end or corrupt the element. */
+const embedJson = (id: string, value: unknown): string =>
+  `<script type="application/json" id="${id}">${JSON.stringify(value).replaceAll('<', '\\u003c')}</script>`;
 
-function enclosed(path: string): string {
-  const name = basename(path).replaceAll(/[&"<>]/g, '_');
-  const bytes = readFileSync(path);
-  const packed = bytes[0] === 0x1f && bytes[1] === 0x8b ? bytes : gzipSync(bytes);
-  return `<script type="application/x-cltrace" data-name="${name}">${packed.toString('base64')}</script>`;
+/** The statecharts of the machines that the user's files export. @throws ClusterError `SIM_WORLD_INVALID` */
+async function ownCharts(modules: readonly string[]): Promise<readonly Chart[]> {
+  const [{ loadModule }, { isMachine }] = await Promise.all([import('@cluster/worlds'), import('@cluster/worlds/lab')]);
+  const charts: Chart[] = [];
+  for (const path of modules)
+    for (const machine of Object.values(await loadModule(path)).filter(isMachine))
+      charts.push(await layoutOutline(parse(path).name, machine.id, outlineOf(machine)));
+  return charts;
 }
+
+const notForBrowsers = (modules: readonly string[], cause: unknown): ClusterError =>
+  new ClusterError({
+    code: 'LAB_TRACE_REFUSED',
+    fault: 'caller',
+    message: `Cannot bundle ${modules.join(', ')} for the browser: ${describeError(cause)}.`,
+    advice: 'Machines and worlds for the lab must not import Node modules.',
+    cause,
+  });

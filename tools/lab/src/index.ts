@@ -1,3 +1,2 @@
-/** @packageDocumentation The debugger in a browser: one HTML file with the simulator and the drawings of all machines in it. */
-export { buildPage, type PageOptions } from './build-page.ts';
-export { writeLab, type WriteLabOptions } from './write-lab.ts';
+/** @packageDocumentation Builds the browser page of `@cluster/lab`: one HTML file with the simulator and all statecharts. */
+export { buildPage } from './build-page.ts';

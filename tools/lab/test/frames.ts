@@ -1,5 +1,5 @@
 /**
- * Measures how much processor time the page needs for a frame while it plays 100 nodes with 2,000 messages a second, and
+ * Measures how much CPU time the page needs for a frame while it plays 100 nodes with 2,000 messages a second, and
  * how long it takes to open and to use a long trace. Run it by hand, on a quiet machine:
  *
  *     pnpm exec tsx --conditions=@cluster/source tools/lab/test/frames.ts play
@@ -11,7 +11,6 @@ import { appendFileSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { machineCharts, workspaceRoot } from '@cluster/check';
 import { encodeTrace, type TraceEvent } from '@cluster/core';
 import { openRun } from '@cluster/worlds/lab';
 import type { CDPSession, Page } from 'playwright-core';
@@ -58,7 +57,7 @@ const countFrames = `new Promise((resolve) => {
   requestAnimationFrame(frame);
 })`;
 
-/** Processor time of the page's main thread so far. */
+/** CPU time of the page's main thread so far. */
 async function usedMs(session: CDPSession): Promise<number> {
   const { metrics } = await session.send('Performance.getMetrics');
   return 1000 * (metrics.find(({ name }) => name === 'TaskDuration')?.value ?? 0);
@@ -159,7 +158,7 @@ const folder = mkdtempSync(join(tmpdir(), 'cluster-frames-'));
 const browser = await launch();
 try {
   const file = join(folder, 'lab.html');
-  writeFileSync(file, await buildPage({ charts: await machineCharts(workspaceRoot()) }));
+  writeFileSync(file, await buildPage());
   const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
   await page.addInitScript({ content: replaceClock });
   await page.goto(pathToFileURL(file).href);

@@ -1,7 +1,7 @@
 import { encodeTrace, stringifyPlain } from '@cluster/core';
 import { type LiveStart, openRun } from '@cluster/worlds/lab';
 import { expect, test } from 'vitest';
-import { joinLogs } from '../src/page/run/join-logs.ts';
+import { mergeLogs } from '../src/page/run/merge-logs.ts';
 import { liveStart } from '../src/page/run/live-start.ts';
 import { OpenRun } from '../src/page/run/open-run.ts';
 import { readTrace } from '../src/page/run/read-trace.ts';
@@ -9,7 +9,7 @@ import type { RunLog } from '../src/page/run/run-log.ts';
 import { recordCluster, secret } from './live-cluster.ts';
 
 const { traces, leader } = await recordCluster();
-const log = joinLogs(
+const log = mergeLogs(
   [...traces].map(([name, records]) => readTrace(name, encodeTrace(records)).log),
 ) as RunLog;
 const others = [...traces.keys()].filter((name) => name !== leader);

@@ -1,5 +1,5 @@
 /** The page in a real Chromium: one browser and one page for all of it. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -15,8 +15,7 @@ import {
   type TraceStep,
   traceVersion,
 } from '@cluster/core';
-import { guardSources, workspaceRoot } from '@cluster/check';
-import type { Chart } from '@cluster/diagrams/chart';
+import { workspaceRoot } from '@cluster/check';
 import * as lab from '@cluster/worlds/lab';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -60,9 +59,27 @@ function liveStep(
   return { kind: 'step', ...place, cause: null, input, machines: [], effects };
 }
 
-const charts = JSON.parse(
-  readFileSync(join(import.meta.dirname, '../../diagrams/layouts/charts.json'), 'utf8'),
-) as readonly { readonly chart: Chart }[];
+/** Runs in the page: what the panels show of n3 after each frame, until the run pauses. The ring is a canvas, so its texts are intercepted. */
+async function samplePanels(): Promise<readonly Record<string, string | undefined>[]> {
+  const ring = document.querySelector<HTMLCanvasElement>('.ring canvas')?.getContext('2d') as CanvasRenderingContext2D;
+  const fillText = ring.fillText.bind(ring);
+  let [node, term] = ['', ''];
+  ring.fillText = (text, x, y) => {
+    if (/^n\d$/.test(text)) node = text;
+    if (node === 'n3' && text.startsWith('term ')) term = text.slice('term '.length);
+    fillText(text, x, y);
+  };
+  const frames: Record<string, string | undefined>[] = [];
+  const textOf = (selector: string): string | undefined => document.querySelector(selector)?.textContent ?? undefined;
+  document.querySelector<HTMLElement>('.play')?.click();
+  do {
+    await new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
+    if (term === '') continue;
+    const time = /· ([\d,.]+) ms/.exec(textOf('.details .place') ?? '')?.[1]?.replaceAll(',', '');
+    frames.push({ ring: term, table: textOf('.nodes .shown td:nth-child(2)'), details: time, list: textOf('.log .current .time') });
+  } while (document.querySelector('[aria-label=Pause]') !== null);
+  return frames;
+}
 
 /** A machine of a user, in a folder without packages. */
 const lampFile = `import { createMachine } from 'xstate';
@@ -84,11 +101,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     const file = join(folder, 'lab.html');
     const lamp = join(folder, 'lamp.ts');
     writeFileSync(lamp, lampFile);
-    html = await buildPage({
-      charts: charts.map(({ chart }) => chart),
-      guards: guardSources(workspaceRoot()),
-      modules: [join(workspaceRoot(), 'tools/worlds/examples/locks.ts'), lamp],
-    });
+    html = await buildPage([join(workspaceRoot(), 'tools/worlds/examples/locks.ts'), lamp]);
     writeFileSync(file, html);
     browser = await launch();
     page = await browser.newPage();
@@ -201,8 +214,33 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     await page.selectOption('[aria-label=Machine]', { label: 'raft.role' });
     await page.locator('.words', { hasText: 'ELECTION_DUE [heardFromLeaderRecently]' }).first().click();
     const why = await page.innerText('.why');
-    expect(why).toMatch(/\[heardFromLeaderRecently\] said no[^]*It saw .*silent ms \d+/);
-    expect(why).toContain('role.machine.ts:');
+    expect(why).toMatch(/\[heardFromLeaderRecently\] was false[^]*Evaluated with .*silent ms \d+/);
+    await page.getByRole('button', { name: 'heardFromLeaderRecently' }).click();
+    expect(await page.innerText('dialog.source header')).toMatch(/@cluster\/raft\/src\/.*role.machine.ts:\d+/);
+    expect(await page.innerText('dialog.source mark')).toContain('heardFromLeaderRecently:');
+    await page.keyboard.press('Escape');
+  });
+
+  test('playback stops at a breakpoint that was set in the statechart', async () => {
+    await page.locator('.state .title', { hasText: /^candidate$/ }).click({ modifiers: ['Shift'] });
+    await page.press('body', 'Home');
+    await page.press('body', ' ');
+    await page.locator('.breakpoints .hit').waitFor();
+    expect(await details()).toContain('pre candidate → candidate');
+    await page.click('.breakpoints .hit');
+    expect(await page.innerText('.breakpoints')).not.toContain('candidate');
+  });
+
+  test('while a run plays, the ring, the table, the statechart and the list show the same step', async () => {
+    await page.selectOption('[aria-label=Scenario]', 'A stale leader');
+    await page.getByRole('button', { name: 'Pause' }).click();
+    await page.selectOption('[aria-label=Speed]', '1');
+    await page.fill('[aria-label=Time]', '1');
+    await page.selectOption('[aria-label=Node]', 'n3');
+    const frames = await page.evaluate(samplePanels);
+    expect(new Set(frames.map(({ ring }) => ring)).size).toBeGreaterThan(1);
+    expect(frames.filter(({ ring, table }) => ring !== table)).toEqual([]);
+    expect(frames.filter(({ details: shown, list }) => list !== undefined && shown !== list)).toEqual([]);
   });
 
   test('a machine from anywhere is stepped by hand', async () => {
@@ -337,7 +375,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     await expect.poll(table).toMatch(/a\s+no data since \d\d:\d\d:\d\d/);
     expect(await table()).not.toMatch(/b\s+no data/);
     await watch(atOther as string);
-    await page.getByText('what it sends is no trace').waitFor();
+    await page.getByText('its response is not a valid trace').waitFor();
     await watch('http://pages.example/');
     await page.getByText('must begin with http://127.0.0.1').waitFor();
   });

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { bytesMax, readTrace, readTraceFile } from '../src/page/run/read-trace.ts';
 
 /** Three nodes of a released version elect a leader. */
-const firstFormat = '../../cli/test/format-1.jsonl';
+const firstFormat = '../../../packages/lab/test/format-1.jsonl';
 
 const run = openRun({ world: 'raft', seed: 1, nodes: 3 });
 run.advance({ untilMs: 400 });
@@ -76,16 +76,16 @@ const lines = text.split('\n');
 const damaged = [...lines.slice(0, 5), '{"kind":"step"}', ...lines.slice(6)].join('\n');
 
 test.each([
-  ['a file of something else', 'hello\nworld\n', 'it is no trace'],
-  ['an empty file', '', 'it is no trace'],
-  ['a header and nothing behind it', `${lines[0]}\n`, 'it holds no step'],
+  ['a file of something else', 'hello\nworld\n', 'not a valid trace'],
+  ['an empty file', '', 'not a valid trace'],
+  ['a header and nothing behind it', `${lines[0]}\n`, 'it contains no steps'],
   ['a damaged line', damaged, 'at line 6'],
-  ['a file of a newer version', text.replace('"version":2', '"version":3'), 'a newer version has written it'],
+  ['a file of a newer version', text.replace('"version":2', '"version":3'), 'a newer version wrote it'],
 ])('%s is refused with the reason', (_, given, why) => {
   expect(() => readTrace('a.cltrace', given)).toThrow(why);
 });
 
 test('a file that is too large is refused before it is read', async () => {
   const file = { name: 'a.cltrace', size: bytesMax + 1 } as File;
-  await expect(readTraceFile(file)).rejects.toThrow('pnpm step');
+  await expect(readTraceFile(file)).rejects.toThrow('cluster-lab step');
 });

@@ -1,11 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Prng, type TraceStep } from '@cluster/core';
+import { traceHeader, Prng, type TraceStep } from '@cluster/core';
+import { TraceMerger } from '@cluster/lab';
 import type { Chart, ChartTransition } from '@cluster/diagrams/chart';
 import * as lab from '@cluster/worlds/lab';
 import { expect, test } from 'vitest';
 import { differencesOf } from '../src/page/run/difference.ts';
-import { JoinedLog, joinLogs } from '../src/page/run/join-logs.ts';
+import { mergeLogs } from '../src/page/run/merge-logs.ts';
 import { Moments } from '../src/page/run/moments.ts';
 import { OpenRun } from '../src/page/run/open-run.ts';
 import { RunLog } from '../src/page/run/run-log.ts';
@@ -88,16 +89,16 @@ test('a transition that did not happen names what it lacked, and a guard what it
   };
   const stopped = ask('follower', '↻ ELECTION_DUE [heardFromLeaderRecently]');
   expect(stopped).toMatchObject({
-    guards: ['heardFromLeaderRecently'],
+    says: expect.stringContaining('[heardFromLeaderRecently] was false') as unknown,
     saw: { silentMs: expect.any(Number) as unknown },
   });
   expect(stopped.index).toBe(stands);
-  expect(ask('follower', 'ELECTION_DUE [asksBeforeStanding]').says).toBe('It happened here last.');
+  expect(ask('follower', 'ELECTION_DUE [asksBeforeStanding]').says).toBe('Last taken');
   expect(ask('follower', 'ELECTION_DUE').says).toContain(
-    'led elsewhere: raft.role.follower -> raft.role.pre',
+    'took another transition: raft.role.follower -> raft.role.pre',
   );
   expect(ask('learner', 'BECAME_VOTER').says).toBe(
-    'In learner, no BECAME_VOTER has come so far. Now the machine is in follower.',
+    'In learner, no BECAME_VOTER has arrived so far. The machine is now in follower.',
   );
 });
 
@@ -120,7 +121,7 @@ test('the traces of live nodes become one, with the causes that lead from node t
     );
     return log;
   });
-  const joined = joinLogs(files) as RunLog;
+  const joined = mergeLogs(files) as RunLog;
   const causes = (log: RunLog): string[] =>
     log.steps.flatMap(({ input, node, core }, index) => {
       const cause = log.steps[log.causeOf(index)];
@@ -149,24 +150,12 @@ test('a heartbeat is not taken for an earlier one that arrived before the trace 
   const beat = (at: number): TraceStep =>
     step('a', at, { type: 'TIMER' }, [{ type: 'send', to: 'b', message }]);
   const arrival = (at: number): TraceStep => step('b', at, { type: 'MESSAGE', from: 'a', message });
-  const joined = new JoinedLog({
-    kind: 'header',
-    format: 'cluster-trace',
-    version: 2,
-    versions: {},
-    config: {},
-  });
-  const [a, b] = [{}, {}];
-  const first = [step('b', 90, { type: 'READ' }), arrival(103)];
-  joined.append([
-    { source: a, steps: [1, 50, 100].map(beat) },
-    { source: b, steps: first },
-  ]);
-  joined.append([
-    { source: a, steps: [150, 200, 250].map(beat) },
-    { source: b, steps: [step('b', 240, { type: 'MISSED' }), arrival(253)] },
-  ]);
-  expect(joined.log.messages.map(({ sentAt, fates }) => [sentAt, fates[0]?.at])).toEqual([
+  const [log, merger, a, b] = [new RunLog(traceHeader()), new TraceMerger(), {}, {}];
+  const add = (ofA: readonly TraceStep[], ofB: readonly TraceStep[]): void =>
+    log.append(merger.add([{ source: a, records: ofA }, { source: b, records: ofB }]));
+  add([1, 50, 100].map(beat), [step('b', 90, { type: 'READ' }), arrival(103)]);
+  add([150, 200, 250].map(beat), [step('b', 240, { type: 'MISSED' }), arrival(253)]);
+  expect(log.messages.map(({ sentAt, fates }) => [sentAt, fates[0]?.at])).toEqual([
     [100, 103],
     [250, 253],
   ]);

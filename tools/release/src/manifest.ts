@@ -5,7 +5,7 @@ export interface Manifest {
   readonly description?: string;
   readonly license?: string;
   readonly type?: string;
-  readonly sideEffects?: boolean;
+  readonly sideEffects?: boolean | readonly string[];
   readonly bin?: Readonly<Record<string, string>>;
   /** A command that only the release writes. */
   readonly publishConfig?: Pick<Manifest, 'bin'>;

@@ -94,7 +94,7 @@ function checkTarget(target: string): void {
 const compile = (root: string): Promise<string> =>
   run(
     join(root, 'node_modules/.bin/tsc'),
-    ['-b', ...['cli', 'sim'].map((name) => `packages/${name}/tsconfig.build.json`)],
+    ['-b', ...['cli', 'lab', 'sim'].map((name) => `packages/${name}/tsconfig.build.json`)],
     root,
   );
 
@@ -116,10 +116,19 @@ async function stagePackages(root: string, work: string): Promise<Map<string, st
     writeManifest(folder, manifest);
     copyLicences(root, folder);
     if (manifest.name === '@cluster/sim') await writeSimCommand(root, folder);
+    if (manifest.name === '@cluster/lab') await writeLabPage(root, folder);
     staged.set(manifest.name.replace(/^@[^/]+\//, ''), folder);
   }
   return staged;
 }
+
+/** The page is built in a process of its own, because it loads every machine from its TypeScript source. */
+const writeLabPage = (root: string, folder: string): Promise<string> =>
+  run(
+    join(root, 'node_modules/.bin/tsx'),
+    ['--conditions=@cluster/source', 'tools/lab/src/prebuild.ts', join(folder, 'dist/page.html')],
+    root,
+  );
 
 const writeManifest = (folder: string, manifest: Manifest): void =>
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);

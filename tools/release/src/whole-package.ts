@@ -48,8 +48,8 @@ export async function writeWholePackage(
 export const readManifest = (folder: string): Manifest =>
   publishedManifest(JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest);
 
-/** The command, and with it the database; and the simulator. The manager depends on none of them. */
-const companions = ['cli', 'sim'];
+/** The command, and with it the database; the simulator and the lab. The manager depends on none of them. */
+const companions = ['cli', 'sim', 'lab'];
 
 /** A package and the siblings that it needs, directly or not; and the companions. */
 function membersOf(main: string, manifests: ReadonlyMap<string, Manifest>): readonly string[] {

@@ -66,8 +66,12 @@ export function createRecording(options: TraceOptions, source: RecordingSource):
   const ring = new RingRecorder(steps);
   const tracer = new Tracer({ sink: ring, checkpointBytesMax, sharedMs: wallMs });
   let server: InspectServer | undefined;
+  let isClosed = false;
   const recording: Recording = {
     tracer,
+    get isClosed() {
+      return isClosed;
+    },
     get inspectUrl() {
       return server?.url ?? null;
     },
@@ -91,7 +95,10 @@ export function createRecording(options: TraceOptions, source: RecordingSource):
       server = new InspectServer({ ring, tracer, wallMs, nodeId, versions, clock: systemClock, logger });
       await server.open();
     },
-    close: async () => server?.close(),
+    async close() {
+      isClosed = true;
+      await server?.close();
+    },
   };
   channel(recordingChannel).publish(recording);
   return recording;

@@ -28,6 +28,8 @@ export interface Recording {
   readonly tracer: Tracer | undefined;
   /** The URL for `cluster-lab --live`; null unless `inspect` is set and the node is running. */
   readonly inspectUrl: string | null;
+  /** Whether `close()` was called. */
+  readonly isClosed: boolean;
   /**
    * Writes the recorded steps to a file and returns its path. Without a path, returns the trace as text. Also works after `close()`.
    * @throws ClusterError `TRACE_DISABLED`, `CORE_ARGUMENT_INVALID` or a `DISK_*` code.
@@ -43,6 +45,7 @@ export interface Recording {
 export const noRecording: Recording = {
   tracer: undefined,
   inspectUrl: null,
+  isClosed: false,
   dump: () =>
     Promise.reject(
       new ClusterError({

@@ -1,4 +1,5 @@
 /** The keys of the page and what they do. The help of the page lists them. */
+import { runToBreakpoint } from './breakpoints.ts';
 import { play } from './playback.ts';
 import { seekListed } from './views/step-log.tsx';
 import { isByStep, zoomBy } from './views/space-time.tsx';
@@ -56,6 +57,8 @@ export const keys: readonly Key[] = [
   { keys: ['ArrowLeft'], shown: '←', does: 'step back', act: () => seekListed(-1) },
   { keys: ['ArrowDown'], shown: '↓', does: 'next step at the node shown', act: () => seekOnNode(1) },
   { keys: ['ArrowUp'], shown: '↑', does: 'step before at the node shown', act: () => seekOnNode(-1) },
+  { keys: ['>', '.'], shown: '>', does: 'run to the next breakpoint', act: () => runToBreakpoint(1) },
+  { keys: ['<', ','], shown: '<', does: 'run back to a breakpoint', act: () => runToBreakpoint(-1) },
   { keys: ['Home'], shown: 'Home', does: 'to the beginning', act: () => seek(-1) },
   { keys: ['End'], shown: 'End', does: 'to the end', act: () => seek(Infinity) },
   {
@@ -135,6 +138,7 @@ const isTyping = (target: EventTarget | null): boolean =>
 export function listenToKeys(): void {
   addEventListener('keydown', (event) => {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
+    if (document.querySelector('dialog[open]') !== null) return;
     if (isTyping(event.target)) {
       if (event.key === 'Escape') (event.target as HTMLElement).blur();
       return;

@@ -1,5 +1,6 @@
 /** The page as a whole, and its start. */
 import { type JSX, render } from 'preact';
+import { options } from './embedded.ts';
 import { keys, listenToKeys } from './keys.ts';
 import { openAsked, openFiles } from './opening.ts';
 import { scenarios } from './scenarios.ts';
@@ -8,6 +9,8 @@ import { simulatorLoaded } from './simulator.ts';
 import './style.css';
 import { Banner } from './views/banner.tsx';
 import { Beside } from './views/beside.tsx';
+import { BreakpointBar } from './views/breakpoint-bar.tsx';
+import { SourceDialog } from './views/source.tsx';
 import { Controls } from './views/controls.tsx';
 import { HandEvents, isByHand } from './views/hand-events.tsx';
 import { LiveActions } from './views/live-actions.tsx';
@@ -74,6 +77,8 @@ function Workbench(): JSX.Element {
         <Overview />
       </section>
       <Controls />
+      <BreakpointBar />
+      <SourceDialog />
     </>
   );
 }
@@ -125,6 +130,6 @@ render(<Page />, document.querySelector('#page') ?? document.body);
 listenToKeys();
 listenToDrops();
 addEventListener('hashchange', () => void openAsked());
-const live = document.querySelector('#live')?.textContent ?? null;
-void (live === null ? openAsked() : watchNodes(JSON.parse(live) as string[]));
+const { live = [] } = options;
+void (live.length === 0 ? openAsked() : watchNodes(live));
 void simulatorLoaded();

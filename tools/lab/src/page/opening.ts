@@ -1,5 +1,6 @@
 /** Opens traces that are dropped on the page or chosen, a run in its address, and traces that the page was built with. */
 import { runOf } from './address.ts';
+import { stopAtBreakpoint } from './breakpoints.ts';
 import { fillForm } from './form.ts';
 import { readTraceFile } from './run/read-trace.ts';
 import {
@@ -11,6 +12,7 @@ import {
   notice,
   open,
   refuse,
+  run,
   runs,
   search,
   seek,
@@ -21,7 +23,7 @@ import {
 } from './state.ts';
 import { ownRuns, simulatorLoaded } from './simulator.ts';
 import { isByStep } from './views/space-time.tsx';
-import { joinLogs } from './run/join-logs.ts';
+import { mergeLogs } from './run/merge-logs.ts';
 import { OpenRun } from './run/open-run.ts';
 
 function cutOffNotice(traces: readonly OpenRun[]): typeof notice.value {
@@ -32,7 +34,7 @@ function cutOffNotice(traces: readonly OpenRun[]): typeof notice.value {
 
 export function showTraces(given: readonly OpenRun[]): void {
   if (given.length === 0) return;
-  const joined = joinLogs(given.map(({ log }) => log));
+  const joined = mergeLogs(given.map(({ log }) => log));
   const traces = joined === null ? given : [new OpenRun(given.map(({ title }) => title).join(' + '), joined)];
   runs.value = [];
   beside.value = null;
@@ -77,7 +79,7 @@ export async function openFiles(files: readonly File[]): Promise<void> {
   }
 }
 
-/** Opens the compressed traces that `pnpm lab FILE` has put into the page. */
+/** Opens the compressed traces that `cluster-lab FILE` has embedded in the page. */
 async function openEnclosed(): Promise<boolean> {
   const enclosed = [...document.querySelectorAll<HTMLScriptElement>('script[type="application/x-cltrace"]')];
   const traces: OpenRun[] = [];
@@ -86,6 +88,8 @@ async function openEnclosed(): Promise<boolean> {
     traces.push(await readTraceFile(new File([bytes], dataset['name'] ?? 'trace')));
   }
   showTraces(traces);
+  // `--break` opens the run at its first hit.
+  stopAtBreakpoint(-1, (run.value?.log.length ?? 0) - 1);
   return traces.length > 0;
 }
 

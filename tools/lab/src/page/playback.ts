@@ -1,19 +1,7 @@
-/** Plays a run at the chosen speed. */
+/** Plays a run at the chosen speed, until its end or a breakpoint. */
 import { effect } from '@preact/signals';
-import {
-  head,
-  index,
-  isPlaying,
-  listed,
-  run,
-  seek,
-  seekTime,
-  speed,
-  stateIndex,
-  textMs,
-  textParts,
-  timeMs,
-} from './state.ts';
+import { stopAtBreakpoint } from './breakpoints.ts';
+import { grow, index, isPlaying, run, seek, seekTime, speed, timeMs } from './state.ts';
 
 export function play(): void {
   const { value } = run;
@@ -23,42 +11,33 @@ export function play(): void {
   isPlaying.value = !isPlaying.value;
 }
 
-/** While a run plays, one part of the texts is updated this often. */
-const textEveryMs = 60;
-let lastFrameMs = 0;
+/**
+ * Messages move in every frame. The current step advances less often, because rendering every panel takes longer than a frame in a
+ * large cluster. It is one signal, so all panels always show the same step.
+ */
+const stepEveryMs = (nodes: number): number => (nodes > 12 ? 250 : 50);
 
 effect(() => {
-  if (!isPlaying.value) {
-    index.value = head.peek();
-    stateIndex.value = head.peek();
-    listed.value = head.peek();
-    textMs.value = timeMs.peek();
-    return;
-  }
-  lastFrameMs = performance.now();
-  let [lastTextMs, parts] = [0, 0];
+  if (!isPlaying.value) return undefined;
+  let [lastFrameMs, lastStepMs] = [performance.now(), 0];
   const frame = (nowMs: number): void => {
-    if (!isPlaying.peek()) return;
-    const passedMs = Math.min(100, Math.max(0, nowMs - lastFrameMs));
-    lastFrameMs = nowMs;
     const { value } = run;
     if (value === null) return;
-    const to = timeMs.peek() + passedMs * speed.peek();
-    if (value.isOver && to >= value.log.endMs) {
-      isPlaying.value = false;
-      seek(value.log.length - 1);
-      return;
+    const passedMs = Math.min(100, Math.max(0, nowMs - lastFrameMs));
+    lastFrameMs = nowMs;
+    request = requestAnimationFrame(frame);
+    const { log, playsUntilMs } = value;
+    const endMs = Math.min(value.isOver ? log.endMs : Infinity, timeMs.peek() < playsUntilMs ? playsUntilMs : Infinity);
+    const toMs = Math.min(endMs, timeMs.peek() + passedMs * speed.peek());
+    if (toMs < endMs && nowMs - lastStepMs < stepEveryMs(log.nodes.length)) {
+      timeMs.value = toMs;
+      return grow();
     }
-    if (timeMs.peek() < value.playsUntilMs && to >= value.playsUntilMs) {
-      isPlaying.value = false;
-      seekTime(value.playsUntilMs);
-      return;
-    }
-    const updatesText = nowMs - lastTextMs > textEveryMs;
-    if (updatesText) lastTextMs = nowMs;
-    seekTime(to, updatesText ? textParts.filter((_, i) => i === parts % textParts.length) : []);
-    if (updatesText) parts++;
-    requestAnimationFrame(frame);
+    lastStepMs = nowMs;
+    if (stopAtBreakpoint(index.peek(), log.indexAt(toMs))) return;
+    seekTime(toMs);
+    if (toMs === endMs) isPlaying.value = false;
   };
-  requestAnimationFrame(frame);
+  let request = requestAnimationFrame(frame);
+  return () => cancelAnimationFrame(request);
 });

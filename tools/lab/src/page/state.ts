@@ -14,18 +14,11 @@ export const runs = signal<readonly OpenRun[]>([]);
 export const run = signal<OpenRun | null>(null);
 /** Increases when the current run has got more steps. */
 export const growth = signal(0);
-/** The current step; -1: before the first. */
+/** The step that every panel shows; -1: before the first. */
 export const index = signal(-1);
-/**
- * The step that drawings show. While a run plays, `index` follows only a few times a second, because nobody reads texts faster.
- */
-export const head = signal(-1);
-/** The step after which the state of nodes and machines is shown. While a run plays, it follows `index` a few frames later. */
-export const stateIndex = signal(-1);
-/** The step that the list shows as the current one. It follows in the same way. */
-export const listed = signal(-1);
+/** The time at which messages in flight are drawn. While a run plays, it advances in every frame. */
 export const timeMs = signal(0);
-/** The time that texts show. It follows `timeMs` as `index` follows `head`. */
+/** The time that texts show. It advances together with `index`. */
 export const textMs = signal(0);
 export const isPlaying = signal(false);
 /** How many simulated milliseconds pass in a real one. */
@@ -51,19 +44,13 @@ export const isHelpOpen = signal(false);
 
 const beforeAll: Moment = { nodes: new Map(), sides: [], cuts: new Set() };
 
-export const moment = computed<Moment>(() => run.value?.moments.after(stateIndex.value) ?? beforeAll);
-/** The state of the cluster that drawings show. */
-export const headMoment = computed<Moment>(() => run.value?.moments.after(head.value) ?? beforeAll);
-export const step = computed(() => run.value?.log.steps[stateIndex.value]);
+export const moment = computed<Moment>(() => run.value?.moments.after(index.value) ?? beforeAll);
+export const step = computed(() => run.value?.log.steps[index.value]);
 const nothing: ReadonlySet<number> = new Set();
-const relatedTo = (
-  at: number,
-): { readonly past: ReadonlySet<number>; readonly future: ReadonlySet<number> } => {
+export const related = computed(() => {
   void growth.value;
-  return run.value?.log.related(at) ?? { past: nothing, future: nothing };
-};
-export const related = computed(() => relatedTo(index.value));
-export const relatedToListed = computed(() => relatedTo(listed.value));
+  return run.value?.log.related(index.value) ?? { past: nothing, future: nothing };
+});
 
 /** The node whose statechart and values are shown: the selected one, else the node of the current step. */
 export const shownNode = computed(() => {
@@ -142,9 +129,6 @@ function beginWith(first: OpenRun): void {
     beside.value = null;
     timeMs.value = 0;
     index.value = -1;
-    head.value = -1;
-    stateIndex.value = -1;
-    listed.value = -1;
     selectedNode.value = null;
     selectedMachine.value = null;
     isPlaying.value = false;
@@ -190,7 +174,7 @@ export function grow(): void {
 
 /** Asks who wrote a value that is shown now. */
 export function askWhoWrote(place: ValuePlace, says: string): void {
-  askedValue.value = { ...place, says, until: stateIndex.value };
+  askedValue.value = { ...place, says, until: index.value };
 }
 
 /** Goes to a step. @param to its index; an index beyond either end means the step there. */
@@ -199,9 +183,6 @@ export function seek(to: number): void {
   if (value === null) return;
   batch(() => {
     index.value = Math.max(-1, Math.min(to, value.log.length - 1));
-    head.value = index.value;
-    stateIndex.value = index.value;
-    listed.value = index.value;
     timeMs.value = value.log.timeAt(index.value);
     textMs.value = timeMs.value;
     selectedMessage.value = null;
@@ -218,22 +199,15 @@ export function seekSeq(seq: number): void {
   seek(value.log.indexOf(seq));
 }
 
-/** The parts of the page with texts. While a run plays, each has a frame of its own, because all together take longer than a frame. */
-export type TextPart = 'step' | 'state' | 'list' | 'growth' | 'time';
-export const textParts: readonly TextPart[] = ['step', 'state', 'list', 'growth', 'time'];
-
-/** Goes to a time. Drawings follow at once. @param texts the parts that follow, too. Default: all. */
-export function seekTime(ms: number, texts: readonly TextPart[] = textParts): void {
+/** Goes to a time, and to the last step before it. */
+export function seekTime(ms: number): void {
   const { value } = run;
   if (value === null) return;
   batch(() => {
     timeMs.value = ms;
-    head.value = value.log.indexAt(ms);
-    if (texts.includes('step')) index.value = head.value;
-    if (texts.includes('state')) stateIndex.value = index.value;
-    if (texts.includes('list')) listed.value = index.value;
-    if (texts.includes('growth')) tellGrowth();
-    if (texts.includes('time')) textMs.value = ms;
+    textMs.value = ms;
+    index.value = value.log.indexAt(ms);
+    tellGrowth();
   });
   grow();
 }

@@ -1,10 +1,12 @@
 /** Watches live nodes. The steps of all of them form one run, which grows while the nodes work. */
 import { batch } from '@preact/signals';
-import { ClusterError, describeError, type TraceStep } from '@cluster/core';
+import { ClusterError, describeError, type TraceEvent, type TraceStep } from '@cluster/core';
+import { liveNodeError, parseLiveUrl, TraceMerger, type TracePart } from '@cluster/lab';
+import { stopAtBreakpoint } from './breakpoints.ts';
 import { showTraces } from './opening.ts';
-import { JoinedLog, type StepsOfNode } from './run/join-logs.ts';
-import { LiveSteps, nodeAddress, refusedNode } from './run/live-steps.ts';
+import { LiveSteps } from './run/live-steps.ts';
 import { OpenRun } from './run/open-run.ts';
+import { RunLog } from './run/run-log.ts';
 import { growth, index, isPlaying, notice, refuse, run, runs, seek } from './state.ts';
 
 const everyMs = 250;
@@ -33,7 +35,7 @@ export async function watchNodes(addresses: readonly string[]): Promise<void> {
   const stop = new AbortController();
   stopWatching = () => stop.abort();
   try {
-    const answers = await Promise.all(addresses.map((address) => ask(nodeAddress(address), stop.signal)));
+    const answers = await Promise.all(addresses.map((address) => ask(parseLiveUrl(address), stop.signal)));
     const nodes = answers.map(({ name, body }): Watched => {
       const steps = new LiveSteps(name);
       const node = { name, steps, receivedAtMs: performance.now(), isOver: false, isOld: false };
@@ -57,12 +59,12 @@ async function ask(address: URL, signal: AbortSignal): Promise<Answer> {
   const name = address.host;
   const response = await fetch(address, { signal, credentials: 'omit', redirect: 'error' }).catch(
     (error: unknown) => {
-      throw refusedNode(name, `it does not answer (${describeError(error)})`);
+      throw liveNodeError(name, `it does not respond (${describeError(error)})`);
     },
   );
   if (response.ok && response.body !== null) return { name, body: response.body };
   const why = (await response.text()).slice(0, 300).trim().replace(/\.$/, '');
-  throw refusedNode(name, why === '' ? `it answers ${response.status}` : why);
+  throw liveNodeError(name, why === '' ? `it responded with HTTP ${response.status}` : why);
 }
 
 async function receive(node: Watched, body: Answer['body']): Promise<void> {
@@ -74,7 +76,7 @@ async function receive(node: Watched, body: Answer['body']): Promise<void> {
       node.steps.add(value);
       node.receivedAtMs = performance.now();
     }
-    if (node.steps.header === null) throw refusedNode(node.name, 'it sends nothing');
+    if (node.steps.header === null) throw liveNodeError(node.name, 'its response is empty');
   } catch (error) {
     // Other errors only mean that the connection has ended.
     if (ClusterError.is(error)) refuse(error);
@@ -84,34 +86,30 @@ async function receive(node: Watched, body: Answer['body']): Promise<void> {
 }
 
 function follow(nodes: readonly Watched[], stop: AbortController): void {
-  let shown: { readonly joined: JoinedLog; readonly run: OpenRun } | null = null;
+  const merger = new TraceMerger();
+  let shown: OpenRun | null = null;
   const timer = setInterval(() => {
     const isOver = nodes.every((node) => node.isOver);
-    const steps: StepsOfNode[] = nodes.map((node) => ({
-      source: node,
-      steps: node.steps.take(commonMs(nodes)),
-    }));
-    steps.push({ source: follow, steps: nodes.flatMap(silence) });
+    const parts: TracePart[] = nodes.map((node) => ({ source: node, records: node.steps.take(commonMs(nodes)) }));
+    const records = merger.add([...parts, { source: follow, records: nodes.flatMap(silence) }]);
     const header = nodes.find((node) => node.steps.header !== null)?.steps.header ?? null;
-    if (header !== null && steps.some((node) => node.steps.length > 0)) {
-      if (shown === null) {
-        const joined = new JoinedLog(header);
-        joined.append(steps);
-        shown = { joined, run: new OpenRun('live', joined.log) };
-        showTraces([shown.run]);
-        seek(Infinity);
-      } else grow(shown.run, () => shown?.joined.append(steps));
+    if (shown !== null) grow(shown, records);
+    else if (header !== null && records.length > 0) {
+      shown = new OpenRun('live', new RunLog(header));
+      shown.log.append(records);
+      showTraces([shown]);
+      if (!stopAtBreakpoint(-1, shown.log.length - 1)) seek(Infinity);
     }
-    shown?.joined.log.append(nodes.flatMap((node) => node.steps.states.splice(0)));
-    const isClosed = stop.signal.aborted || (shown !== null && !runs.peek().includes(shown.run));
-    const isFull = shown !== null && shown.joined.log.length > stepsMax;
+    shown?.log.append(nodes.flatMap((node) => node.steps.states.splice(0)));
+    const isClosed = stop.signal.aborted || (shown !== null && !runs.peek().includes(shown));
+    const isFull = shown !== null && shown.log.length > stepsMax;
     if (!isOver && !isClosed && !isFull) return;
     clearInterval(timer);
     stop.abort();
     if (isClosed || shown === null || notice.peek()?.isBad === true) return;
     const text = isFull
-      ? `${stepsMax.toLocaleString('en-US')} steps are as many as this page takes. Watch the nodes again to see what follows.`
-      : 'The nodes have stopped, or cut this page off.';
+      ? `The limit of ${stepsMax.toLocaleString('en-US')} steps is reached. Reconnect to see later steps.`
+      : 'The nodes have stopped or closed the connection.';
     notice.value = { text, isBad: false };
   }, everyMs);
 }
@@ -135,12 +133,13 @@ function commonMs(nodes: readonly Watched[]): number {
   return Math.min(Infinity, ...awaited.map(({ steps }) => steps.latestMs));
 }
 
-/** Adds steps. If the last step was shown before, the new last step is shown afterwards. */
-function grow(live: OpenRun, append: () => void): void {
+/** Adds steps. While the last step is shown, the page follows the new ones, up to a breakpoint. */
+function grow(live: OpenRun, records: readonly TraceEvent[]): void {
+  if (records.length === 0) return;
   const isAtEnd = run.peek() === live && !isPlaying.peek() && index.peek() === live.log.length - 1;
   batch(() => {
-    append();
+    live.log.append(records);
     growth.value++;
-    if (isAtEnd) seek(Infinity);
+    if (isAtEnd && !stopAtBreakpoint(index.peek(), live.log.length - 1)) seek(Infinity);
   });
 }

@@ -7,29 +7,10 @@ import {
   type TraceHeader,
   type TraceStep,
 } from '@cluster/core';
+import { liveNodeError } from '@cluster/lab';
 
 /** The longest line that is accepted. No step of a node is nearly as long. */
 const lineLettersMax = 4 * 2 ** 20;
-
-export const refusedNode = (where: string, why: string): ClusterError =>
-  new ClusterError({
-    code: 'LAB_NODE_REFUSED',
-    fault: 'caller',
-    message: `${where} cannot be watched: ${why}.`,
-    advice: 'Give the address that `cluster node --inspect` prints, while the node runs.',
-  });
-
-/**
- * Checks the address of a node. The page may only connect to this machine; without this check, the browser would refuse
- * with a less helpful error.
- * @throws ClusterError `LAB_NODE_REFUSED`
- */
-export function nodeAddress(text: string): URL {
-  const address = URL.canParse(text) ? new URL(text) : null;
-  if (address?.protocol !== 'http:' || address.hostname !== '127.0.0.1')
-    throw refusedNode(text.slice(0, 80), 'its address must begin with http://127.0.0.1');
-  return address;
-}
 
 export class LiveSteps {
   /** Checkpoints that have arrived, until somebody takes them. */
@@ -68,12 +49,12 @@ export class LiveSteps {
     const lines = (this.#incomplete + text).split('\n');
     this.#incomplete = lines.pop() ?? '';
     if (this.#incomplete.length > lineLettersMax)
-      throw refusedNode(this.#where, 'it sends a line without an end');
+      throw liveNodeError(this.#where, 'a line exceeds the limit of 4 MiB');
     try {
       for (const line of lines) this.#addLine(line);
     } catch (error) {
       const why = ClusterError.is(error) ? error.message.replace(/\.$/, '') : String(error);
-      throw refusedNode(this.#where, `what it sends is no trace. ${why}`);
+      throw liveNodeError(this.#where, `its response is not a valid trace. ${why}`);
     }
   }
 

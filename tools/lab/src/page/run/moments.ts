@@ -94,12 +94,18 @@ export class Moments {
     const step = this.#log.steps[index] as TraceStep;
     const change = (name: string, by: (node: NodeNow) => NodeNow): void =>
       void nodes.set(name, by(nodes.get(name) ?? unknownNode));
+    const applyCheckpoints = (after: number): void => {
+      for (const { node: name, core, begins, view = {} } of this.#log.begins.get(after) ?? [])
+        change(name, (node) =>
+          begins ? afterBeginning(node, core, view) : { ...node, views: new Map(node.views).set(core, view) },
+        );
+    };
+    if (index === 0) applyCheckpoints(-1);
     if (step.node !== '')
       change(step.node, (node) =>
         step.core === 'world' ? afterHappening(node, step) : afterStep(node, step, this.#log.timeAt(index)),
       );
-    for (const { node: name, core, view = {} } of this.#log.begins.get(index) ?? [])
-      change(name, (node) => afterBeginning(node, core, view));
+    applyCheckpoints(index);
     return step.core === 'world' ? afterFault(moment, step) : moment;
   }
 }

@@ -1,5 +1,5 @@
 /** Reads trace files piece by piece, and explains what is wrong with a file that cannot be opened. */
-import { ClusterError, decodeTraceHeader, decodeTraceRecord, nodeCore, type TraceEvent } from '@cluster/core';
+import { ClusterError, decodeTraceRecord, decodeTraceStart, nodeCore, type TraceEvent } from '@cluster/core';
 import { OpenRun } from './open-run.ts';
 import { RunLog } from './run-log.ts';
 
@@ -18,12 +18,12 @@ const refused = (name: string, why: string): ClusterError =>
   new ClusterError({
     code: 'LAB_TRACE_REFUSED',
     fault: 'caller',
-    message: `${name} was not opened: ${why}.`,
-    advice: 'Give a .cltrace file, e.g. one that `pnpm sim --trace DIR` has written.',
+    message: `Cannot open ${name}: ${why}.`,
+    advice: 'Pass a .cltrace file, as written by dumpTrace() or by a failing simulation.',
   });
 
 const tooLarge = (name: string, has: string): ClusterError =>
-  refused(name, `it has ${has}, which is more than this page takes; \`pnpm step\` opens traces of any size`);
+  refused(name, `it has ${has}, which exceeds the limit of this page; \`cluster-lab step\` opens traces of any size`);
 
 /**
  * @param onProgress is called now and then with the read part of the file, from 0 to 1, and the run so far. The page can
@@ -101,6 +101,7 @@ class TraceReader {
   #rest = '';
   /** Records that are not in the log yet. */
   #records: TraceEvent[] = [];
+  readonly #checkpointed = new Set<string>();
   #first = 0;
   #last = 0;
   #steps = 0;
@@ -119,7 +120,7 @@ class TraceReader {
     lines[0] = this.#rest + (lines[0] ?? '');
     this.#rest = lines.pop() ?? '';
     if (this.#rest.length > lineLettersMax)
-      throw refused(this.#name, 'it is no trace: it has a line without an end');
+      throw refused(this.#name, 'it is not a valid trace: a line exceeds the limit of 64 MiB');
     for (const line of lines) this.#addLine(line);
   }
 
@@ -135,27 +136,40 @@ class TraceReader {
       }
     }
     this.#flush();
-    if (this.#run === null) throw this.#isNoTrace();
-    if (this.#steps === 0) throw refused(this.#name, 'it holds no step');
+    if (this.#run === null) throw this.#notATrace();
+    if (this.#steps === 0) throw refused(this.#name, 'it contains no steps');
     this.#run.isCutOff = !isWhole;
     return this.#run;
   }
 
-  #isNoTrace(): ClusterError {
-    return refused(this.#name, 'it is no trace: its first line is not the header of one');
+  #notATrace(): ClusterError {
+    return refused(this.#name, 'its first line is not a valid trace header');
   }
 
   #addLine(line: string): void {
     this.#lines++;
     try {
-      if (this.#run === null) this.#run = new OpenRun(this.#name, new RunLog(decodeTraceHeader(line)));
-      else if (line !== '' && !isLaterCheckpoint(line))
+      if (this.#run === null) {
+        const { header, event } = decodeTraceStart(line);
+        this.#run = new OpenRun(this.#name, new RunLog(header));
+        if (event === null) return;
+      }
+      if (line !== '' && !this.#isRedundantCheckpoint(line))
         this.#addRecord(decodeTraceRecord(withoutBytes(line), this.#lines));
     } catch (error) {
       if (!ClusterError.is(error) || error.code !== 'TRACE_UNREADABLE') throw error;
-      if (this.#lines === 1 && !line.startsWith('{"kind":"header"')) throw this.#isNoTrace();
+      if (this.#lines === 1 && !line.startsWith('{"kind":"header"')) throw this.#notATrace();
       throw refused(this.#name, whyOf(error));
     }
+  }
+
+  /** Checkpoints are the longest lines. The page needs only a core's first one, those of restarts, and those of live nodes. */
+  #isRedundantCheckpoint(line: string): boolean {
+    const [, place] = /^\{"kind":"checkpoint".{0,80}?("node":.*?),"state":/.exec(line) ?? [];
+    if (place === undefined || place.endsWith(`"core":"${nodeCore}"`)) return false;
+    const isKnown = this.#checkpointed.has(place);
+    this.#checkpointed.add(place);
+    return isKnown && !line.includes('"begins":true');
   }
 
   #addRecord(record: TraceEvent): void {
@@ -182,12 +196,6 @@ class TraceReader {
     this.#records = [];
   }
 }
-
-/** The page needs only the checkpoints with which cores begin, and those of live nodes. The others are the longest lines of a trace. */
-const isLaterCheckpoint = (line: string): boolean =>
-  line.startsWith('{"kind":"checkpoint"') &&
-  !line.includes('"begins":true') &&
-  !line.includes(`"core":"${nodeCore}"`);
 
 const bytesBegin = '{"$bytes":"';
 

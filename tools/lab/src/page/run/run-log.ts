@@ -55,7 +55,7 @@ export class RunLog {
   readonly happenings: number[] = [];
   /** The nodes in the order of their first steps, without clients, which have no core. A single server keeps its clients. */
   nodes: readonly string[] = [];
-  /** By step: the checkpoints directly after it, of cores that start there. */
+  /** By step (-1: before the first): the checkpoints after it that start a core, or are its first in a trace that begins later. */
   readonly begins = new Map<number, TraceCheckpoint[]>();
   /** The checkpoints of live nodes, from which the simulator can go on. */
   readonly states: TraceCheckpoint[] = [];
@@ -72,6 +72,7 @@ export class RunLog {
   readonly #inferredById = new Map<number, Sent>();
   /** By node: whether it has a core. */
   readonly #known = new Map<string, boolean>();
+  readonly #checkpointed = new Set<string>();
   readonly #statuses = new Map<string, Status[]>();
   #longestFlightMs = 1;
   readonly #flights = new Mean();
@@ -122,8 +123,9 @@ export class RunLog {
     for (const record of records) if (record.kind === 'message') this.#addMessage(record);
     for (const record of records) {
       if (record.kind === 'fate') this.#settle(record);
-      if (record.kind === 'checkpoint' && record.begins) this.#begin(record);
-      if (record.kind === 'checkpoint' && record.core === nodeCore) this.states.push(record);
+      if (record.kind !== 'checkpoint') continue;
+      if (record.core === nodeCore) this.states.push(record);
+      else this.#begin(record);
     }
   }
 
@@ -222,6 +224,9 @@ export class RunLog {
   }
 
   #begin(checkpoint: TraceCheckpoint): void {
+    const key = `${checkpoint.node}\n${checkpoint.core}`;
+    if (!checkpoint.begins && this.#checkpointed.has(key)) return;
+    this.#checkpointed.add(key);
     put(this.begins, this.indexOf(checkpoint.seq), checkpoint);
   }
 

@@ -1,6 +1,7 @@
 /** Why a machine has not taken a transition: what was missing the last time, down to the guard and the values that it saw. */
 import type { MachineStep } from '@cluster/core';
 import type { ChartTransition } from '@cluster/diagrams/chart';
+import type { Breakpoint } from '@cluster/lab';
 import { type MachineNow, machineKey } from './moments.ts';
 import type { OpenRun } from './open-run.ts';
 
@@ -8,9 +9,7 @@ export interface Answer {
   readonly says: string;
   /** The step that it is about; -1: none. */
   readonly index: number;
-  /** The guards that said no, or some of them. */
-  readonly guards: readonly string[];
-  /** What they saw: the event and the context before it. */
+  /** What the guard was evaluated with: the event and the context before it. */
   readonly saw: Readonly<Record<string, unknown>>;
 }
 
@@ -37,32 +36,39 @@ export function whyNot(
 ): Answer {
   const { steps } = run.log;
   const [event = '', guard = ''] = transition.label.replace(/^↻ /, '').split(/ \[|\]$/);
-  const nothing = { index: -1, guards: [], saw: {} };
+  const nothing = { index: -1, saw: {} };
   for (let index = until; index >= 0; index--) {
     const step = steps[index];
     if (step?.node !== node || step.core !== machine.core) continue;
     for (const one of step.machines.toReversed()) {
       if (one.machine !== machine.machine || one.instance !== machine.instance) continue;
       if (!isOf(one, event) || !activePaths(one.from).has(source)) continue;
-      if (one.taken.includes(transition.name)) return { ...nothing, index, says: 'It happened here last.' };
-      const other = one.taken.length === 0 ? '' : `, and led elsewhere: ${one.taken.join(', ')}`;
-      if (guard === '') return { ...nothing, index, says: `${event} came here${other}.` };
+      if (one.taken.includes(transition.name)) return { ...nothing, index, says: 'Last taken' };
+      const other = one.taken.length === 0 ? '' : `, and took another transition: ${one.taken.join(', ')}`;
+      if (guard === '') return { ...nothing, index, says: `${event} was received${other}.` };
       const key = machineKey(machine.core, machine.machine, machine.instance);
       const before = run.moments.after(index - 1).nodes.get(node);
-      const no = `[${guard}] said no${other === '' ? '' : ', or was not asked'}`;
+      const no = `[${guard}] was false${other === '' ? '' : ', or was not evaluated'}`;
       return {
         index,
-        guards: guard.match(/\w+/g) ?? [],
         saw: { ...before?.machines.get(key)?.context, ...(one.event as object) },
-        says: `${event} came here${other}. ${no}.`,
+        says: `${event} was received${other}. ${no}.`,
       };
     }
   }
-  const now = activePaths(machine.state).has(source) ? '' : ` Now the machine is in ${machine.state}.`;
+  const now = activePaths(machine.state).has(source) ? '' : ` The machine is now in ${machine.state}.`;
   const what = event.startsWith('after ')
-    ? `${event.slice(6)} has not run out`
-    : `no ${event || 'event'} has come`;
+    ? `${event.slice(6)} has not expired`
+    : `no ${event || 'event'} has arrived`;
   return { ...nothing, says: `In ${source || 'any state'}, ${what} so far.${now}` };
+}
+
+/** The breakpoint for a transition of a statechart. */
+export function breakpointOn(machine: string, { name, label }: ChartTransition, source: string, target: string): Breakpoint {
+  const [, event] = /^(?:↻ )?(?:after )?(?!done|any other)(\w+)/.exec(label) ?? [];
+  const [, guard] = /\[(.+)\]$/.exec(name) ?? [];
+  const transition = `${source || '*'}->${target || '*'}`;
+  return { machine, transition, ...(event === undefined ? {} : { event }), ...(guard === undefined ? {} : { guard }) };
 }
 
 /** Whether the machine got the event that the label of a transition names. */

@@ -4,22 +4,25 @@ import type { ChartTransition } from '@cluster/diagrams/chart';
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { type MachineNow, machineKey } from '../run/moments.ts';
-import { activePaths, whyNot } from '../run/why-not.ts';
+import { activePaths, breakpointOn, whyNot } from '../run/why-not.ts';
 import { brief, milliseconds, spaced, timerName } from '../run/words.ts';
-import { charts, guards } from '../charts.ts';
+import { toggleBreakpoint } from '../breakpoints.ts';
+import { charts } from '../embedded.ts';
+import { guardsOf, namesOf } from '../run/source-names.ts';
 import {
   askWhoWrote,
   growth,
+  index,
   moment,
   run,
   seek,
   selectedMachine,
   selectedNode,
   shownNode,
-  stateIndex,
   step,
   textMs,
 } from '../state.ts';
+import { codeOf, SourceLink, SourceLinks } from './source.tsx';
 import { Statechart } from './statechart.tsx';
 
 /** The most informative machines, which are listed first. */
@@ -86,7 +89,7 @@ export function MachinePanel(): JSX.Element {
         <MachineChoice />
         {selectedMachine.value === null ? null : (
           <button
-            title="Show again whichever machine the step has changed"
+            title="Follow the machine that each step changes"
             onClick={() => (selectedMachine.value = null)}
           >
             follow
@@ -94,13 +97,20 @@ export function MachinePanel(): JSX.Element {
         )}
         <button
           aria-pressed={isWhole.value}
-          title="All of it at once"
+          title="Fit the whole statechart into the panel"
           onClick={() => (isWhole.value = !isWhole.value)}
         >
-          Whole
+          Fit
+        </button>
+        <button
+          aria-pressed={listsSources.value}
+          title="List the guards and actions, with links to their source"
+          onClick={() => (listsSources.value = !listsSources.value)}
+        >
+          Source
         </button>
       </header>
-      {now === undefined ? <p class="empty">No machine runs on {shownNode.value}.</p> : <Drawing now={now} />}
+      {now === undefined ? <p class="empty">No machine has taken a step on {shownNode.value} yet.</p> : <Drawing now={now} />}
     </section>
   );
 }
@@ -128,6 +138,7 @@ function MachineChoice(): JSX.Element {
 
 /** True: the whole chart is shown, however small. False: it is large enough to read, and may have to be scrolled. */
 const isWhole = signal(false);
+const listsSources = signal(false);
 
 const labelOf = ({ machine, instance }: MachineNow): string => {
   const name = machine.split('.').at(-1) ?? machine;
@@ -146,13 +157,10 @@ function WhyNot({ now }: { now: MachineNow }): JSX.Element | null {
   const { value: open } = run;
   if (question?.machine !== now.machine || open === null) return null;
   const { transition, source } = question;
-  const answer = whyNot(open, stateIndex.value, shownNode.value, now, transition, source);
-  const sources = answer.guards.flatMap((name) => {
-    const known = guards[now.machine]?.[name];
-    return known === undefined ? [] : [{ name, ...known }];
-  });
+  const answer = whyNot(open, index.value, shownNode.value, now, transition, source);
+  const guards = guardsOf(transition).map((name) => ({ name, code: codeOf(now.machine, name) }));
   const isSeen = (name: string): boolean =>
-    sources.length === 0 || sources.some(({ code }) => new RegExp(`\\b${name}\\b`).test(code));
+    guards.every(({ code }) => code === '') || guards.some(({ code }) => code.split(/\W+/).includes(name));
   const saw = Object.entries(answer.saw).filter(([name]) => name !== 'type' && isSeen(name));
   return (
     <section class="why" aria-label="Why not">
@@ -163,13 +171,14 @@ function WhyNot({ now }: { now: MachineNow }): JSX.Element | null {
       {answer.index === -1 ? null : (
         <button onClick={() => seek(answer.index)}>at {milliseconds(open.log.timeAt(answer.index))}</button>
       )}
-      {sources.map(({ name, code, at }) => (
+      {guards.map(({ name, code }) => (
         <p key={name}>
-          <code>{`${name}: ${code}`}</code> <small>{at}</small>
+          guard <SourceLink machine={now.machine} name={name} /> <code>{code.replace(/^\w+: |,$/g, '')}</code>
         </p>
       ))}
+      <SourceLinks title="actions" machine={now.machine} names={transition.actions} />
       {saw.length === 0 ? null : (
-        <p>It saw {saw.map(([name, value]) => `${spaced(name)} ${brief(value, 60)}`).join(', ')}.</p>
+        <p>Evaluated with {saw.map(([name, value]) => `${spaced(name)} ${brief(value, 60)}`).join(', ')}.</p>
       )}
     </section>
   );
@@ -201,6 +210,8 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
           taken={new Set(taken.split('\n'))}
           isWhole={isWhole.value}
           onAsk={(transition, source) => (asked.value = { machine: chart.id, transition, source })}
+          onBreakState={(state) => toggleBreakpoint({ machine: chart.id, state })}
+          onBreak={(transition, source, target) => toggleBreakpoint(breakpointOn(chart.id, transition, source, target))}
           onAskState={(path) => ask(`#${path}`, `is ${path}`)}
         />
       ),
@@ -216,10 +227,16 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
       <div class="drawing" ref={place}>
         {drawing ?? (
           <p class="empty">
-            {now.machine} is in state <b>{now.state}</b>. This page has no drawing of it.
+            {now.machine} is in state <b>{now.state}</b>. This page has no statechart for it.
           </p>
         )}
       </div>
+      {chart === undefined || !listsSources.value ? null : (
+        <section class="why" aria-label="Guards and actions">
+          <SourceLinks title="guards" machine={chart.id} names={namesOf(chart).guards} />
+          <SourceLinks title="actions" machine={chart.id} names={namesOf(chart).actions} />
+        </section>
+      )}
       <WhyNot now={now} />
       <dl class="context">
         {timers.map(({ timer, dueAt }) => (
@@ -235,7 +252,7 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
             onClick={() => ask(key, `${spaced(key)} ${brief(value, 40)}`)}
           >
             <dt>{spaced(key)}</dt>
-            <dd title={`${brief(value, 400)}\nClick: who wrote this?`}>{brief(value, 40)}</dd>
+            <dd title={`${brief(value, 400)}\nClick to find the step that wrote this`}>{brief(value, 40)}</dd>
           </div>
         ))}
       </dl>

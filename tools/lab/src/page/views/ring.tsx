@@ -5,8 +5,8 @@ import type { RunLog, Sent } from '../run/run-log.ts';
 import { colourOf, milliseconds, spaced, subtitleOf } from '../run/words.ts';
 import {
   growth,
-  head,
-  headMoment,
+  index,
+  moment,
   run,
   selectedMessage,
   selectedNode,
@@ -108,7 +108,7 @@ function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog
   const { x, y } = ring.places.get(name) as Point;
   const { nodeRadius } = ring;
   const node = now.nodes.get(name);
-  const status = log.statusesOf(name).findLast((one) => one.index <= head.value)?.status ?? 'down';
+  const status = log.statusesOf(name).findLast((one) => one.index <= index.value)?.status ?? 'down';
   const isSilent = status.startsWith('silent');
   const isDown = status === 'down' || isSilent;
   const paint = colour(colourOf(status));
@@ -193,7 +193,7 @@ function draw(surface: Surface): void {
   const log = run.value?.log;
   if (log === undefined) return;
   const ring = layOut(log.nodes, surface);
-  const now = headMoment.value;
+  const now = moment.value;
   const nowMs = timeMs.value;
   pen.strokeStyle = colour('--line');
   pen.lineWidth = 1;

@@ -8,7 +8,6 @@ import type { RunLog, Sent } from '../run/run-log.ts';
 import { changesOf, colourOf, grouped, milliseconds, spaced, titleOf } from '../run/words.ts';
 import {
   growth,
-  head,
   index,
   isFocused,
   related,
@@ -96,7 +95,7 @@ function viewOf({ width, height }: Surface): View | null {
   const log = run.value?.log;
   if (log === undefined || log.length === 0) return null;
   const { time, step } = zoom.value;
-  const passed = isByStep.value ? head.value * step : timeMs.value * time;
+  const passed = isByStep.value ? index.value * step : timeMs.value * time;
   // At the beginning there is nothing to its left.
   const headX = gutter + Math.min((width - gutter) * headShare, Math.max(0, passed) + 20);
   // In whole pixels, so that finished parts of the picture need not be drawn again when they move.
@@ -357,7 +356,7 @@ function drawHead(pen: CanvasRenderingContext2D, view: View, height: number): vo
     pen.fillStyle = colour('--bad');
     pen.fillRect(x - 1, top - 4, 2, height);
   }
-  const x = isByStep.value ? view.xOfStep(head.value) : view.xOfTime(timeMs.value);
+  const x = isByStep.value ? view.xOfStep(index.value) : view.xOfTime(timeMs.value);
   pen.strokeStyle = colour('--accent');
   pen.lineWidth = 1.5;
   pen.beginPath();

@@ -26,10 +26,13 @@ export interface StatechartProps {
   readonly onAsk: (transition: ChartTransition, source: string) => void;
   /** Called for an active state that somebody clicks. */
   readonly onAskState: (path: string) => void;
+  /** Called for a shift-click, which toggles a breakpoint. */
+  readonly onBreak: (transition: ChartTransition, source: string, target: string) => void;
+  readonly onBreakState: (path: string) => void;
 }
 
 export function Statechart(props: StatechartProps): JSX.Element {
-  const { chart, active, taken, isWhole, onAsk, onAskState } = props;
+  const { chart, active, taken, isWhole } = props;
   const isLit = (arrow: ChartArrow): boolean => arrow.transitions.some(({ name }) => taken.has(name));
   const isOpen = ({ from }: ChartArrow): boolean => active.has(sourceOf(from));
   const classOf = (arrow: ChartArrow): string =>
@@ -69,20 +72,13 @@ export function Statechart(props: StatechartProps): JSX.Element {
         ))}
       </defs>
       {chart.states.map((state) => (
-        <State
-          key={state.path}
-          state={state}
-          isActive={active.has(state.path)}
-          taken={taken}
-          onAsk={onAsk}
-          onAskState={onAskState}
-        />
+        <State key={state.path} {...props} state={state} isActive={active.has(state.path)} />
       ))}
       {arrows.map((arrow) => (
         <g key={`${arrow.from} ${arrow.to}`} class={classOf(arrow)}>
           <path d={arrowPath(arrow.points)} marker-end={`url(#tip-${tipOf(arrow)})`} />
           <title>{arrow.transitions.map(transitionInFull).join('\n')}</title>
-          <Words arrow={arrow} taken={taken} onAsk={onAsk} />
+          <Words {...props} arrow={arrow} />
         </g>
       ))}
     </svg>
@@ -98,16 +94,14 @@ const { rowHeight, padding } = chartMetrics;
 /** An arrow from any state inside a composite one belongs to that. */
 const sourceOf = (from: string): string => from.replace(/\.?\*$/, '');
 
-type Asking = Pick<StatechartProps, 'taken' | 'onAsk'>;
-
-function Words({ arrow, taken, onAsk }: Asking & { arrow: ChartArrow }): JSX.Element {
+function Words({ arrow, taken, onAsk, onBreak }: StatechartProps & { arrow: ChartArrow }): JSX.Element {
   const [x, y] = arrow.label;
   return (
     <text class="words">
       {arrow.transitions.map((transition, row) => (
         <tspan
           key={`${transition.name} ${transition.label}`}
-          onClick={() => onAsk(transition, sourceOf(arrow.from))}
+          onClick={({ shiftKey }) => (shiftKey ? onBreak : onAsk)(transition, sourceOf(arrow.from), arrow.to)}
           x={x + 4}
           y={y + 12 + row * rowHeight}
           class={taken.has(transition.name) ? 'taken' : ''}
@@ -119,9 +113,9 @@ function Words({ arrow, taken, onAsk }: Asking & { arrow: ChartArrow }): JSX.Ele
   );
 }
 
-type StateProps = Asking & Pick<StatechartProps, 'onAskState'> & { state: ChartState; isActive: boolean };
+type StateProps = StatechartProps & { state: ChartState; isActive: boolean };
 
-function State({ state, isActive, taken, onAsk, onAskState }: StateProps): JSX.Element {
+function State({ state, isActive, taken, onAsk, onAskState, onBreak, onBreakState }: StateProps): JSX.Element {
   const { x, y, width, height, title, inside } = state;
   const isAny = title === 'any state';
   const kind = `${state.isComposite ? 'composite' : 'simple'}${state.path === '' ? ' whole' : ''}`;
@@ -143,7 +137,10 @@ function State({ state, isActive, taken, onAsk, onAskState }: StateProps): JSX.E
           x={x + padding}
           y={y + 16}
           class="title"
-          onClick={() => (isActive ? onAskState(state.path) : undefined)}
+          onClick={({ shiftKey }) => {
+ if (shiftKey && !isAny) onBreakState(state.path);
+ else if (isActive) onAskState(state.path);
+}}
         >
           {title}
         </text>
@@ -156,7 +153,7 @@ function State({ state, isActive, taken, onAsk, onAskState }: StateProps): JSX.E
             x={left}
             y={base}
             class={`words${taken.has(transition.name) ? ' taken' : ''}`}
-            onClick={() => onAsk(transition, state.path)}
+            onClick={({ shiftKey }) => (shiftKey ? onBreak : onAsk)(transition, state.path, state.path)}
           >
             {transition.label}
           </text>

@@ -9,9 +9,7 @@ import {
   index,
   isFocused,
   isPlaying,
-  listed,
   related,
-  relatedToListed,
   run,
   search,
   seek,
@@ -82,7 +80,7 @@ export function StepLog(): JSX.Element {
   const log = run.value?.log;
   const list = chosen.value;
   const count = list?.length ?? log?.length ?? 0;
-  const current = listed.value;
+  const current = index.value;
   const row = list === null ? current : list.findLastIndex((at) => at <= current);
   useEffect(() => {
     const { current: box } = place;
@@ -135,7 +133,7 @@ interface RowProps {
 
 function Row({ log, at, top, isCurrent }: RowProps): JSX.Element {
   const step = log.steps[at] as RunLog['steps'][number];
-  const { past, future } = relatedToListed.value;
+  const { past, future } = related.value;
   const relation = past.has(at) ? ' past' : future.has(at) ? ' future' : '';
   const changes = changesOf(step).join(', ');
   const isBreak = log.broke !== undefined && log.indexOf(log.broke.seq) === at;

@@ -34,8 +34,8 @@ export function renderHappening(view: StepView, position: string, palette: Palet
   return [
     `${bold(`step ${position}`)}  seq ${bold(String(view.seq))}  t ${formatNumber(view.t)} ms  ${cyan(placeOf(view))}${at === undefined ? '' : dim(`  at ${showShared(at)}`)}`,
     `${label('input')}${bold(input.type)} ${formatRest(input, 'type')}`.trimEnd(),
-    `${label('cause')}${cause === null ? dim('none: it came from outside') : reference(cause, view.t)}`,
-    ...(message === undefined ? [] : [`${label('came by')}message ${message}`]),
+    `${label('cause')}${cause === null ? dim('none: external input') : reference(cause, view.t)}`,
+    ...(message === undefined ? [] : [`${label('via')}message ${message}`]),
     ...references(label('leads to'), consequences, view.t),
     ...(changes.length === 0 ? [] : [`${label('changes')}${palette.yellow(changes.join('  '))}`]),
     ...view.machines.flatMap((machine) => ['', ...renderMachine(machine, palette)]),
@@ -77,7 +77,7 @@ const showKnown = ({ name, value }: KnownValue): string => `${name} ${formatValu
 const wallClockFromMs = 1e11;
 
 const showShared = (at: number): string =>
-  at < wallClockFromMs ? `${formatNumber(at)} ms of all` : new Date(at).toISOString();
+  at < wallClockFromMs ? `${formatNumber(at)} ms simulated` : new Date(at).toISOString();
 
 function sentRow({ message, fates }: SentMessage, { dim, yellow }: Palette): string[] {
   const { id, to, via, bytes, about, t } = message;
@@ -85,7 +85,7 @@ function sentRow({ message, fates }: SentMessage, { dim, yellow }: Palette): str
     const text = `${one.fate === 'cutOff' ? 'cut off' : one.fate}${one.why === undefined ? '' : ` (${one.why})`}`;
     return one.fate === 'delivered' ? `delivered after ${formatNumber(one.t - t)} ms` : yellow(text);
   });
-  return [`${id}`, about ?? '', `→ ${to}`, dim(`${via}, ${bytes} bytes`), says.join(', ') || 'on its way'];
+  return [`${id}`, about ?? '', `→ ${to}`, dim(`${via}, ${bytes} bytes`), says.join(', ') || 'in flight'];
 }
 
 /** One line: number, time, where, input, what changed. */
@@ -106,7 +106,7 @@ function renderMachine(step: MachineStep, { bold, dim, green, yellow }: Palette)
   const path =
     step.from === step.to
       ? dim(`stays ${step.to}`)
-      : `${step.from || dim('(begins)')} → ${green(step.to || '(gone)')}`;
+      : `${step.from || dim('(created)')} → ${green(step.to || '(removed)')}`;
   const event = step.event as { type?: unknown };
   const eventType = typeof event?.type === 'string' ? event.type : formatValue(event);
   const context = Object.entries(step.context).map(([key, value]) => `${key} = ${formatValue(value)}`);

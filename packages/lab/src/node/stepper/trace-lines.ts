@@ -1,4 +1,4 @@
-/** The lines of a trace by where they begin, read when they are asked for: a file may be larger than memory, or than a string can be. */
+/** Reads trace lines on demand, by offset: a file may exceed memory or the maximum string length. */
 import { closeSync, fstatSync, openSync, readFileSync, readSync } from 'node:fs';
 import { decodeText } from '@cluster/core/node';
 

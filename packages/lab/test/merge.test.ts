@@ -11,7 +11,10 @@ import {
 } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
 import { expect, test } from 'vitest';
-import { joinTraces } from '../src/traces/index.ts';
+import { mergeTraces } from '../src/merge.ts';
+
+const merge = (traces: readonly (readonly TraceRecord[])[]): readonly TraceRecord[] =>
+  mergeTraces(traces.map((records) => decodeTrace(encodeTrace(records))));
 
 type Input = { readonly type: 'ASK' | 'MESSAGE'; readonly from?: string; readonly message?: unknown };
 type Effect = { readonly type: 'send'; readonly to: string; readonly message: unknown };
@@ -25,8 +28,8 @@ const header = (note: string): TraceRecord => ({
   note,
 });
 
-/** Two processes with clocks and numbers of their own, whose wall clocks are 3 ms apart: `a` asks, `b` answers. */
-function liveTraces(): TraceRecord[][] {
+/** Two processes with clocks and numbers of their own, whose wall clocks differ by `skewMs`: `a` asks, `b` answers. */
+function liveTraces(skewMs = 3, delayMs = 5): TraceRecord[][] {
   const time = new VirtualClock();
   const drivers = new Map<string, Driver<Input, Effect>>();
   const traces = ['a', 'b'].map((node, i) => {
@@ -43,10 +46,10 @@ function liveTraces(): TraceRecord[][] {
       nowMs: () => time.nowMs() + 1000 * i,
       setTimer: (delayMs, fire) => time.setTimer(delayMs, fire),
     };
-    const sharedMs = (): number => 1_700_000_000_000 + time.nowMs() + 3 * i;
+    const sharedMs = (): number => 1_700_000_000_000 + time.nowMs() + skewMs * i;
     const execute = ({ to, message }: Effect): void =>
       // Another process knows nothing of the step that sent it.
-      void time.setTimer(5, () => drivers.get(to)?.dispatch({ type: 'MESSAGE', from: node, message }));
+      void time.setTimer(delayMs, () => drivers.get(to)?.dispatch({ type: 'MESSAGE', from: node, message }));
     const tracer = new Tracer({ sink: recorder, sharedMs });
     const onBug = (): void => undefined;
     drivers.set(node, new Driver<Input, Effect>({ node, name: 'talk', core, clock, execute, onBug, tracer }));
@@ -62,8 +65,12 @@ function liveTraces(): TraceRecord[][] {
 const stepsOf = (records: readonly TraceRecord[]): TraceStep[] =>
   records.filter((one): one is TraceStep => one.kind === 'step');
 
-test('traces of several live nodes become one, in which causes lead from node to node', () => {
-  const joined = joinTraces(liveTraces());
+test.each([
+  ['with a small clock skew', 3, 5],
+  ['within one millisecond', 0, 0],
+  ['with a receiver whose clock is behind', -2, 1],
+])('merged traces link each message to its sender, %s', (_, skewMs, delayMs) => {
+  const joined = merge(liveTraces(skewMs, delayMs));
   const steps = stepsOf(decodeTrace(encodeTrace(joined)).records);
   const shown = steps.map(({ seq, node, input, cause }) => `${seq} ${node} ${input.type} ${cause ?? '-'}`);
   expect(shown).toEqual(
@@ -83,5 +90,5 @@ test('what has no wall-clock times is refused, and says why', () => {
     expect(at).toBeGreaterThan(0);
     return rest;
   });
-  expect(() => joinTraces([a, old])).toThrow(expect.objectContaining({ code: 'TRACE_NOT_LIVE' }));
+  expect(() => merge([a, old])).toThrow(expect.objectContaining({ code: 'TRACE_NOT_LIVE' }));
 });

@@ -1,11 +1,12 @@
 /** The interactive stepper without its terminal: keys in, lines out. */
-import type { TraceStep } from '@cluster/core';
+import { describeError, type TraceStep } from '@cluster/core';
+import { type Breakpoint, formatBreakpoint, hitsBreakpoint, parseBreakpoint } from '../../breakpoint.ts';
 import type { Key } from './keys.ts';
 import { type Palette, renderHappening, renderStep } from './render.ts';
 import { passes, type StepFilter, type TraceCursor } from './trace-cursor.ts';
 import { wrap } from './wrap.ts';
 
-type Prompt = 'goto' | 'filter' | 'search' | 'searchBack';
+type Prompt = 'breakpoint' | 'goto' | 'filter' | 'search' | 'searchBack';
 
 export interface Screen {
   readonly lines: readonly string[];
@@ -14,8 +15,9 @@ export interface Screen {
 }
 
 const help =
-  '→/n next  ←/p back  ]/[ ten  g goto  c cause  e effect  / ? search on and back (N again)  f filter  j/k scroll  q quit';
+  '→ ← step  ] [ ten  B breakpoint  > < run to it  g goto  c cause  e effect  / ? N search  f filter  j/k scroll  q quit';
 const prompts: Readonly<Record<Prompt, string>> = {
+  breakpoint: 'breakpoint (e.g. node=n1 state=leader; empty clears all): ',
   goto: 'go to seq: ',
   filter: 'filter (node, node/core or machine; empty = all): ',
   search: 'search: ',
@@ -30,6 +32,7 @@ export class StepperScreen {
   readonly #palette: Palette;
   #filter: (step: TraceStep) => boolean;
   #filterText: string;
+  #breakpoints: readonly Breakpoint[];
   #index: number;
   #scroll = 0;
   #prompt: Prompt | null = null;
@@ -42,13 +45,14 @@ export class StepperScreen {
   constructor(
     cursor: TraceCursor,
     palette: Palette,
-    start: { readonly index: number; readonly filter: StepFilter },
+    start: { readonly index: number; readonly filter: StepFilter; readonly breakpoints?: readonly Breakpoint[] },
   ) {
     this.#cursor = cursor;
     this.#palette = palette;
     this.#filter = (step) => passes(start.filter, step);
     this.#filterText = Object.values(start.filter).join(' ');
     this.#index = start.index;
+    this.#breakpoints = start.breakpoints ?? [];
   }
 
   get quit(): boolean {
@@ -82,7 +86,7 @@ export class StepperScreen {
     return { lines: shown, footer };
   }
 
-  /** What broke stands above everything, at the step where it did. */
+  /** The violated invariant, shown above every step. */
   #broke(seq: number): string[] {
     const { broke } = this.#cursor.header;
     if (broke === undefined) return [];
@@ -126,13 +130,19 @@ export class StepperScreen {
       case 'c':
         return this.#jump(
           this.#cursor.causeOf(this.#index),
-          'This input came from outside, or its cause is not in the trace.',
+          'This input is external, or its cause is not in the trace.',
         );
       case 'e':
         return this.#jump(
           this.#cursor.consequencesOf(this.#index)[0] ?? -1,
-          'No recorded step follows from this one.',
+          'This step caused no recorded step.',
         );
+      case 'B':
+        return this.#ask('breakpoint');
+      case '>':
+        return this.#runToBreakpoint(1);
+      case '<':
+        return this.#runToBreakpoint(-1);
       case 'g':
         return this.#ask('goto');
       case 'f':
@@ -146,7 +156,7 @@ export class StepperScreen {
       case 'b':
         return this.#jump(
           this.#cursor.indexOf(this.#cursor.header.broke?.seq ?? Infinity),
-          'Nothing has broken in this trace.',
+          'This trace has no invariant violation.',
         );
       case 'q':
         this.#quit = true;
@@ -194,10 +204,12 @@ export class StepperScreen {
 
   #answer(prompt: Prompt, text: string): void {
     switch (prompt) {
+      case 'breakpoint':
+        return this.#setBreakpoint(text);
       case 'goto':
         return this.#jump(
           /^\d+$/.test(text) ? this.#cursor.indexOf(Number(text)) : -1,
-          `There is no step from ${text} on.`,
+          `No step has seq ${text} or higher.`,
         );
       case 'search':
       case 'searchBack':
@@ -209,9 +221,25 @@ export class StepperScreen {
     }
   }
 
+  #setBreakpoint(text: string): void {
+    try {
+      this.#breakpoints = text === '' ? [] : [...this.#breakpoints, parseBreakpoint(text)];
+      this.#message = `Breakpoints: ${this.#breakpoints.map(formatBreakpoint).join('; ') || 'none'}`;
+    } catch (error) {
+      this.#message = describeError(error);
+    }
+  }
+
+  #runToBreakpoint(direction: 1 | -1): void {
+    if (this.#breakpoints.length === 0) return this.#ask('breakpoint');
+    const hits = (step: TraceStep): boolean => this.#breakpoints.some((one) => hitsBreakpoint(one, step));
+    const missed = `No ${direction === 1 ? 'later' : 'earlier'} step hits a breakpoint.`;
+    this.#jump(this.#cursor.next(this.#index, direction, hits), missed);
+  }
+
   #search(): void {
     if (this.#needle === '') return;
-    // As it is shown: what happened in a step, not how everything stands after it, which most steps leave as it was.
+    // Searches what the step did, and not the state after it, which most steps leave unchanged.
     const shows = (index: number): boolean => {
       const step = this.#cursor.step(index);
       if (step === undefined || !this.#filter(step)) return false;
@@ -220,8 +248,8 @@ export class StepperScreen {
     };
     let at = this.#index + this.#direction;
     while (at >= 0 && at < this.#cursor.length && !shows(at)) at += this.#direction;
-    const where = this.#direction === 1 ? 'further on' : 'before this';
-    this.#jump(at >= 0 && at < this.#cursor.length ? at : -1, `No step ${where} shows “${this.#needle}”.`);
+    const where = this.#direction === 1 ? 'later' : 'earlier';
+    this.#jump(at >= 0 && at < this.#cursor.length ? at : -1, `No ${where} step matches “${this.#needle}”.`);
   }
 
   #applyFilter(text: string): void {

@@ -1,14 +1,17 @@
-/** Steps as JSON for other tools: plain values, bytes as base64, and what JSON lacks as text. */
-import { toBase64 } from '@cluster/core';
+/** Steps as JSON for other tools. Bytes become base64, and other values that JSON lacks become strings. */
+import { printable, toBase64 } from '@cluster/core';
 import type { TraceCursor } from './trace-cursor.ts';
 
-/** `{header, steps}` in pieces: all of them may be more than a string can hold. */
+/** `{header, steps}` in chunks, because the whole may exceed the maximum string length. */
 export function* jsonOf(cursor: TraceCursor, indices: readonly number[]): Generator<string> {
-  yield `{"header":${JSON.stringify(cursor.header, replace)},"steps":[`;
+  yield `{"header":${stringify(cursor.header)},"steps":[`;
   for (const [i, index] of indices.entries())
-    yield `${i === 0 ? '' : ','}${JSON.stringify(cursor.view(index), replace)}`;
+    yield `${i === 0 ? '' : ','}${stringify(cursor.view(index))}`;
   yield ']}';
 }
+
+/** JSON leaves some control characters unescaped, which a terminal would interpret. */
+const stringify = (value: unknown): string => printable(JSON.stringify(value, replace));
 
 function replace(_key: string, value: unknown): unknown {
   if (value instanceof Uint8Array) return toBase64(value);

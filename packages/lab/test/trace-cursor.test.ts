@@ -12,9 +12,10 @@ import {
   type TraceStep,
 } from '@cluster/core';
 import { World } from '@cluster/sim';
-import { readTrace, type StepView, traceOf } from '@cluster/developer-commands';
-import { TraceLines } from '../src/step/trace-lines.ts';
-import { toyTrace } from './toy-trace.ts';
+import { readTrace, traceOf } from '../src/node/stepper/read-trace.ts';
+import type { StepView } from '../src/node/stepper/trace-cursor.ts';
+import { TraceLines } from '../src/node/stepper/trace-lines.ts';
+import { toyTrace } from './testing.ts';
 
 const { header, records } = decodeTrace(toyTrace());
 const cursor = traceOf(toyTrace());

@@ -48,8 +48,8 @@ export function runTerminal(screen: StepperScreen, input: ReadStream, output: Wr
 export function clip(line: string, columns: number): string {
   let [room, clipped] = [columns, ''];
   // oxlint-disable-next-line no-control-regex -- the colours of picocolors
-  for (const part of line.split(/(\u001b\[\d+m)/)) {
-    if (part.startsWith('\u001b')) clipped += part;
+  for (const [index, part] of line.split(/(\u001b\[\d+m)/).entries()) {
+    if (index % 2 === 1) clipped += part;
     else {
       const shown = printable(part);
       clipped += shown.slice(0, room);

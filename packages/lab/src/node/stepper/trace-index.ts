@@ -1,9 +1,8 @@
 /**
- * Where everything of a trace stands in its file, from reading it once: some 50 bytes a step. Now and then the whole moment is kept, too, from which
- * any later one is reached by reading on. Records are in the order in which their steps began: where one core calls another within a step, the inner
- * step is written first.
+ * An index of a trace file, built in one pass: about 50 bytes per step, plus occasional state snapshots from which any later state is
+ * computed. Records are sorted by the start of their step, because a nested step is written before the one that contains it.
  */
-import { decodeTraceHeader, decodeTraceRecord, type TraceHeader } from '@cluster/core';
+import { decodeTraceRecord, decodeTraceStart, type TraceHeader } from '@cluster/core';
 import { type Change, Moment } from './moment.ts';
 import type { TraceLines } from './trace-lines.ts';
 
@@ -36,10 +35,11 @@ export class TraceIndex {
   /** @throws ClusterError `TRACE_UNREADABLE` naming the line. */
   constructor(lines: TraceLines) {
     const first = lines.at(0) ?? { text: '', next: 0 };
-    this.header = decodeTraceHeader(first.text.replace(/^\uFEFF/, ''));
+    const { header, event } = decodeTraceStart(first.text.replace(/^\uFEFF/, ''));
+    this.header = header;
     const scan = new Scan();
-    let offset = first.next;
-    for (let number = 2; ; number++) {
+    let offset = event === null ? first.next : 0;
+    for (let number = event === null ? 2 : 1; ; number++) {
       const line = lines.at(offset);
       if (line === null) break;
       if (line.text.trim() !== '') scan.add(line.text, number, offset);

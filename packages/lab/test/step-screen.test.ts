@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { traceOf } from '@cluster/developer-commands';
+import { traceOf } from '../src/node/stepper/read-trace.ts';
 import { decodeTrace, encodeTrace } from '@cluster/core';
-import { makePalette } from '../src/palette.ts';
-import { readKeys } from '../src/step/keys.ts';
-import { StepperScreen } from '../src/step/stepper-screen.ts';
-import { clip } from '../src/step/terminal.ts';
-import { wrap } from '../src/step/wrap.ts';
-import { toyTrace } from './toy-trace.ts';
+import { makePalette } from '../src/node/stepper/palette.ts';
+import { readKeys } from '../src/node/stepper/keys.ts';
+import { StepperScreen } from '../src/node/stepper/stepper-screen.ts';
+import { clip } from '../src/node/stepper/terminal.ts';
+import { wrap } from '../src/node/stepper/wrap.ts';
+import { toyTrace } from './testing.ts';
 
 const screen = (): { press: (keys: string) => string; of: StepperScreen; all: () => string } => {
   const of = new StepperScreen(traceOf(toyTrace()), makePalette(false), {
@@ -49,7 +49,7 @@ describe('the interactive stepper', () => {
 
   it('jumps to a number, a cause and an effect, and says when there is none', () => {
     const { press } = screen();
-    expect(press('c')).toContain('This input came from outside');
+    expect(press('c')).toContain('This input is external');
     expect(press('g3\r')).toContain('seq 3');
     expect(press('e')).toMatch(/seq 4 .*n2\/lamp:0/);
     expect(press('c')).toMatch(/seq 3 .*n1\/lamp:0/);
@@ -70,7 +70,7 @@ describe('the interactive stepper', () => {
   it('searches on from here, again, and says when nothing is left', () => {
     const { press } = screen();
     expect(press('/go_away\r')).toContain('n1/lamp:0');
-    expect(press('N')).toContain('No step further on shows “go_away”.');
+    expect(press('N')).toContain('No later step matches “go_away”.');
   });
 
   it('finds what the screen shows, and searches back', () => {
@@ -82,7 +82,7 @@ describe('the interactive stepper', () => {
     const last = of.index;
     expect(press('N')).toMatch(/n1\/lamp:0|n2\/lamp:0/);
     expect(of.index).toBeLessThan(last);
-    expect(press('?no such thing\r')).toContain('No step before this shows “no such thing”.');
+    expect(press('?no such thing\r')).toContain('No earlier step matches “no such thing”.');
   });
 
   it('breaks lines that are longer than the terminal is wide, and loses nothing', () => {
@@ -159,4 +159,23 @@ it('a line goes on below in the colour that it had', () => {
     '\u001b[33mone two three four five\u001b[0m',
     '           \u001b[33msix seven\u001b[39m end',
   ]);
+});
+
+it('the screen keeps its own colours, and escapes the control characters of a name', () => {
+  expect(clip('\u001b[1m\u001b[2Jn1\u001b[22m', 500)).toBe('\u001b[1m\\u001b[2Jn1\u001b[22m');
+});
+
+it('runs to a breakpoint, forward and back', () => {
+  const cursor = traceOf(toyTrace());
+  const screen = new StepperScreen(cursor, makePalette(false), { index: 0, filter: {} });
+  const press = (keys: string): number | undefined => {
+    for (const key of readKeys(keys)) screen.press(key);
+    return cursor.step(screen.index)?.seq;
+  };
+  press('Bcolour=red\r');
+  expect(screen.render(40).footer).toContain('"colour" is not one of');
+  expect(press('Bnode=n1 state=lit\r>')).toBe(3);
+  expect(press('<')).toBe(3);
+  expect(screen.render(40).footer).toBe('No earlier step hits a breakpoint.');
+  expect(press('nn<')).toBe(3);
 });

@@ -1,5 +1,5 @@
 import pico from 'picocolors';
-import type { Palette } from './step/render.ts';
+import type { Palette } from './render.ts';
 
 export function makePalette(colour: boolean): Palette {
   const { bold, dim, green, yellow, cyan } = pico.createColors(colour);

@@ -1,8 +1,8 @@
 /**
- * Walking a trace: what is known at a step, in either direction.
+ * Random access to the steps of a trace, and to the state after each.
  *
- * Nothing is undone when going back: what is known at a step is read anew from the nearest moment before it that was kept. So a step looks the same
- * however one has come to it, and a trace may be larger than memory.
+ * Stepping back undoes nothing: the state is recomputed from the nearest earlier snapshot. So a step looks the same however it was
+ * reached, and a trace may be larger than memory.
  */
 import {
   type MachineStep,
@@ -13,6 +13,7 @@ import {
   type TraceMessage,
   type TraceStep,
 } from '@cluster/core';
+import { isMachine } from '../../breakpoint.ts';
 import { type Change, keyOf, Moment } from './moment.ts';
 import { TraceIndex } from './trace-index.ts';
 import { type Bytes, TraceLines } from './trace-lines.ts';
@@ -257,11 +258,5 @@ const recordsAfterMax = 64;
 export function passes({ node, core, machine }: StepFilter, step: TraceStep): boolean {
   if (node !== undefined && step.node !== node) return false;
   if (core !== undefined && step.core !== core) return false;
-  return (
-    machine === undefined ||
-    step.machines.some(
-      (one) =>
-        one.machine === machine || one.instance === machine || `${one.machine}/${one.instance}` === machine,
-    )
-  );
+  return machine === undefined || step.machines.some((one) => isMachine(one, machine));
 }

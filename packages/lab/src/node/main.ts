@@ -1,0 +1,28 @@
+#!/usr/bin/env node
+import { readFile } from 'node:fs/promises';
+import { runLab } from './program.ts';
+import { fileError, type PageSource } from './write-page.ts';
+
+/** `pnpm release` builds the page from `tools/lab` and puts it beside the compiled code. */
+const prebuiltPage: PageSource = async ([module]) => {
+  if (module !== undefined)
+    throw fileError(module, 'bundling your own machines requires `pnpm lab` in a clone of the repository');
+  return readFile(new URL('../page.html', import.meta.url), 'utf8');
+};
+
+const { argv, env, stdin, stdout, stderr } = process;
+// A reader that closes the pipe early (`| head`) is not an error.
+stdout.on('error', (error: NodeJS.ErrnoException) => {
+  if (error.code !== 'EPIPE') throw error;
+  process.exit();
+});
+process.exitCode = await runLab(
+  argv.slice(2),
+  {
+    out: (text) => void stdout.write(text),
+    err: (text) => void stderr.write(text),
+    terminal: stdin.isTTY && stdout.isTTY ? { input: stdin, output: stdout } : null,
+    colour: stdout.isTTY && !env['NO_COLOR'] && !argv.includes('--no-color'),
+  },
+  prebuiltPage,
+);

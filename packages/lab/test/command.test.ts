@@ -1,0 +1,201 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { runLab } from '../src/node/program.ts';
+import { formatValue } from '../src/node/stepper/format-value.ts';
+import type { StepView } from '../src/node/stepper/trace-cursor.ts';
+import { pageDataMarker } from '../src/node/write-page.ts';
+import { toyTrace } from './testing.ts';
+
+interface Said {
+  readonly code: number;
+  readonly out: string;
+  readonly err: string;
+}
+
+async function lab(...args: string[]): Promise<Said> {
+  let [out, err] = ['', ''];
+  const code = await runLab(args, {
+    out: (text) => void (out += text),
+    err: (text) => void (err += text),
+    terminal: null,
+    colour: false,
+  }, () => Promise.resolve(`<html>${pageDataMarker}</html>`));
+  return { code, out, err };
+}
+
+const oneLine = /^[A-Z_]+: [^\n]+\. [^\n]+\.\n$/;
+
+let folder = '';
+let trace = '';
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), 'cluster-lab-'));
+  trace = join(folder, 'toy.cltrace');
+  writeFileSync(trace, toyTrace());
+});
+afterAll(() => rmSync(folder, { recursive: true }));
+
+describe('cluster-lab', () => {
+  it('embeds traces and breakpoints in the page', async () => {
+    const file = join(folder, 'lab.html');
+    const { code, out } = await lab(trace, '--break', 'state=</script>', '--out', file);
+    expect([code, out]).toEqual([0, `file://${file}\n`]);
+    const html = readFileSync(file, 'utf8');
+    expect(html).toContain('data-name="toy.cltrace"');
+    expect(html).toContain('"breakpoints":[{"state":"\\u003c/script>"}]');
+  });
+
+  it.each([
+    [['--brake'], 'CLI_USAGE'],
+    [['step'], 'CLI_USAGE'],
+    [['missing.cltrace'], 'LAB_TRACE_REFUSED'],
+    [['--break', 'colour=red'], 'LAB_BREAKPOINT_INVALID'],
+    [['--live', 'http://pages.example/'], 'LAB_NODE_REFUSED'],
+  ])('rejects %j with %s', async (args, error) => {
+    const { code, out, err } = await lab(...args);
+    expect(err).toMatch(oneLine);
+    expect([code, out, err.split(':')[0]]).toEqual([2, '', error]);
+  });
+});
+
+describe('step', () => {
+  it('opens a trace without a header', async () => {
+    const bare = join(folder, 'bare.cltrace');
+    writeFileSync(bare, toyTrace().split('\n').slice(1).join('\n'));
+    expect(await lab('step', bare, '--at', '3')).toEqual(await lab('step', trace, '--at', '3'));
+  });
+
+  it('prints the steps that hit a breakpoint', async () => {
+    const { out } = await lab('step', trace, '--break', 'node=n1 state=lit', '--from', '1', '--json');
+    const { steps } = JSON.parse(out) as { steps: StepView[] };
+    expect(steps[0]).toMatchObject({ seq: 3, node: 'n1' });
+    expect(steps.every(({ machines }) => machines.some(({ to }) => to === 'lit'))).toBe(true);
+  });
+
+  it('opens a trace of the first format, which a released version has written', async () => {
+    const { code, out } = await lab('step', join(import.meta.dirname, 'format-1.jsonl'), '--at', '38');
+    expect(code).toBe(0);
+    expect(out).toContain('cause    seq 36  n2/raft:0  PERSISTED');
+    expect(out).toMatch(/raft\.role role +candidate/);
+  });
+
+  it('tells first what the trace is, then a line per step', async () => {
+    const { code, out, err } = await lab('step', trace);
+    expect([code, err]).toEqual([0, '']);
+    expect(out).toContain('steps of n1, n2\ntwo lamps and a moth\nseed 7\n');
+    expect(out).toMatch(
+      / 3 {2,}5 {2}n1\/lamp:0 {2}ON \{ payload: <3 bytes 0102ff> \} {2}toy\.lamp lamp dark → lit, toy\.moth moth1 resting → circling {2}/,
+    );
+  });
+
+  it('shows a step whole: state, transition, context, effects, timers, and the machines around', async () => {
+    const { code, out } = await lab('step', trace, '--at', '3');
+    expect(code).toBe(0);
+    expect(`\n${out}`).toMatchInlineSnapshot(`
+      "
+      step 3 of 15  seq 3  t 5 ms  n1/lamp:0
+      input    ON { payload: <3 bytes 0102ff> }
+      cause    none: external input
+      leads to seq 4  n2/lamp:0  ON  (0 ms)
+               seq 6  n1/lamp:0  TIMER  (+10 ms)
+
+      toy.lamp lamp  dark → lit
+        event    ON
+        taken    toy.lamp.dark -> toy.lamp.lit
+        context  blinks = 1
+        actions  shine { blinks: 1 }
+                 setTimer xstate.after.rhythm.toy.lamp.lit in 10 ms
+
+      toy.moth moth1  resting → circling
+        event    LIGHT
+        taken    toy.moth.resting -> toy.moth.circling
+
+      effects
+        shine { blinks: 1 }
+        wake
+        setTimer { timer: lamp/xstate.after.rhythm.toy.lamp.lit, delayMs: 10 }
+
+      timers of n1/lamp:0
+        lamp/xstate.after.rhythm.toy.lamp.lit  in 10 ms  at 15
+        watch                                  in 95 ms  at 100
+
+      machines of n1
+        lamp:0  toy.lamp lamp   lit       in this step
+        lamp:0  toy.moth moth1  circling  in this step
+      "
+    `);
+  });
+
+  it('shows the guard of a transition, and the event that a state ignores', async () => {
+    const { out } = await lab('step', trace, '--machine', 'toy.lamp', '--from', '1', '--to', '100');
+    expect(out).toContain('toy.lamp.lit -> toy.lamp.dark [isTired]');
+    expect(out).toContain('lit → dark');
+    expect(out).toContain('none: the event is ignored here');
+  });
+
+  it('walks a range, of a node or a machine only', async () => {
+    const { out } = await lab('step', trace, '--node', 'n2', '--from', '4', '--brief');
+    const lines = out.trimEnd().split('\n');
+    expect(lines.length).toBeGreaterThan(2);
+    expect(lines.every((line) => line.includes('n2/lamp:0'))).toBe(true);
+    const moths = await lab('step', trace, '--machine', 'moth1', '--brief', '--to', '3');
+    expect(moths.out.trimEnd().split('\n').length).toBe(3);
+  });
+
+  it('gives the same view forward and back', async () => {
+    const views: Said[] = [];
+    for (const seq of [2, 3, 4, 3, 2]) views.push(await lab('step', trace, '--at', String(seq)));
+    expect(views[3]).toEqual(views[1]);
+    expect(views[4]).toEqual(views[0]);
+    expect(new Set(views.map(({ out }) => out)).size).toBe(3);
+  });
+
+  it('prints JSON for other tools', async () => {
+    const { out } = await lab('step', trace, '--from', '3', '--to', '4', '--json');
+    const { header, steps } = JSON.parse(out) as { header: { seed: number }; steps: StepView[] };
+    expect(header.seed).toBe(7);
+    expect(steps.map(({ seq }) => seq)).toEqual([3, 4]);
+    expect(steps[1]).toMatchObject({ cause: { seq: 3 }, input: { type: 'ON', payload: 'AQL/' } });
+  });
+
+  it('refuses what is no trace, in one line', async () => {
+    const damaged = join(folder, 'damaged.cltrace');
+    const empty = join(folder, 'empty.cltrace');
+    writeFileSync(damaged, toyTrace().slice(0, -30));
+    writeFileSync(empty, `${toyTrace().split('\n')[0]}\n`);
+    for (const file of [damaged, empty, folder, join(folder, 'absent.cltrace')]) {
+      const { code, out, err } = await lab('step', file);
+      expect(err).toMatch(oneLine);
+      expect(err).toContain('TRACE_UNREADABLE');
+      expect([code, out]).toEqual([2, '']);
+    }
+  });
+
+  it('says what there is when the options match no step', async () => {
+    for (const options of [
+      ['--at', '9999'],
+      ['--node', 'n9'],
+      ['--from', '5', '--to', '4'],
+    ]) {
+      const { code, err } = await lab('step', trace, ...options);
+      expect(err).toMatch(oneLine);
+      expect(err).toContain('on the nodes n1, n2');
+      expect(code).toBe(2);
+    }
+  });
+});
+
+describe('a value for the eye', () => {
+  it('is short, on one line, and cannot command the terminal', () => {
+    expect(formatValue({ a: 1, 'b c': [true, null], t: 'two words', n: 1.23456 })).toBe(
+      '{ a: 1, "b c": [true, null], t: "two words", n: 1.235 }',
+    );
+    expect(formatValue(new Uint8Array(20).fill(171))).toBe('<20 bytes abababababababababababab…>');
+    expect(formatValue(Array.from({ length: 30 }, (_, i) => i))).toContain('… 18 more]');
+    expect(formatValue({ a: { b: { c: { d: { e: 1 } } } } })).toBe('{ a: { b: { c: { d: {1 fields} } } } }');
+    expect(formatValue(new Map([['k', new Set([1n])]]))).toBe('Map { k => Set { 1n } }');
+    expect(formatValue('\u001b[31m\u009b')).toBe('"\\u001b[31m\\u009b"');
+    expect(formatValue('x'.repeat(1000)).length).toBeLessThan(220);
+  });
+});

@@ -1,2 +1,0 @@
-/** @packageDocumentation What is done to traces before they are shown. Runs in a browser. */
-export { joinTraces } from './join-traces.ts';
