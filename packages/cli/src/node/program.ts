@@ -4,6 +4,7 @@ import { certsCommand } from './commands/certs.ts';
 import { configCommand } from './commands/config.ts';
 import { importCommand } from './commands/import.ts';
 import { nodeCommand } from './commands/node.ts';
+import { labCommand } from './commands/lab.ts';
 import {
   addCommand,
   readmitCommand,
@@ -42,7 +43,7 @@ export const operatorCommands = (nodeDefaults: { readonly database: boolean }): 
 
 const program = {
   description: 'Runs and administers a cluster of nodes with a replicated SQL database.',
-  commands: operatorCommands({ database: true }),
+  commands: [...operatorCommands({ database: true }), labCommand],
 };
 
 /** Runs one command line. @returns the exit code: 0 = success, 1 = failure, 2 = usage error. */
