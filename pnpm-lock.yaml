@@ -110,6 +110,9 @@ importers:
       msgpackr:
         specifier: ^2.1.3
         version: 2.1.3
+      picocolors:
+        specifier: ^1.1.1
+        version: 1.1.1
       re2js:
         specifier: ^2.10.0
         version: 2.10.0

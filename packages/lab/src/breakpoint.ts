@@ -42,7 +42,8 @@ export function parseBreakpoint(text: string): Breakpoint {
     if (key === undefined) throw invalid(text, `"${name}" is not one of ${keys.join(', ')}`);
     if (key in breakpoint) throw invalid(text, `${key} is given twice`);
     if (value === '') throw invalid(text, `${key} has no value`);
-    if (key === 'transition' && !/^[^>]+->[^>]+$/.test(value)) throw invalid(text, 'a transition is written FROM->TO');
+    if (key === 'transition' && !/^[^>]+->[^>]+$/.test(value))
+      throw invalid(text, 'a transition is written FROM->TO');
     breakpoint[key] = value;
   }
   return breakpoint;
@@ -76,7 +77,8 @@ export const isMachine = ({ machine, instance }: MachineStep, name: string): boo
 
 /** @param value a state value of the trace, such as `leader.steady | idle`. */
 const isIn = (value: string, state: string): boolean =>
-  value !== '' && (state === '*' || value.split(' | ').some((region) => `.${region}.`.includes(`.${state}.`)));
+  value !== '' &&
+  (state === '*' || value.split(' | ').some((region) => `.${region}.`.includes(`.${state}.`)));
 
 function takes({ from, to, taken }: MachineStep, transition: string): boolean {
   const [source = '', target = ''] = transition.split('->');

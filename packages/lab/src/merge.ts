@@ -58,7 +58,11 @@ export class TraceMerger {
     const queues = parts.map(entriesOf);
     const senders = new Map<string, Entry[]>();
     for (const entry of queues.flat())
-      for (const key of entry.sends) senders.set(key, senders.get(key) ?? []).get(key)?.push(entry);
+      for (const key of entry.sends)
+        senders
+          .set(key, senders.get(key) ?? [])
+          .get(key)
+          ?.push(entry);
     for (const list of senders.values()) list.sort((a, b) => b.atMs - a.atMs);
     const isRepeated = new Set([...senders].filter(([, list]) => list.length > 1).map(([key]) => key));
     const awaitsSender = ({ record, receives, atMs, source }: Entry): boolean => {
@@ -72,7 +76,9 @@ export class TraceMerger {
     const merged: TraceEvent[] = [];
     for (const queue of queues) queue.reverse();
     for (;;) {
-      const waiting = queues.filter((queue) => queue.length > 0).sort((a, b) => headOf(a).atMs - headOf(b).atMs);
+      const waiting = queues
+        .filter((queue) => queue.length > 0)
+        .sort((a, b) => headOf(a).atMs - headOf(b).atMs);
       const entry = (waiting.find((queue) => !awaitsSender(headOf(queue))) ?? waiting[0])?.pop();
       if (entry === undefined) return merged;
       merged.push(this.#renumber(entry));

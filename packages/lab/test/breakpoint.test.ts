@@ -2,7 +2,12 @@ import type { TraceStep } from '@cluster/core';
 import { expect, it } from 'vitest';
 import { formatBreakpoint, hitsBreakpoint, parseBreakpoint } from '../src/index.ts';
 
-function stepOf(from: string, to: string, event: string, taken = [`${from} -> ${to} [hasQuorum]`]): TraceStep {
+function stepOf(
+  from: string,
+  to: string,
+  event: string,
+  taken = [`${from} -> ${to} [hasQuorum]`],
+): TraceStep {
   const machine = { machine: 'raft.role', instance: 'role', event: { type: event }, from, to, taken };
   const input = { type: 'MESSAGE', message: { type: 'voteResponse' } };
   const place = { seq: 1, t: 0, node: 'n1', core: 'raft:0', cause: null };
@@ -39,6 +44,9 @@ it.each([
   expect(parseBreakpoint(formatBreakpoint(breakpoint))).toEqual(breakpoint);
 });
 
-it.each([' ', 'colour=red', 'state=', 'leader follower', 'transition=leader', '=x'])('rejects "%s"', (text) => {
-  expect(() => parseBreakpoint(text)).toThrow(expect.objectContaining({ code: 'LAB_BREAKPOINT_INVALID' }));
-});
+it.each([' ', 'colour=red', 'state=', 'leader follower', 'transition=leader', '=x'])(
+  'rejects "%s"',
+  (text) => {
+    expect(() => parseBreakpoint(text)).toThrow(expect.objectContaining({ code: 'LAB_BREAKPOINT_INVALID' }));
+  },
+);

@@ -16,12 +16,16 @@ interface Said {
 
 async function lab(...args: string[]): Promise<Said> {
   let [out, err] = ['', ''];
-  const code = await runLab(args, {
-    out: (text) => void (out += text),
-    err: (text) => void (err += text),
-    terminal: null,
-    colour: false,
-  }, () => Promise.resolve(`<html>${pageDataMarker}</html>`));
+  const code = await runLab(
+    args,
+    {
+      out: (text) => void (out += text),
+      err: (text) => void (err += text),
+      terminal: null,
+      colour: false,
+    },
+    () => Promise.resolve(`<html>${pageDataMarker}</html>`),
+  );
   return { code, out, err };
 }
 

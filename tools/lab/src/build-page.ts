@@ -118,7 +118,10 @@ const embedJson = (id: string, value: unknown): string =>
 
 /** The statecharts of the machines that the user's files export. @throws ClusterError `SIM_WORLD_INVALID` */
 async function ownCharts(modules: readonly string[]): Promise<readonly Chart[]> {
-  const [{ loadModule }, { isMachine }] = await Promise.all([import('@cluster/worlds'), import('@cluster/worlds/lab')]);
+  const [{ loadModule }, { isMachine }] = await Promise.all([
+    import('@cluster/worlds'),
+    import('@cluster/worlds/lab'),
+  ]);
   const charts: Chart[] = [];
   for (const path of modules)
     for (const machine of Object.values(await loadModule(path)).filter(isMachine))

@@ -21,7 +21,9 @@ export function machineSources(root: string, charts: readonly Chart[]): MachineS
   for (const chart of charts) {
     const all = packages.get(chart.package) ?? readPackage(root, chart.package);
     packages.set(chart.package, all);
-    const machine = all.find(({ text }) => text.includes('createMachine(') && text.includes(`id: '${chart.id}'`));
+    const machine = all.find(
+      ({ text }) => text.includes('createMachine(') && text.includes(`id: '${chart.id}'`),
+    );
     if (machine === undefined) continue;
     const nearestFirst = all.toSorted((a, b) => distance(machine, a) - distance(machine, b));
     const { guards, actions } = namesOf(chart);
@@ -54,7 +56,10 @@ function distance(machine: SourceFile, file: SourceFile): number {
 function locate(name: string, files: readonly SourceFile[]): SourceRange | undefined {
   const [machine] = files as [SourceFile];
   const property = new RegExp(`^ +${name}[:(,]`);
-  const inSetup = { ...machine, text: machine.text.replace(/^[^]*?\bsetup\(/, (head) => head.replaceAll(/.+/g, '')) };
+  const inSetup = {
+    ...machine,
+    text: machine.text.replace(/^[^]*?\bsetup\(/, (head) => head.replaceAll(/.+/g, '')),
+  };
   const declared = find([inSetup], property) ?? find(files, property);
   if (declared === undefined || !/\beffect\b/.test(declared.line)) return declared?.range;
   const implemented = find(files.slice(1), new RegExp(`(case|===) '${name}'`));
@@ -62,7 +67,10 @@ function locate(name: string, files: readonly SourceFile[]): SourceRange | undef
 }
 
 /** The first matching line, with the more deeply indented lines that follow it. */
-function find(files: readonly SourceFile[], pattern: RegExp): { line: string; range: SourceRange } | undefined {
+function find(
+  files: readonly SourceFile[],
+  pattern: RegExp,
+): { line: string; range: SourceRange } | undefined {
   for (const { path, text } of files) {
     const lines = text.split('\n');
     const first = lines.findIndex((line) => pattern.test(line));

@@ -61,7 +61,9 @@ function liveStep(
 
 /** Runs in the page: what the panels show of n3 after each frame, until the run pauses. The ring is a canvas, so its texts are intercepted. */
 async function samplePanels(): Promise<readonly Record<string, string | undefined>[]> {
-  const ring = document.querySelector<HTMLCanvasElement>('.ring canvas')?.getContext('2d') as CanvasRenderingContext2D;
+  const ring = document
+    .querySelector<HTMLCanvasElement>('.ring canvas')
+    ?.getContext('2d') as CanvasRenderingContext2D;
   const fillText = ring.fillText.bind(ring);
   let [node, term] = ['', ''];
   ring.fillText = (text, x, y) => {
@@ -70,13 +72,19 @@ async function samplePanels(): Promise<readonly Record<string, string | undefine
     fillText(text, x, y);
   };
   const frames: Record<string, string | undefined>[] = [];
-  const textOf = (selector: string): string | undefined => document.querySelector(selector)?.textContent ?? undefined;
+  const textOf = (selector: string): string | undefined =>
+    document.querySelector(selector)?.textContent ?? undefined;
   document.querySelector<HTMLElement>('.play')?.click();
   do {
     await new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
     if (term === '') continue;
     const time = /· ([\d,.]+) ms/.exec(textOf('.details .place') ?? '')?.[1]?.replaceAll(',', '');
-    frames.push({ ring: term, table: textOf('.nodes .shown td:nth-child(2)'), details: time, list: textOf('.log .current .time') });
+    frames.push({
+      ring: term,
+      table: textOf('.nodes .shown td:nth-child(2)'),
+      details: time,
+      list: textOf('.log .current .time'),
+    });
   } while (document.querySelector('[aria-label=Pause]') !== null);
   return frames;
 }
@@ -216,7 +224,9 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     const why = await page.innerText('.why');
     expect(why).toMatch(/\[heardFromLeaderRecently\] was false[^]*Evaluated with .*silent ms \d+/);
     await page.getByRole('button', { name: 'heardFromLeaderRecently' }).click();
-    expect(await page.innerText('dialog.source header')).toMatch(/@cluster\/raft\/src\/.*role.machine.ts:\d+/);
+    expect(await page.innerText('dialog.source header')).toMatch(
+      /@cluster\/raft\/src\/.*role.machine.ts:\d+/,
+    );
     expect(await page.innerText('dialog.source mark')).toContain('heardFromLeaderRecently:');
     await page.keyboard.press('Escape');
   });

@@ -152,7 +152,12 @@ test('a heartbeat is not taken for an earlier one that arrived before the trace 
   const arrival = (at: number): TraceStep => step('b', at, { type: 'MESSAGE', from: 'a', message });
   const [log, merger, a, b] = [new RunLog(traceHeader()), new TraceMerger(), {}, {}];
   const add = (ofA: readonly TraceStep[], ofB: readonly TraceStep[]): void =>
-    log.append(merger.add([{ source: a, records: ofA }, { source: b, records: ofB }]));
+    log.append(
+      merger.add([
+        { source: a, records: ofA },
+        { source: b, records: ofB },
+      ]),
+    );
   add([1, 50, 100].map(beat), [step('b', 90, { type: 'READ' }), arrival(103)]);
   add([150, 200, 250].map(beat), [step('b', 240, { type: 'MISSED' }), arrival(253)]);
   expect(log.messages.map(({ sentAt, fates }) => [sentAt, fates[0]?.at])).toEqual([

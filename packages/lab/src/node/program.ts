@@ -28,4 +28,7 @@ export async function runLab(
 }
 
 const sentenceOf = ({ message }: CommanderError): string =>
-  message.replace(/^error: (.)/, (_, first: string) => first.toUpperCase()).replace(/\.$/, '').replaceAll('\n', ' ');
+  message
+    .replace(/^error: (.)/, (_, first: string) => first.toUpperCase())
+    .replace(/\.$/, '')
+    .replaceAll('\n', ' ');

@@ -28,10 +28,7 @@ function seq(text: string): number {
 export const stepCommand = (context: CommandContext): Command =>
   new Command('step')
     .description('step through a trace in the terminal, forward and back')
-    .argument(
-      '<traces...>',
-      'a .cltrace file, or those of several live nodes',
-    )
+    .argument('<traces...>', 'a .cltrace file, or those of several live nodes')
     .option('--at <seq>', 'print the step with this number, or the next one', seq)
     .option('--from <seq>', 'print the steps from this number on', seq)
     .option('--to <seq>', 'print the steps up to this number', seq)
@@ -56,7 +53,11 @@ export const stepCommand = (context: CommandContext): Command =>
       else print(cursor, options, context);
     });
 
-async function walk(cursor: TraceCursor, options: Options, { terminal, colour }: CommandContext): Promise<void> {
+async function walk(
+  cursor: TraceCursor,
+  options: Options,
+  { terminal, colour }: CommandContext,
+): Promise<void> {
   if (terminal === null) return;
   const [first] = select(cursor, options);
   const { broke } = cursor.header;
@@ -136,7 +137,9 @@ function about({ header, length, nodes }: TraceCursor): string[] {
   return [
     `${length} steps of ${nodes.filter((node) => node !== '').join(', ')}`,
     ...(note === undefined || broke !== undefined ? [] : [note]),
-    ...(broke === undefined ? [] : [`invariant violated after step ${broke.seq}: ${broke.invariant}: ${broke.says}`]),
+    ...(broke === undefined
+      ? []
+      : [`invariant violated after step ${broke.seq}: ${broke.invariant}: ${broke.says}`]),
     ...(seed === undefined ? [] : [`seed ${seed}`]),
     ...(made.length === 0 ? [] : [`recorded by ${made.join(', ')}`]),
   ];

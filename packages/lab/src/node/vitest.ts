@@ -22,7 +22,10 @@ function onRecording(recording: unknown): void {
   for (const recordings of [running, ...tests]) recordings.add(recording as Recording);
 }
 
-async function writeTrace({ id, name, file }: RunnerTestCase, recordings: readonly Recording[]): Promise<void> {
+async function writeTrace(
+  { id, name, file }: RunnerTestCase,
+  recordings: readonly Recording[],
+): Promise<void> {
   const traces = await Promise.all(recordings.map(async (recording) => decodeTrace(await recording.dump())));
   const records = mergeTraces(traces);
   if (!records.some(({ kind }) => kind === 'step')) return;

@@ -73,7 +73,8 @@ function embedTrace(path: string): string {
   const isGzip = bytes[0] === 0x1f && bytes[1] === 0x8b;
   try {
     // Only the first line is checked here. The page reports errors in the others.
-    if (!isGzip) decodeTraceStart(bytes.toString('utf8', 0, bytes.includes('\n') ? bytes.indexOf('\n') : undefined));
+    if (!isGzip)
+      decodeTraceStart(bytes.toString('utf8', 0, bytes.includes('\n') ? bytes.indexOf('\n') : undefined));
   } catch {
     throw fileError(path, 'its first line is not a valid trace header');
   }

@@ -25,7 +25,7 @@ export const breakpointHitBy = (step: TraceStep | undefined): Breakpoint | undef
 export function stopAtBreakpoint(from: number, to: number): boolean {
   const { steps = [] } = run.value?.log ?? {};
   const direction = Math.sign(to - from);
-  for (let at = from; at !== to; ) {
+  for (let at = from; at !== to;) {
     at += direction;
     const step = steps[at];
     const hit = breakpointHitBy(step);
@@ -58,5 +58,8 @@ export function runToBreakpoint(direction: 1 | -1): void {
     searched = log.length - 1;
   }
   const scope = direction === 1 && !open.isOver ? ` in the first ${Math.floor(untilMs / 1000)} s` : '';
-  notice.value = { text: `No ${direction === 1 ? 'later' : 'earlier'} step hits a breakpoint${scope}.`, isBad: false };
+  notice.value = {
+    text: `No ${direction === 1 ? 'later' : 'earlier'} step hits a breakpoint${scope}.`,
+    isBad: false,
+  };
 }

@@ -27,7 +27,10 @@ effect(() => {
     lastFrameMs = nowMs;
     request = requestAnimationFrame(frame);
     const { log, playsUntilMs } = value;
-    const endMs = Math.min(value.isOver ? log.endMs : Infinity, timeMs.peek() < playsUntilMs ? playsUntilMs : Infinity);
+    const endMs = Math.min(
+      value.isOver ? log.endMs : Infinity,
+      timeMs.peek() < playsUntilMs ? playsUntilMs : Infinity,
+    );
     const toMs = Math.min(endMs, timeMs.peek() + passedMs * speed.peek());
     if (toMs < endMs && nowMs - lastStepMs < stepEveryMs(log.nodes.length)) {
       timeMs.value = toMs;

@@ -90,7 +90,10 @@ function follow(nodes: readonly Watched[], stop: AbortController): void {
   let shown: OpenRun | null = null;
   const timer = setInterval(() => {
     const isOver = nodes.every((node) => node.isOver);
-    const parts: TracePart[] = nodes.map((node) => ({ source: node, records: node.steps.take(commonMs(nodes)) }));
+    const parts: TracePart[] = nodes.map((node) => ({
+      source: node,
+      records: node.steps.take(commonMs(nodes)),
+    }));
     const records = merger.add([...parts, { source: follow, records: nodes.flatMap(silence) }]);
     const header = nodes.find((node) => node.steps.header !== null)?.steps.header ?? null;
     if (shown !== null) grow(shown, records);

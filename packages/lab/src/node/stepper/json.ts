@@ -5,8 +5,7 @@ import type { TraceCursor } from './trace-cursor.ts';
 /** `{header, steps}` in chunks, because the whole may exceed the maximum string length. */
 export function* jsonOf(cursor: TraceCursor, indices: readonly number[]): Generator<string> {
   yield `{"header":${stringify(cursor.header)},"steps":[`;
-  for (const [i, index] of indices.entries())
-    yield `${i === 0 ? '' : ','}${stringify(cursor.view(index))}`;
+  for (const [i, index] of indices.entries()) yield `${i === 0 ? '' : ','}${stringify(cursor.view(index))}`;
   yield ']}';
 }
 

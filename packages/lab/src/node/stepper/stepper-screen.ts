@@ -45,7 +45,11 @@ export class StepperScreen {
   constructor(
     cursor: TraceCursor,
     palette: Palette,
-    start: { readonly index: number; readonly filter: StepFilter; readonly breakpoints?: readonly Breakpoint[] },
+    start: {
+      readonly index: number;
+      readonly filter: StepFilter;
+      readonly breakpoints?: readonly Breakpoint[];
+    },
   ) {
     this.#cursor = cursor;
     this.#palette = palette;

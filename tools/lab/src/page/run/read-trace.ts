@@ -23,7 +23,10 @@ const refused = (name: string, why: string): ClusterError =>
   });
 
 const tooLarge = (name: string, has: string): ClusterError =>
-  refused(name, `it has ${has}, which exceeds the limit of this page; \`cluster-lab step\` opens traces of any size`);
+  refused(
+    name,
+    `it has ${has}, which exceeds the limit of this page; \`cluster-lab step\` opens traces of any size`,
+  );
 
 /**
  * @param onProgress is called now and then with the read part of the file, from 0 to 1, and the run so far. The page can

@@ -20,7 +20,10 @@ export const guardsOf = ({ label }: ChartTransition): readonly string[] =>
   /\[(.*)\]$/.exec(label)?.[1]?.match(/\w+/g) ?? [];
 
 export function namesOf({ states, arrows }: Chart): Record<'guards' | 'actions', readonly string[]> {
-  const transitions = [...states.flatMap(({ inside }) => inside), ...arrows.flatMap((arrow) => arrow.transitions)];
+  const transitions = [
+    ...states.flatMap(({ inside }) => inside),
+    ...arrows.flatMap((arrow) => arrow.transitions),
+  ];
   const actions = [
     ...transitions.flatMap((transition) => transition.actions),
     ...states.flatMap(({ entry, exit }) => [...entry, ...exit]),

@@ -64,11 +64,21 @@ export function whyNot(
 }
 
 /** The breakpoint for a transition of a statechart. */
-export function breakpointOn(machine: string, { name, label }: ChartTransition, source: string, target: string): Breakpoint {
+export function breakpointOn(
+  machine: string,
+  { name, label }: ChartTransition,
+  source: string,
+  target: string,
+): Breakpoint {
   const [, event] = /^(?:↻ )?(?:after )?(?!done|any other)(\w+)/.exec(label) ?? [];
   const [, guard] = /\[(.+)\]$/.exec(name) ?? [];
   const transition = `${source || '*'}->${target || '*'}`;
-  return { machine, transition, ...(event === undefined ? {} : { event }), ...(guard === undefined ? {} : { guard }) };
+  return {
+    machine,
+    transition,
+    ...(event === undefined ? {} : { event }),
+    ...(guard === undefined ? {} : { guard }),
+  };
 }
 
 /** Whether the machine got the event that the label of a transition names. */

@@ -7,7 +7,8 @@ import { notice, refuse, step } from '../state.ts';
 function add(input: HTMLInputElement): void {
   try {
     const breakpoint = parseBreakpoint(input.value);
-    if (!breakpoints.value.map(formatBreakpoint).includes(formatBreakpoint(breakpoint))) toggleBreakpoint(breakpoint);
+    if (!breakpoints.value.map(formatBreakpoint).includes(formatBreakpoint(breakpoint)))
+      toggleBreakpoint(breakpoint);
     notice.value = null;
     input.value = '';
     input.blur();

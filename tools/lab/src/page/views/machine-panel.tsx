@@ -110,7 +110,11 @@ export function MachinePanel(): JSX.Element {
           Source
         </button>
       </header>
-      {now === undefined ? <p class="empty">No machine has taken a step on {shownNode.value} yet.</p> : <Drawing now={now} />}
+      {now === undefined ? (
+        <p class="empty">No machine has taken a step on {shownNode.value} yet.</p>
+      ) : (
+        <Drawing now={now} />
+      )}
     </section>
   );
 }
@@ -211,7 +215,9 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
           isWhole={isWhole.value}
           onAsk={(transition, source) => (asked.value = { machine: chart.id, transition, source })}
           onBreakState={(state) => toggleBreakpoint({ machine: chart.id, state })}
-          onBreak={(transition, source, target) => toggleBreakpoint(breakpointOn(chart.id, transition, source, target))}
+          onBreak={(transition, source, target) =>
+            toggleBreakpoint(breakpointOn(chart.id, transition, source, target))
+          }
           onAskState={(path) => ask(`#${path}`, `is ${path}`)}
         />
       ),

@@ -27,7 +27,11 @@ export function SourceLink({ machine, name }: { machine: string; name: string })
   );
 }
 
-export function SourceLinks(props: { title: string; machine: string; names: readonly string[] }): JSX.Element | null {
+export function SourceLinks(props: {
+  title: string;
+  machine: string;
+  names: readonly string[];
+}): JSX.Element | null {
   const { title, machine, names } = props;
   return names.length === 0 ? null : (
     <p class="names">

@@ -115,7 +115,15 @@ function Words({ arrow, taken, onAsk, onBreak }: StatechartProps & { arrow: Char
 
 type StateProps = StatechartProps & { state: ChartState; isActive: boolean };
 
-function State({ state, isActive, taken, onAsk, onAskState, onBreak, onBreakState }: StateProps): JSX.Element {
+function State({
+  state,
+  isActive,
+  taken,
+  onAsk,
+  onAskState,
+  onBreak,
+  onBreakState,
+}: StateProps): JSX.Element {
   const { x, y, width, height, title, inside } = state;
   const isAny = title === 'any state';
   const kind = `${state.isComposite ? 'composite' : 'simple'}${state.path === '' ? ' whole' : ''}`;
@@ -138,9 +146,9 @@ function State({ state, isActive, taken, onAsk, onAskState, onBreak, onBreakStat
           y={y + 16}
           class="title"
           onClick={({ shiftKey }) => {
- if (shiftKey && !isAny) onBreakState(state.path);
- else if (isActive) onAskState(state.path);
-}}
+            if (shiftKey && !isAny) onBreakState(state.path);
+            else if (isActive) onAskState(state.path);
+          }}
         >
           {title}
         </text>

@@ -4,16 +4,7 @@ import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { RunLog } from '../run/run-log.ts';
 import { brief, changesOf, titleOf } from '../run/words.ts';
-import {
-  growth,
-  index,
-  isFocused,
-  isPlaying,
-  related,
-  run,
-  search,
-  seek,
-} from '../state.ts';
+import { growth, index, isFocused, isPlaying, related, run, search, seek } from '../state.ts';
 
 const rowHeight = 21;
 const rowsAround = 8;
