@@ -128,6 +128,7 @@ export {
 } from './shared-errors.ts';
 export { type StartSignal, startWithSignal } from './start-signal.ts';
 export { askUser, callUser } from './user-callback.ts';
+export { StallMeter } from './stall-meter.ts';
 export { Shares } from './shares.ts';
 export { StatementTimes } from './statement-times.ts';
 export { runTask, type Task, toPromise, wait } from './task.ts';

@@ -9,6 +9,7 @@ import {
   type Logger,
   type Outcome,
   silentLogger,
+  StallMeter,
   type TimerHandle,
   toPromise,
   type Tracer,
@@ -25,7 +26,6 @@ import { healthBroken, trainImpossible } from './errors.ts';
 import { LiveTraffic } from './live-traffic.ts';
 import { HealthMetrics } from './metrics.ts';
 import type { HealthPorts, HealthReport, ProbeAnswer } from './ports.ts';
-import { SteadyTime } from './steady-time.ts';
 
 /** The quality of a path, with figures from live traffic. */
 export interface PathHealth extends PathQuality {
@@ -44,7 +44,7 @@ export class HealthMonitor {
   readonly #core: HealthCore;
   readonly #driver: Driver<HealthInput, HealthEffect>;
   readonly #ports: HealthPorts;
-  readonly #steady: SteadyTime;
+  readonly #steady: StallMeter;
   readonly #traffic: LiveTraffic;
   readonly #metrics: HealthMetrics | null;
   readonly #logger: Logger;
@@ -70,7 +70,7 @@ export class HealthMonitor {
     calls.check('HealthMonitor', { clock, prober, seed });
     this.#core = new HealthCore(this.config, ports.seed);
     this.#ports = ports;
-    this.#steady = new SteadyTime(ports.clock);
+    this.#steady = new StallMeter(ports.clock);
     this.#traffic = new LiveTraffic(ports.clock, this.#steady, {
       onJudged: (peer, observers, failureRatio) => this.#judged(peer, observers, failureRatio),
       onDoubts: () => this.#reportWithin(),

@@ -1,9 +1,8 @@
 /** Learns from the calls to peers, without probes: how long answers take, and which peers fail their work. */
-import type { Clock, TimerHandle } from '@cluster/core';
+import type { Clock, StallMeter, TimerHandle } from '@cluster/core';
 import { Observers } from './core/observers.ts';
 import type { Distribution } from './core/rolling-histogram.ts';
 import { WorkWatch } from './core/work-watch.ts';
-import type { SteadyTime } from './steady-time.ts';
 
 const judgeEveryMs = 1000;
 
@@ -16,7 +15,7 @@ export interface TrafficListener {
 
 export class LiveTraffic {
   readonly #clock: Clock;
-  readonly #steady: SteadyTime;
+  readonly #steady: StallMeter;
   readonly #listener: TrafficListener;
   readonly #work = new WorkWatch();
   readonly #observers = new Observers();
@@ -25,7 +24,7 @@ export class LiveTraffic {
   #suspects: ReadonlySet<string> = new Set();
   #timer: TimerHandle | null = null;
 
-  constructor(clock: Clock, steady: SteadyTime, listener: TrafficListener) {
+  constructor(clock: Clock, steady: StallMeter, listener: TrafficListener) {
     this.#clock = clock;
     this.#steady = steady;
     this.#listener = listener;

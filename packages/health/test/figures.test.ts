@@ -1,10 +1,8 @@
 /** The formulas and tables behind the figures, each by itself. */
 import { Prng } from '@cluster/core';
-import { VirtualClock } from '@cluster/sim';
 import { describe, expect, it } from 'vitest';
 import { PacketLoss } from '../src/core/packet-loss.ts';
 import { RollingHistogram, scoreOf } from '../src/index.ts';
-import { SteadyTime } from '../src/steady-time.ts';
 
 describe('the histogram of a minute', () => {
   it('tells percentiles within 2.2 %, whatever their size', () => {
@@ -79,30 +77,6 @@ describe('packet loss', () => {
     expect(loss.ratio).toBeNull();
     loss.add({ sent: 6, answered: 6 }, 15_000, 15_000);
     expect(loss.ratio).toBeCloseTo(1 - Math.sqrt(17 / 18), 10);
-  });
-});
-
-describe('time without stalls', () => {
-  it('leaves out what a late timer shows, and only that', () => {
-    let stalledMs = 0;
-    const virtual = new VirtualClock();
-    const clock = {
-      nowMs: () => virtual.nowMs() + stalledMs,
-      setTimer: virtual.setTimer.bind(virtual),
-    };
-    const steady = new SteadyTime(clock);
-    const begun = steady.begin();
-    virtual.advance(120);
-    // The process stands still for 700 ms; its timers fire after that.
-    stalledMs = 700;
-    virtual.advance(80);
-    const during = steady.begin();
-    virtual.advance(30);
-    expect(steady.end(during)).toBe(30);
-    expect(Math.abs(steady.end(begun) - 230)).toBeLessThanOrEqual(50);
-    const after = steady.begin();
-    virtual.advance(1000);
-    expect(steady.end(after)).toBe(1000);
   });
 });
 

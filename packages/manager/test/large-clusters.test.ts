@@ -1,9 +1,7 @@
 /** What a node does in a cluster of many, where a little for each other is much for all. */
-import type { Clock } from '@cluster/core';
 import { failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import type { MessengerComponent } from '../src/messaging/ports.ts';
-import { AwakeClock } from '../src/base/awake-clock.ts';
 import { BurstLimiter } from '../src/base/burst-limiter.ts';
 import { Growth } from '../src/health/growth.ts';
 import { connectDelayMs, nodesToMeasure } from '../src/health/measured-peers.ts';
@@ -113,27 +111,6 @@ describe('a node that joins a hundred others', () => {
     await clock.advance(1000);
     expect(await outcome).toMatchObject({ code: 'TRANSPORT_CERTIFICATE_UNTRUSTED' });
     expect(pinged).toHaveLength(100);
-  });
-});
-
-describe('the time that a join may take', () => {
-  it('does not run while the process stands still, up to a bound', async () => {
-    const clock = new ManualClock();
-    let lateMs = 0;
-    // Timers come late by so much.
-    const busy: Clock = {
-      nowMs: () => clock.nowMs(),
-      setTimer: (delayMs, fire) => clock.setTimer(delayMs + lateMs, fire),
-    };
-    const awake = new AwakeClock(busy, 3000);
-    await clock.advance(1000);
-    expect(awake.nowMs()).toBe(clock.nowMs());
-    lateMs = 900;
-    await clock.advance(2100);
-    expect(clock.nowMs() - awake.nowMs()).toBe(1800);
-    await clock.advance(9000);
-    expect(clock.nowMs() - awake.nowMs()).toBe(3000);
-    awake.stop();
   });
 });
 
@@ -295,7 +272,7 @@ describe('a broadcast', () => {
     const sent = dispatcher.broadcast(names(3), [], { kind: 'Custom', topic: 'x', body }, {});
     expect(await rejection(sent)).toMatchObject({
       code: 'MANAGER_MESSAGE_INVALID',
-      message: expect.stringContaining('more than 1000 bytes'),
+      message: expect.stringContaining('limit of 1000 bytes'),
     });
     expect(read.count).toBe(0);
   });

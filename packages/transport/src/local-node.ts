@@ -2,7 +2,7 @@
  * What all parts of a node's transport share: its settings, ports, counters, memory and handlers, and the core that decides
  * about connections.
  */
-import { type ClusterError, type Clock, Driver, type TraceView } from '@cluster/core';
+import { type ClusterError, type Clock, Driver, type DueTimes, type TraceView } from '@cluster/core';
 import { PayloadPool } from './buffers.ts';
 import {
   capabilitiesOf,
@@ -17,8 +17,8 @@ import type { TransportConfigInput } from './generated/options.ts';
 import { type EngineHandler, Handlers } from './handlers.ts';
 import { EventLog } from './logs.ts';
 import { TransportMetrics } from './metrics.ts';
+import { callDeadlines, type Expiring } from './peer/call-deadlines.ts';
 import { Compression } from './peer/compression.ts';
-import { CallDeadlines } from './peer/deadlines.ts';
 import { limitsOf, type PeerLimits } from './wire/messages.ts';
 import { peerOf } from './peer/lifecycle/identity.ts';
 import type { TransportEffect, TransportInput } from './peer/lifecycle/protocol.ts';
@@ -40,7 +40,7 @@ export class LocalNode {
   readonly handlers: Handlers<EngineHandler>;
   readonly payloads: PayloadPool;
   readonly compression: Compression;
-  readonly deadlines: CallDeadlines;
+  readonly deadlines: DueTimes<Expiring>;
   readonly bulkUse: Use;
   readonly core: TransportCore;
   readonly #driver: Driver<TransportInput, TransportEffect>;
@@ -75,7 +75,7 @@ export class LocalNode {
     this.handlers = new Handlers(this.config, ports.logger);
     this.payloads = new PayloadPool(ports.allocate);
     this.compression = new Compression(compressionUse(config), this.config, ports.compressor, this.metrics);
-    this.deadlines = new CallDeadlines(ports.clock);
+    this.deadlines = callDeadlines(ports);
     this.bulkUse = bulkUse(config);
     this.isRecorded = ports.tracer !== undefined;
     this.tracesFrames = this.isRecorded && ports.tracesFrames !== false;
@@ -117,7 +117,7 @@ export class LocalNode {
   stop(): void {
     this.phase = 'closed';
     this.#driver.stop();
-    this.deadlines.stop();
+    this.deadlines.clear();
     this.#closing.abort();
   }
 

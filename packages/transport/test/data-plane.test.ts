@@ -4,7 +4,7 @@ import { Prng, TokenBuckets } from '@cluster/core';
 import { CountingClock } from '@cluster/sim/testing';
 import { Assembly } from '../src/peer/assembly.ts';
 import { CallTable } from '../src/peer/call-table.ts';
-import { CallDeadlines, type Deadline, DeadlineWheel } from '../src/peer/deadlines.ts';
+import { callDeadlines, roundUp } from '../src/peer/call-deadlines.ts';
 import type { OutgoingFrame, FrameListener } from '../src/peer/outgoing.ts';
 import { ReceiveCredit, SendCredit } from '../src/peer/flow-control.ts';
 import { SendQueue } from '../src/peer/send-queue.ts';
@@ -394,114 +394,33 @@ describe('token buckets', () => {
   });
 });
 
-const deadlineOf = (expire: () => void) => ({ dueTick: 0, previous: null, next: null, expire });
-
-describe('the deadline wheel', () => {
-  it('expires each deadline once, not early, and at most a tick late', () => {
-    const prng = Prng.fromSeed(4);
-    let nowMs = 12_345;
-    const wheel = new DeadlineWheel(10, nowMs);
-    const expired = new Map<number, number>();
-    const due: number[] = [];
-    const alive: { deadline: Deadline; index: number }[] = [];
-    for (let index = 0; index < 2000; index++) {
-      const dueMs = nowMs + prng.below(20_000);
-      due.push(dueMs);
-      const deadline: Deadline = {
-        dueTick: 0,
-        previous: null,
-        next: null,
-        expire: () => void expired.set(index, (expired.get(index) ?? 0) + nowMs),
-      };
-      wheel.add(deadline, dueMs);
-      alive.push({ deadline, index });
-      if (prng.chance(0.3)) {
-        const at = prng.below(alive.length);
-        const [taken] = alive.splice(at, 1);
-        if (taken !== undefined && !expired.has(taken.index)) {
-          wheel.remove(taken.deadline);
-          due[taken.index] = -1;
-        }
-      }
-      if (prng.chance(0.2)) {
-        nowMs += prng.below(40);
-        wheel.advance(nowMs);
-      }
-    }
-    for (let i = 0; i < 2500; i++) {
-      nowMs += 10;
-      wheel.advance(nowMs);
-    }
-    expect(wheel.size).toBe(0);
-    for (const [index, dueMs] of due.entries()) {
-      if (dueMs === -1) continue;
-      const atMs = expired.get(index) ?? Number.NaN;
-      expect(atMs).toBeGreaterThanOrEqual(dueMs);
-      expect(atMs).toBeLessThan(dueMs + 50);
-    }
-    const taken = due.flatMap((dueMs, index) => (dueMs === -1 ? [index] : []));
-    expect(taken.length).toBeGreaterThan(100);
-    expect(taken.filter((index) => expired.has(index))).toEqual([]);
-  });
-
-  it('loses no deadline when the end of one call ends another', () => {
-    const wheel = new DeadlineWheel(10, 0);
-    const [ended, later] = [deadlineOf(vi.fn()), deadlineOf(vi.fn())];
-    // All three are in one slot.
-    wheel.add(later, 5220);
-    wheel.add(ended, 100);
-    wheel.add(
-      deadlineOf(() => wheel.remove(ended)),
-      100,
-    );
-    wheel.advance(100);
-    wheel.advance(5220);
-    expect(ended.expire).not.toHaveBeenCalled();
-    expect(later.expire).toHaveBeenCalledOnce();
-    expect(wheel.size).toBe(0);
-  });
-
-  it('sleeps until the first deadline, also if that comes last or after a long pause', async () => {
+describe('the deadlines of calls', () => {
+  it('expire in order, never early and at most 10 ms late, unless they were deleted', async () => {
     const clock = new CountingClock();
-    const timers = vi.spyOn(clock, 'setTimer');
-    const deadlines = new CallDeadlines(clock);
+    const deadlines = callDeadlines({ clock });
     await clock.advance(1_000_000);
     const expiredMs: number[] = [];
-    for (const timeoutMs of [12_000, 5120, 995, 30, 0])
-      deadlines.add(
-        deadlineOf(() => expiredMs.push(clock.nowMs() - 1_000_000)),
-        clock.nowMs() + timeoutMs,
-      );
+    const expire = (): void => void expiredMs.push(clock.nowMs() - 1_000_000);
+    const calls = [700, 12_000, 5120, 995, 30, 0].map((timeoutMs) => ({
+      dueMs: roundUp(clock.nowMs(), timeoutMs),
+      place: -1,
+      expire,
+    }));
+    for (const call of calls) deadlines.add(call);
+    deadlines.delete(calls[0]!);
     await clock.advance(20_000);
     expect(expiredMs).toEqual([10, 30, 1000, 5120, 12_000]);
-    expect(timers).toHaveBeenCalledTimes(25);
     expect(clock.waiting.size).toBe(0);
   });
 
-  it('leaves time to read the answer when a stall of the process ends just after the deadline', () => {
-    let nowMs = 0;
-    const timers: (() => void)[] = [];
-    const setTimer = (_delayMs: number, fire: () => void) => (timers.push(fire), { cancel: vi.fn() });
-    const deadline = deadlineOf(vi.fn());
-    new CallDeadlines({ nowMs: () => nowMs, setTimer }).add(deadline, 300);
-    nowMs = 320;
-    timers.shift()?.();
-    expect(deadline.expire).not.toHaveBeenCalled();
-    nowMs = 330;
-    timers.shift()?.();
-    expect(deadline.expire).toHaveBeenCalledOnce();
-  });
-
-  it('misses nothing when nobody looked for a long time', () => {
-    const wheel = new DeadlineWheel(10, 0);
-    let expired = 0;
-    for (let i = 1; i <= 100; i++) {
-      wheel.add(
-        deadlineOf(() => expired++),
-        i * 777,
-      );
-    }
-    wheel.advance(10_000_000);
-    expect(expired).toBe(100);
+  it('leave one turn of the event loop to read a response that arrived during a stall', async () => {
+    const clock = new CountingClock();
+    const deferred: (() => void)[] = [];
+    const expire = vi.fn();
+    callDeadlines({ clock, defer: (run) => void deferred.push(run) }).add({ dueMs: 300, place: -1, expire });
+    await clock.advance(320);
+    expect(expire).not.toHaveBeenCalled();
+    for (const run of deferred) run();
+    expect(expire).toHaveBeenCalledOnce();
   });
 });

@@ -650,7 +650,7 @@ describe('a listener', () => {
     const outcomes = call(a, 'b');
     world.run(100);
     expect(outcomes).toMatchObject([{ ok: true }]);
-    expect(a.logged.map(({ message }) => message)).toEqual(['a peer listener threw']);
+    expect(a.logged.map(({ message }) => message)).toEqual(['peer listener threw']);
   });
 });
 

@@ -3,10 +3,9 @@
  * other's certificates. Gossip only needs a shared key. So without the second step, a node of another authority would seem to have joined,
  * and could talk to no node.
  */
-import type { Clock, ClusterError } from '@cluster/core';
+import { type Clock, type ClusterError, StallMeter } from '@cluster/core';
 import type { MembershipComponent } from './ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import { AwakeClock } from '../base/awake-clock.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import { tagNames } from './node-info.ts';
@@ -26,15 +25,16 @@ export interface JoinOptions {
 /** Resolves to the number of seeds that answered. */
 export async function join(options: JoinOptions): Promise<number> {
   const { timeoutMs, signal } = options;
-  const clock = new AwakeClock(options.clock, lostShareMax * timeoutMs);
-  const deadline = new Deadline(clock, timeoutMs, signal);
+  // When many nodes start on few cores, CPU starvation would time out a join just before it succeeds.
+  const stalls = new StallMeter(options.clock);
+  const deadline = new Deadline(stalls.startClock(lostShareMax * timeoutMs), timeoutMs, signal);
   try {
     const { answered, tookMs } = await contactSeeds(options, deadline);
     // When many nodes start together, all answers are slow. Asking more members early would make them slower.
     await connectToOne(options, deadline, Math.max(patienceMinMs, tookMs));
     return answered;
   } finally {
-    clock.stop();
+    stalls.stop();
   }
 }
 

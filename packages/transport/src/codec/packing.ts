@@ -30,8 +30,7 @@ export function packValue(packr: Packr, value: unknown, options: PackOptions): U
 
 /** msgpackr needs a Buffer on Node and a Uint8Array elsewhere. Its own output tells which. */
 function freshBufferLike({ constructor }: Uint8Array): Uint8Array {
-  const { from } = constructor as Uint8ArrayConstructor;
-  return from.call(constructor, new Uint8Array(8192));
+  return (constructor as Uint8ArrayConstructor).from(new Uint8Array(8192));
 }
 
 export const tooLarge = (size: string, bytesMax: number): Error =>

@@ -15,8 +15,8 @@ import type { ClusterError, Done } from '@cluster/core';
 import { maybeDelivered, refusalError, timedOut, transportClosed } from '../errors.ts';
 import type { LocalNode } from '../local-node.ts';
 import { frameTypes, type FrameType } from '../wire/frame.ts';
+import { type Expiring, roundUp } from './call-deadlines.ts';
 import type { CallTable } from './call-table.ts';
-import type { Deadline } from './deadlines.ts';
 import { unreachable } from './lifecycle/refusal.ts';
 import type { SessionEnd } from './lifecycle/session.machine.ts';
 import { empty, type FrameListener, type OutgoingFrame, type Priority } from './outgoing.ts';
@@ -56,7 +56,7 @@ export interface CallPlan {
 }
 
 /** A message that waits for its answer. */
-export class Call implements FrameListener, Deadline {
+export class Call implements FrameListener, Expiring {
   readonly stream: number;
   readonly plan: CallPlan;
   readonly startedMs: number;
@@ -64,9 +64,8 @@ export class Call implements FrameListener, Deadline {
   frame: OutgoingFrame | null = null;
   /** Why its frame was abandoned, for its error. `Peer.lose` sets this when the session ends. */
   lossReason: SessionEnd | 'it was resent too often' = 'it was resent too often';
-  dueTick = 0;
-  previous: Deadline | null = null;
-  next: Deadline | null = null;
+  readonly dueMs: number;
+  place = -1;
   readonly #local: LocalNode;
   readonly #session: PeerSession;
   readonly #calls: CallTable<Call>;
@@ -87,7 +86,8 @@ export class Call implements FrameListener, Deadline {
     this.#calls = calls;
     this.#done = done;
     this.startedMs = local.clock.nowMs();
-    local.deadlines.add(this, this.startedMs + plan.timeoutMs);
+    this.dueMs = roundUp(this.startedMs, plan.timeoutMs);
+    local.deadlines.add(this);
     calls.add(this);
     calls.lastStartedMs = this.startedMs;
     this.#countAnswers(1);
@@ -163,6 +163,7 @@ export class Call implements FrameListener, Deadline {
   }
 
   expire(): void {
+    if (this.settled) return;
     this.cancel(timedOut(this.peer, this.plan.timeoutMs, this.sent));
   }
 
@@ -170,7 +171,7 @@ export class Call implements FrameListener, Deadline {
     const done = this.#done;
     this.#done = null;
     if (done === null) return null;
-    this.#local.deadlines.remove(this);
+    this.#local.deadlines.delete(this);
     this.#calls.take(this.stream);
     this.#countAnswers(-1);
     if (this.frame?.listener === this) this.frame.listener = null;

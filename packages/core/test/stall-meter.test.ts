@@ -1,0 +1,44 @@
+import { StallMeter } from '@cluster/core';
+import { describe, expect, it } from 'vitest';
+import { VirtualClock } from './virtual-clock.ts';
+
+describe('time without stalls', () => {
+  it('leaves out what a late timer shows, and only that', () => {
+    let stalledMs = 0;
+    const virtual = new VirtualClock();
+    const clock = {
+      nowMs: () => virtual.nowMs() + stalledMs,
+      setTimer: virtual.setTimer.bind(virtual),
+    };
+    const steady = new StallMeter(clock);
+    const begun = steady.begin();
+    virtual.runUntil(virtual.nowMs() + 120);
+    // The process stands still for 700 ms; its timers fire after that.
+    stalledMs = 700;
+    virtual.runUntil(virtual.nowMs() + 80);
+    const during = steady.begin();
+    virtual.runUntil(virtual.nowMs() + 30);
+    expect(steady.end(during)).toBe(30);
+    expect(Math.abs(steady.end(begun) - 230)).toBeLessThanOrEqual(50);
+    const after = steady.begin();
+    virtual.runUntil(virtual.nowMs() + 1000);
+    expect(steady.end(after)).toBe(1000);
+  });
+
+  it('makes a clock that omits stalls, up to a limit', () => {
+    const virtual = new VirtualClock();
+    let lateMs = 0;
+    const meter = new StallMeter({
+      nowMs: () => virtual.nowMs(),
+      setTimer: (delayMs, fire) => virtual.setTimer(delayMs + lateMs, fire),
+    });
+    const clock = meter.startClock(3000);
+    virtual.runUntil(virtual.nowMs() + 1000);
+    expect(clock.nowMs()).toBe(virtual.nowMs());
+    lateMs = 900;
+    virtual.runUntil(virtual.nowMs() + 2100);
+    expect(virtual.nowMs() - clock.nowMs()).toBe(1800);
+    virtual.runUntil(virtual.nowMs() + 9000);
+    expect(virtual.nowMs() - clock.nowMs()).toBe(3000);
+  });
+});
