@@ -5,6 +5,7 @@
  * command of a closed session is refused. The core remembers these commands since it started. For commands that were
  * applied before the start, a duplicate is recognised by an earlier entry with the same session and sequence.
  */
+import { copyOf } from './bytes.ts';
 import { changesGone } from './errors.ts';
 import type { RaftCore } from './core/raft-core.ts';
 import type { AppliedEntry } from './core/types.ts';
@@ -44,7 +45,7 @@ export class AppliedLog {
       const { index, term, session, command } = entry;
       bytes += command.length;
       if (commands.length > 0 && bytes > bytesMax) break;
-      commands.push({ index, term, session, command });
+      commands.push({ index, term, session, command: copyOf(command) });
     }
     return { commands, nextIndex };
   }

@@ -35,6 +35,7 @@ export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {
     nodeId: rules.name,
     voters: names,
     channel: rules.supplied('send', 'onMessage'),
+    transport: rules.supplied('post', 'handle'),
     stateMachine: rules.supplied('restore', 'apply'),
     storage: rules.supplied('recover', 'write'),
     clock: rules.supplied('nowMs', 'setTimer'),
@@ -44,6 +45,7 @@ export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {
     // The replica checks the session, and has an error code of its own for it.
     propose: { ...waitRules, session: rules.any },
     openSession: { ...waitRules, owner: rules.text },
+    channelOver: { typeId: rules.whole(1) },
     barrier: waitRules,
     applied: { bytesMax: rules.whole(1) },
     read: { ...waitRules, consistency: rules.oneOf(['linearizable', 'lease']), staleMsMax: rules.timeoutMs },

@@ -6,6 +6,9 @@ export const integerMax = 2 ** 52;
 const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder('utf-8', { fatal: true });
 
+/** A copy with its own `ArrayBuffer`. A Buffer stays a Buffer, although its own `slice` would not copy. */
+export const copyOf = (bytes: Uint8Array): Uint8Array => Uint8Array.prototype.slice.call(bytes);
+
 export class ByteWriter {
   #bytes: Uint8Array;
   #view: DataView;

@@ -11,6 +11,7 @@
  * node in more than one piece. They wait for the next poll of the event loop. A single proposal does not wait.
  */
 import { type Clock, type ClusterError, type Done, NumberedTable, type TimerHandle } from '@cluster/core';
+import { copyOf } from './bytes.ts';
 import type { RaftConfig } from './config.ts';
 import type { MemberChange } from './core/configuration-changes.ts';
 import type { ReadShortcuts, RaftInput, ReadCall } from './core/inputs-and-effects.ts';
@@ -33,9 +34,6 @@ export interface ProposalResult {
   readonly term: number;
   readonly result: Uint8Array;
 }
-
-/** Of a Buffer it is a Buffer, whose own `slice` would copy nothing. */
-const copyOf = (bytes: Uint8Array): Uint8Array => Uint8Array.prototype.slice.call(bytes);
 
 interface Waiting {
   readonly done: Done<ProposalResult>;

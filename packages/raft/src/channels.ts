@@ -7,8 +7,9 @@
  * waiting ones, in the order in which they were made. The answers to messages that arrived together are sent together
  * as well.
  */
-import type { Clock, TimerHandle } from '@cluster/core';
+import { callUser, type Clock, type Logger, silentLogger, type TimerHandle } from '@cluster/core';
 import { calls } from './arguments.ts';
+import { guardedSend } from './guarded-ports.ts';
 import type { RaftChannel } from './ports.ts';
 import { decodeTogether, encodeTogether, groupOf, isHeartbeat } from './wire.ts';
 
@@ -22,6 +23,8 @@ export interface GroupChannelsOptions {
   readonly lingerMs?: number | undefined;
   /** Gets messages for groups without a channel, and bytes that are no valid message. */
   readonly onUnknown?: ((from: string, bytes: Uint8Array) => void) | undefined;
+  /** Receives the errors of `onUnknown` and of the channel's `send`. */
+  readonly logger?: Logger | undefined;
 }
 
 /** Messages that wait to be sent to one peer. */
@@ -46,6 +49,7 @@ export function groupChannels(
 
 class GroupChannels {
   readonly #channel: RaftChannel;
+  readonly #transmit: RaftChannel['send'];
   readonly #clock: Clock;
   readonly #lingerMs: number;
   readonly #onUnknown: (from: string, bytes: Uint8Array) => void;
@@ -57,12 +61,13 @@ class GroupChannels {
 
   constructor(
     channel: RaftChannel,
-    { clock, lingerMs = 20, onUnknown = () => undefined }: GroupChannelsOptions,
+    { clock, lingerMs = 20, onUnknown, logger = silentLogger }: GroupChannelsOptions,
   ) {
     this.#channel = channel;
     this.#clock = clock;
     this.#lingerMs = lingerMs;
-    this.#onUnknown = onUnknown;
+    this.#onUnknown = (from, bytes) => callUser(logger, 'onUnknown callback', onUnknown, from, bytes);
+    this.#transmit = guardedSend(channel, logger);
     channel.onMessage((from, bytes) => this.#receive(from, bytes));
     channel.onPeerLost?.((peer) => this.#losses.forEach((lost) => lost(peer)));
   }
@@ -84,7 +89,7 @@ class GroupChannels {
     try {
       for (const message of together) this.#deliver(from, message);
     } finally {
-      // Even if `onUnknown` throws: answers to this peer would otherwise wait forever.
+      // Even if a receiver throws: responses to this peer would otherwise wait forever.
       this.#answering = null;
       this.#flush(from);
     }
@@ -113,7 +118,7 @@ class GroupChannels {
     this.#held.delete(to);
     held.timer?.cancel();
     const [first] = held.messages;
-    if (held.messages.length === 1 && first !== undefined) this.#channel.send(to, first);
-    else this.#channel.send(to, encodeTogether(held.messages));
+    if (held.messages.length === 1 && first !== undefined) this.#transmit(to, first);
+    else this.#transmit(to, encodeTogether(held.messages));
   }
 }

@@ -114,6 +114,15 @@ export function dataNotTaken(cause: unknown): ClusterError {
   });
 }
 
+export const channelUnusable = (cause: unknown): ClusterError =>
+  new ClusterError({
+    code: 'RAFT_ARGUMENT_INVALID',
+    fault: 'caller',
+    message: `Cannot register with the channel: ${describeError(cause)}`,
+    advice: 'The replica has not started. Use one channel per Raft group, e.g. from `channelOver(transport)`.',
+    cause,
+  });
+
 export const storageClosed = (): ClusterError =>
   new ClusterError({
     code: 'RAFT_STORAGE_CLOSED',

@@ -3,9 +3,12 @@ import {
   type Disk,
   type Logger,
   type Metrics,
+  type Recording,
   runTask,
+  startWithSignal,
   type Task,
   toPromise,
+  type TraceOptions,
   type Tracer,
 } from '@cluster/core';
 import {
@@ -15,11 +18,13 @@ import {
   systemClock,
   systemRandom,
   systemWallClock,
+  withRecording,
 } from '@cluster/core/node';
 import { calls } from './arguments.ts';
 import type { RaftConfigInput, WalConfigInput } from './generated/options.ts';
 import { dataNotTaken } from './errors.ts';
-import type { RaftChannel, RaftPorts, StateMachine } from './ports.ts';
+import type { RaftChannel, RaftPorts, StateMachine, WithSimpleStateMachine } from './ports.ts';
+import type { SimpleStateMachine } from './simple-state-machine.ts';
 import { Raft } from './raft.ts';
 import { cutWal, inspectWal, type WalReport } from './wal/repair.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
@@ -33,11 +38,18 @@ export {
   recoverLogs,
   type SurvivingLog,
 } from './node/recover.ts';
+export { channelOver } from './transport-channel.ts';
 export type { WalReport, WalSegmentReport } from './wal/repair.ts';
 export { restoreBackup, type RestoredLog } from './node/restore.ts';
 
-/** The settings of a replica, and its folder. */
-export interface StartRaftConfig extends RaftConfigInput {
+/** The settings of a replica on Node. */
+export interface ReplicaOptions extends RaftConfigInput, TraceOptions {
+  /** Aborts the start. If it fires later, it stops the replica. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The settings of a replica, and its data directory. */
+export interface StartRaftConfig extends ReplicaOptions {
   /** The folder of the log. It belongs to one process at a time. A lock enforces this, and ends with the process. */
   readonly dataDir: string;
   readonly wal?: WalConfigInput;
@@ -51,6 +63,15 @@ export interface StartRaftPorts {
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;
 }
+
+/** Everything that {@link startRaft} needs, in one object. */
+export interface StartRaftOptions extends StartRaftConfig, Pick<StartRaftPorts, 'logger' | 'metrics'> {
+  readonly stateMachine: SimpleStateMachine;
+  /** Connects the replicas, e.g. `channelOver(transport)`. Optional if this node is the only voter. */
+  readonly channel?: RaftChannel | undefined;
+}
+
+type AnyPorts = StartRaftPorts | WithSimpleStateMachine<StartRaftPorts>;
 
 /** Shows which parts of the log in a data folder are sound, and where it is damaged. The replica must not run. */
 export const inspectLog = (dataDir: string, directory = 'wal'): Promise<WalReport> =>
@@ -81,19 +102,56 @@ async function alone<T>(dataDir: string, work: (disk: Disk) => Task<T>): Promise
   }
 }
 
-/** @throws ClusterError `RAFT_ARGUMENT_INVALID`, `RAFT_DATA_LOCKED`, or as `Raft.start` does. */
-export async function startRaft(options: StartRaftConfig, ports: StartRaftPorts): Promise<Raft> {
-  const { channel, stateMachine } = ports ?? {};
-  calls.check('startRaft', { dataDir: options?.dataDir, channel, stateMachine });
-  const { dataDir, wal, ...config } = options;
-  const { nodeId } = config;
-  const opened = await openLogFolder({ dataDir, nodeId, wal, metrics: ports.metrics });
-  try {
-    return await startIn(opened, config, ports, opened.close);
-  } catch (error) {
-    await opened.close();
-    throw error;
-  }
+/**
+ * Starts a replica with a durable Raft log and snapshots in `dataDir`. It resolves before a leader is elected and before
+ * the log is replayed, so await `read()` before you read the state machine.
+ *
+ * @throws ClusterError `RAFT_ARGUMENT_INVALID`, `RAFT_DATA_LOCKED`, `RAFT_ABORTED`, or as `Raft.start` does.
+ */
+export function startRaft(options: StartRaftOptions): Promise<Raft>;
+export function startRaft(options: StartRaftConfig, ports: WithSimpleStateMachine<StartRaftPorts>): Promise<Raft>;
+export function startRaft(options: StartRaftConfig, ports: StartRaftPorts): Promise<Raft>;
+export async function startRaft(options: StartRaftConfig, ports?: AnyPorts): Promise<Raft> {
+  if (ports === undefined) return startRaft(...splitOptions(options as StartRaftOptions));
+  calls.check('startRaft', { dataDir: options?.dataDir, channel: ports?.channel, stateMachine: ports?.stateMachine });
+  const { dataDir, wal, ...replicaOptions } = options;
+  return startReplica(replicaOptions, ports, () =>
+    openLogFolder({ dataDir, nodeId: options.nodeId, wal, metrics: ports.metrics }),
+  );
+}
+
+function splitOptions(options: StartRaftOptions): [StartRaftConfig, WithSimpleStateMachine<StartRaftPorts>] {
+  calls.check('startRaft', { dataDir: options?.dataDir });
+  const { channel, stateMachine, logger, metrics, ...config } = options;
+  const isAlone = config.voters?.length === 1;
+  return [config, { channel: channel ?? ((isAlone ? noChannel : undefined) as RaftChannel), stateMachine, logger, metrics }];
+}
+
+/** For a single voter. If members are added later, the replica logs why it cannot reach them. */
+const noChannel: RaftChannel = {
+  send: () => {
+    throw new Error('startRaft() was called without a channel');
+  },
+  onMessage: () => undefined,
+};
+
+/** @param open returns the storage, and the function that releases it when this replica stops. */
+function startReplica(options: ReplicaOptions, ports: AnyPorts, open: () => Promise<LogFolder>): Promise<Raft> {
+  const { signal, trace, inspect, ...config } = options;
+  const { logger, tracer } = ports;
+  const source = { nodeId: config.nodeId, code: 'RAFT_CONFIG_INVALID', logger, tracer };
+  const start = async (recording: Recording): Promise<Raft> => {
+    const storage = await open();
+    const all = { ...ports, ...storage.ports, seed: systemRandom.u32(), tracer: recording.tracer, recording };
+    try {
+      return await Raft.start(config, all as RaftPorts, storage.close);
+    } catch (error) {
+      await storage.close();
+      throw error;
+    }
+  };
+  const codes = { abortedCode: 'RAFT_ABORTED', invalidCode: 'RAFT_ARGUMENT_INVALID' };
+  return startWithSignal({ signal, ...codes, logger }, () => withRecording({ trace, inspect }, source, start));
 }
 
 /** The folder to open, and its node. */
@@ -112,7 +170,8 @@ export interface GroupStore extends AsyncDisposable {
    * Starts a replica of the group `groupId`. Each group can be started once. Stopping the replica leaves the store open
    * for the others.
    */
-  start(config: RaftConfigInput, ports: StartRaftPorts): Promise<Raft>;
+  start(config: ReplicaOptions, ports: WithSimpleStateMachine<StartRaftPorts>): Promise<Raft>;
+  start(config: ReplicaOptions, ports: StartRaftPorts): Promise<Raft>;
   /** Stops all replicas that were started on this store, and releases the folder. */
   stop(): Promise<void>;
   /** @deprecated Use `stop`, which does the same. */
@@ -135,8 +194,9 @@ export async function openGroupStore(options: GroupStoreOptions): Promise<GroupS
     await opened.close();
   };
   return {
-    start: async (config, ports) => {
-      const raft = await startIn(opened, config, ports);
+    start: async (config: ReplicaOptions, ports: AnyPorts) => {
+      calls.check('start', { channel: ports?.channel, stateMachine: ports?.stateMachine });
+      const raft = await startReplica({ ...config }, ports, async () => ({ ...opened, close: async () => undefined }));
       started.add(raft);
       return raft;
     },
@@ -199,10 +259,3 @@ export async function openLogFolder({
 
 // The first callback runs before anything more is received, the second one after that.
 const afterPoll = (run: () => void): void => void setImmediate(() => setImmediate(run));
-
-const startIn = (
-  folder: LogFolder,
-  config: RaftConfigInput,
-  ports: StartRaftPorts,
-  onStop?: () => Promise<void>,
-): Promise<Raft> => Raft.start(config, { ...ports, ...folder.ports, seed: systemRandom.u32() }, onStop);

@@ -1,5 +1,5 @@
 /** What a replica needs from outside. Ports use callbacks, so that the simulator can control the order of events. */
-import type { Clock, Done, Logger, MarkShared, Metrics, Tracer, WallClock } from '@cluster/core';
+import type { Clock, Done, Logger, MarkShared, Metrics, Recording, Tracer, WallClock } from '@cluster/core';
 import type {
   AppliedEntry,
   Entry,
@@ -11,6 +11,7 @@ import type {
   SnapshotMeta,
 } from './core/types.ts';
 import type { StorageRecord } from './core/storages.ts';
+import type { SimpleStateMachine } from './simple-state-machine.ts';
 
 /**
  * Carries messages between the replicas of a group. It may lose, delay, duplicate and reorder them, but it has to name
@@ -52,11 +53,15 @@ export interface StateMachine {
   restore(done: Done<{ readonly appliedIndex: number; readonly sessions: readonly SessionRecord[] }>): void;
   /**
    * Applies a batch, and returns one result per entry. Only one batch is applied at a time, and it never holds a
-   * duplicate of a session's command. A command may be a view of the log's memory, so copy it to keep it for long, to
-   * change it, or to transfer it.
+   * duplicate of a session's command. Each command has its own `ArrayBuffer`, unless `sharedCommands` is set.
    * A command that the application refuses also has a result: an error here stops the replica.
    */
   apply(batch: ApplyBatch, done: Done<readonly Uint8Array[]>): void;
+  /**
+   * Saves one copy per command: `apply` gets views of the Raft log's memory. The state machine must then respect
+   * `byteOffset`, and must not modify, transfer or retain a command. Default: false.
+   */
+  readonly sharedCommands?: boolean | undefined;
   /** Without images there are no snapshots, and the log is never shortened. */
   readonly images?: StateImages | undefined;
 }
@@ -194,4 +199,11 @@ export interface RaftPorts {
   readonly logger?: Logger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;
+  /** Backs `dumpTrace()` and `inspectUrl`. `startRaft` creates it from the options `trace` and `inspect`. */
+  readonly recording?: Recording | undefined;
 }
+
+/** Ports that have a {@link SimpleStateMachine} in place of the `StateMachine` port. */
+export type WithSimpleStateMachine<Ports> = Omit<Ports, 'stateMachine'> & {
+  readonly stateMachine: SimpleStateMachine;
+};

@@ -1,5 +1,5 @@
 /** A replica with promises, AbortSignals and async iteration. */
-import { type ClusterError, type Done, EventHub, onAbort, toPromise, withReason } from '@cluster/core';
+import { type ClusterError, type Done, type DumpTraceOptions, EventHub, noRecording, onAbort, type Recording, toPromise, withReason } from '@cluster/core';
 import { type AppliedCommands, AppliedLog } from './applied-commands.ts';
 import { calls } from './arguments.ts';
 import type { RaftConfigInput } from './generated/options.ts';
@@ -8,7 +8,7 @@ import { aborted } from './errors.ts';
 import type { ProposalResult } from './calls.ts';
 import type { MemberChange } from './core/configuration-changes.ts';
 import type { ChangeOptions, ProposeOptions, RaftEvent, RaftStatus, ReadOptions } from './api.ts';
-import type { RaftPorts } from './ports.ts';
+import type { RaftPorts, WithSimpleStateMachine } from './ports.ts';
 import { RaftReplica } from './replica.ts';
 
 const noOptions = {};
@@ -29,8 +29,11 @@ export class Raft {
   readonly #hub: EventHub<RaftEvent>;
   readonly #onStop: () => Promise<void>;
   readonly #applied: AppliedLog;
+  readonly #recording: Recording;
+  #stopped: Promise<void> | undefined;
 
-  private constructor(replica: RaftReplica, onStop: () => Promise<void>) {
+  private constructor(replica: RaftReplica, recording: Recording, onStop: () => Promise<void>) {
+    this.#recording = recording;
     this.#replica = replica;
     this.#onStop = onStop;
     const { groupId } = replica.config;
@@ -49,13 +52,15 @@ export class Raft {
    * @throws ClusterError `RAFT_ARGUMENT_INVALID`, `RAFT_CONFIG_INVALID`, `RAFT_LOG_DAMAGED`, `RAFT_STORAGE_FAILED`,
    * `RAFT_LOG_BEHIND_STATE_MACHINE`
    */
+  static start(config: RaftConfigInput, ports: WithSimpleStateMachine<RaftPorts>, onStop?: () => Promise<void>): Promise<Raft>;
+  static start(config: RaftConfigInput, ports: RaftPorts, onStop?: () => Promise<void>): Promise<Raft>;
   static async start(
     config: RaftConfigInput,
-    ports: RaftPorts,
+    ports: RaftPorts | WithSimpleStateMachine<RaftPorts>,
     onStop: () => Promise<void> = async () => undefined,
   ): Promise<Raft> {
     const replica = new RaftReplica(config, ports);
-    const raft = new Raft(replica, onStop);
+    const raft = new Raft(replica, ports.recording ?? noRecording, onStop);
     await toPromise<void>((done) => replica.start(done));
     return raft;
   }
@@ -211,10 +216,30 @@ export class Raft {
     return this.#hub.listen(listener);
   }
 
-  /** Stops the replica. Calls under way reject with `RAFT_STOPPED`. You may call it more than once. */
+  /** The URL for `cluster-lab --live`; null unless the replica was started with `inspect: true`. */
+  get inspectUrl(): string | null {
+    return this.#recording.inspectUrl;
+  }
+
+  /**
+   * Writes the most recent steps to a file for `cluster-lab`, and returns its path. Without a path, returns the trace as
+   * text. Commands and results are redacted unless `values` is set.
+   *
+   * @throws ClusterError `TRACE_DISABLED` unless the replica was started with `trace` or `inspect`.
+   */
+  dumpTrace(path?: string, options?: DumpTraceOptions): Promise<string> {
+    return this.#recording.dump(path, options);
+  }
+
+  /** Stops the replica and releases its data directory. Calls in flight reject with `RAFT_STOPPED`. Idempotent. */
   async stop(): Promise<void> {
     this.#replica.stop();
     this.#hub.close();
+    await (this.#stopped ??= this.#release());
+  }
+
+  async #release(): Promise<void> {
+    await this.#recording.close();
     await this.#onStop();
   }
 

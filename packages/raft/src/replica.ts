@@ -4,9 +4,9 @@
  */
 import {
   CallbackList,
+  callUser,
   ClockWatch,
   type ClusterError,
-  describeError,
   type Done,
   Driver,
   type Logger,
@@ -41,13 +41,15 @@ import { ownerBytesMax } from './core/sessions.ts';
 import type { PersistEffect, RaftEffect, RaftInput } from './core/inputs-and-effects.ts';
 import type { StorageRecord } from './core/storages.ts';
 import { heldLog, type HeldState } from './backup/backup.ts';
-import type { Draft, FailureCause, SessionKey, SnapshotId } from './core/types.ts';
+import type { Draft, FailureCause, SessionKey, SessionRecord, SnapshotId } from './core/types.ts';
 import * as errors from './errors.ts';
 import { eventBodyOf, logName, sizeOf } from './event-bodies.ts';
+import { guardedLog, guardedSend, guardedSnapshots } from './guarded-ports.ts';
 import { Meter, raftMetrics, type RaftMetrics } from './metrics.ts';
 import { openStorage } from './storage-validation.ts';
 import { packStep } from './packed-steps.ts';
-import type { ApplyBatch, RaftPorts, RecoveredLog, StoredSnapshot } from './ports.ts';
+import type { ApplyBatch, LogStorage, RaftChannel, RaftPorts, RecoveredLog, StoredSnapshot, WithSimpleStateMachine } from './ports.ts';
+import { recoverSessions } from './session-recovery.ts';
 import { type AppliedState, SnapshotExecutor } from './snapshots/executor.ts';
 import { StateMachineCaller } from './state-machine-caller.ts';
 import { raftView } from './view.ts';
@@ -62,7 +64,9 @@ export class RaftReplica {
   readonly config: RaftConfig;
   /** For inspection only. */
   readonly core: RaftCore;
-  readonly #ports: RaftPorts;
+  readonly #ports: Omit<RaftPorts, 'stateMachine'>;
+  readonly #storage: LogStorage;
+  readonly #send: RaftChannel['send'];
   readonly #afterTurn: (run: () => void) => void;
   readonly logger: Logger;
   readonly #metrics: RaftMetrics;
@@ -79,19 +83,19 @@ export class RaftReplica {
   #failure: ClusterError | null = null;
   #cause: ClusterError | null = null;
   #writes = 0;
-  /** Peers for which the channel threw at the last message. */
-  readonly #unsendable = new Set<string>();
   #dispatching = 0;
 
   /**
    * @param rules differ from the thesis's rules only in tests, which check that the fault is found.
    * @throws ClusterError `RAFT_CONFIG_INVALID`, `RAFT_ARGUMENT_INVALID`
    */
-  constructor(config: RaftConfigInput, ports: RaftPorts, rules?: Rules) {
+  constructor(config: RaftConfigInput, ports: RaftPorts | WithSimpleStateMachine<RaftPorts>, rules?: Rules) {
     this.config = parseConfig(raftConfigSchema, config, 'RAFT_CONFIG_INVALID');
     const { channel, clock, stateMachine, storage, wallClock } = ports ?? {};
     calls.check('Raft.start', { channel, clock, stateMachine, storage });
     this.#ports = ports;
+    this.#storage = guardedLog(storage);
+    this.#send = guardedSend(channel, { log: (level, message, more) => this.#log(level, message, more) });
     this.#afterTurn = ports.afterTurn ?? ((run) => run());
     this.logger = ports.logger ?? silentLogger;
     this.#metrics = raftMetrics(ports.metrics, this.config.groupId);
@@ -112,7 +116,7 @@ export class RaftReplica {
     const rests = mayRest && preVote && !leaseReads && ports.channel.onPeerLost !== undefined;
     const snapshotEntriesMax = config.snapshotEntries ?? defaultSnapshotEntriesMax;
     const takesSnapshots = this.#snapshots !== null;
-    const coreConfig = { ...this.config, takesSnapshots, snapshotEntriesMax, rests, asksForAll: true };
+    const coreConfig = { ...this.config, takesSnapshots, snapshotEntriesMax, rests, asksForAll: true, awaitsFormerLeader: true };
     this.core = new RaftCore(coreConfig, ports.seed, rules);
     this.#calls = new Calls({
       config: this.config,
@@ -150,8 +154,14 @@ export class RaftReplica {
       }
       this.#phase = 'running';
       this.#dispatch(outcome.value);
-      this.#ports.channel.onMessage((from, bytes) => this.#receive(from, bytes));
-      this.#ports.channel.onPeerLost?.((peer) => this.#dispatch({ type: 'PEER_LOST', peer }));
+      try {
+        this.#ports.channel.onMessage((from, bytes) => this.#receive(from, bytes));
+        this.#ports.channel.onPeerLost?.((peer) => this.#dispatch({ type: 'PEER_LOST', peer }));
+      } catch (cause) {
+        const error = errors.channelUnusable(cause);
+        this.#end(error);
+        return done({ ok: false, error });
+      }
       done({ ok: true, value: undefined });
     });
   }
@@ -331,7 +341,7 @@ export class RaftReplica {
     };
   }
 
-  /** @param listener must not throw. @returns a function that removes the listener. */
+  /** An error of the listener is logged. @returns a function that removes the listener. */
   onEvent(listener: (event: RaftEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
@@ -340,12 +350,12 @@ export class RaftReplica {
   /**
    * Tells when `appliedIndex` has risen, and when the replica stops.
    *
-   * @param listener must not throw.
+   * @param listener its errors are logged.
    * @returns a function that removes the listener; null if the replica does not run.
    */
   onProgress(listener: () => void): (() => void) | null {
     if (this.#phase !== 'running') return null;
-    const link = this.#progressListeners.add(listener);
+    const link = this.#progressListeners.add(() => callUser(this.logger, 'progress listener', listener));
     return () => void this.#progressListeners.delete(link);
   }
 
@@ -365,7 +375,7 @@ export class RaftReplica {
     return new SnapshotExecutor({
       groupId: this.config.groupId,
       images,
-      storage,
+      storage: guardedSnapshots(storage),
       dispatch: (input) => {
         if (this.#phase === 'running') this.#dispatch(input);
       },
@@ -376,13 +386,12 @@ export class RaftReplica {
   }
 
   *#recover(): Task<RaftInput> {
-    const { storage } = this.#ports;
     const { groupId } = this.config;
-    const log = yield* wait<RecoveredLog>((done) => storage.recover(groupId, done));
+    const log = yield* wait<RecoveredLog>((done) => this.#storage.recover(groupId, done));
     const stored = this.#snapshots === null ? null : yield* this.#snapshots.recover();
     let restored = yield* wait<AppliedState>((done) => this.#stateMachine.restore(done));
     if (this.#snapshots !== null) restored = yield* this.#snapshots.restore(stored, restored);
-    const { appliedIndex, sessions } = restored;
+    const { appliedIndex } = restored;
     const { hardState, base, entries } = log;
     const snapshot = stored?.id ?? null;
     // The snapshot is needed even if the state machine holds everything in it: only the snapshot says who the members
@@ -392,14 +401,31 @@ export class RaftReplica {
     if (appliedIndex > lastIndex) throw errors.logBehindStateMachine(groupId, appliedIndex, lastIndex);
     const configuration = stored?.meta.configuration ?? null;
     const storages = stored?.meta.storages ?? null;
+    const sessions = this.#completeSessions(restored, log, stored);
     const own = yield* this.#recordStart(log, stored);
     const restart = { hardState, base, entries, appliedIndex, sessions, snapshot };
     return { type: 'START', ...restart, configuration, storages, own };
   }
 
+  #completeSessions(
+    { appliedIndex, sessions }: AppliedState,
+    { base, entries }: RecoveredLog,
+    snapshot: StoredSnapshot | null,
+  ): readonly SessionRecord[] {
+    const { index = 0, sessions: inSnapshot = [] } = snapshot?.meta ?? {};
+    const applied = entries.slice(index - base.index, appliedIndex - base.index);
+    const recovered = recoverSessions(sessions, inSnapshot, applied, this.config);
+    if (recovered === null) return sessions;
+    this.#log('warn', 'rebuilt client sessions from the Raft log: the state machine did not restore them', {
+      restored: sessions.length,
+      open: recovered.length,
+    });
+    return recovered;
+  }
+
   /** Writes this start to the storage before any other node hears of it. */
   *#recordStart(log: RecoveredLog, snapshot: StoredSnapshot | null): Task<StorageRecord> {
-    const { clock, wallClock, seed, storage } = this.#ports;
+    const { clock, wallClock, seed } = this.#ports;
     const { nodeId, groupId, voters } = this.config;
     const prng = Prng.fromSeed(seed, `${nodeId} ${groupId} ${clock.nowMs()} ${wallClock?.nowMs() ?? ''}`);
     const { own, ignoredVoters } = openStorage(log, snapshot, this.config, prng);
@@ -410,7 +436,7 @@ export class RaftReplica {
       });
     if (log.storage === undefined) return own;
     const write = { hardState: log.hardState, base: null, truncateAfter: null, entries: [], storage: own };
-    yield* wait<void>((done) => storage.write(groupId, write, done));
+    yield* wait<void>((done) => this.#storage.write(groupId, write, done));
     return own;
   }
 
@@ -524,7 +550,7 @@ export class RaftReplica {
   }
 
   #persist({ sequence, hardState, base, truncateAfter, entries, storage: own }: PersistEffect): void {
-    const { clock, storage } = this.#ports;
+    const { clock } = this.#ports;
     const startedMs = clock.nowMs();
     this.#meter.appended(entries, this.core.role === 'leader');
     this.#writes++;
@@ -538,26 +564,7 @@ export class RaftReplica {
         this.#calls.pump();
       } else this.#fail('storage', outcome.error);
     };
-    try {
-      storage.write(this.config.groupId, own === undefined ? write : { ...write, storage: own }, onWritten);
-    } catch (error) {
-      this.#fail('storage', errors.logFailed(error));
-    }
-  }
-
-  /** What the channel cannot send is lost, as any message may be. */
-  #send(to: string, bytes: Uint8Array): void {
-    try {
-      this.#ports.channel.send(to, bytes);
-      this.#unsendable.delete(to);
-    } catch (error) {
-      if (this.#unsendable.has(to)) return;
-      this.#unsendable.add(to);
-      this.#log('warn', 'The channel threw, and messages are lost.', {
-        peer: to,
-        error: describeError(error),
-      });
-    }
+    this.#storage.write(this.config.groupId, own === undefined ? write : { ...write, storage: own }, onWritten);
   }
 
   #apply(batch: ApplyBatch): void {
@@ -574,11 +581,12 @@ export class RaftReplica {
 
   #publish(body: RaftEventBody): void {
     const event = { groupId: this.config.groupId, ...body };
-    for (const listener of this.#listeners) listener(event);
+    for (const listener of this.#listeners) callUser(this.logger, 'event listener', listener, event);
   }
 
   #log(level: LogLevel, message: string, more: Readonly<Record<string, unknown>> = {}): void {
-    this.logger.log(level, message, { node: this.config.nodeId, group: this.config.groupId, ...more });
+    const fields = { node: this.config.nodeId, group: this.config.groupId, ...more };
+    callUser(undefined, 'logger', () => this.logger.log(level, message, fields));
   }
 
   #fail(what: FailureCause, error: ClusterError): void {

@@ -4,24 +4,28 @@
  * that is not answered for long is named in the log.
  */
 import {
+  callUser,
   type Clock,
   ClusterError,
   describeError,
   type Done,
-  type LogLevel,
+  isPromise,
+  type Logger,
   rules,
   type TimerHandle,
 } from '@cluster/core';
+import { copyOf } from './bytes.ts';
 import { stateMachineFailed } from './errors.ts';
 import type { AppliedState } from './snapshots/executor.ts';
-import type { ApplyBatch, RaftPorts, StateImages, StateMachine } from './ports.ts';
+import type { ApplyBatch, ByteSource, RaftPorts, StateImages, StateMachine } from './ports.ts';
+import { isSimple, type SimpleStateMachine, SimpleStateMachineAdapter } from './simple-state-machine.ts';
 
 export interface StateMachineCallerOptions {
-  readonly stateMachine: StateMachine;
+  readonly stateMachine: StateMachine | SimpleStateMachine;
   readonly groupId: number;
   readonly clock: Clock;
   readonly markShared?: RaftPorts['markShared'];
-  readonly log: (level: LogLevel, message: string, more: Readonly<Record<string, unknown>>) => void;
+  readonly log: Logger['log'];
 }
 
 /** A call that takes longer is named in the log. */
@@ -30,29 +34,33 @@ const longMs = 2000;
 export class StateMachineCaller implements StateMachine {
   readonly images: StateImages | undefined;
   readonly #options: StateMachineCallerOptions;
+  readonly #stateMachine: StateMachine;
   /** The call under way: its name, or the batch that is applied. The state machine gets one call at a time. */
-  #underWay: { readonly call: string | ApplyBatch } | null = null;
+  #inFlight: { readonly call: string | ApplyBatch } | null = null;
   #timer: TimerHandle | null = null;
 
   constructor(options: StateMachineCallerOptions) {
     this.#options = options;
-    const { images } = options.stateMachine;
-    const isAny = (): null => null;
+    const { stateMachine: given, groupId } = options;
+    this.#stateMachine = isSimple(given) ? new SimpleStateMachineAdapter(given, groupId) : given;
+    const { images } = this.#stateMachine;
     this.images = images && {
-      take: (done) => this.#call('images.take()', (answer) => images.take(answer), isAny, done),
+      take: (done) =>
+        this.#call<ByteSource>('images.take()', (answer) => images.take(answer), isAny, (taken) =>
+          done(taken.ok ? { ok: true, value: this.#guarded(taken.value) } : taken)),
       install: (meta, image, done) =>
         this.#call('images.install()', (answer) => images.install(meta, image, answer), isAny, done),
     };
   }
 
   restore: StateMachine['restore'] = (done) =>
-    this.#call('restore()', (answer) => this.#options.stateMachine.restore(answer), mistakeInState, done);
+    this.#call('restore()', (answer) => this.#stateMachine.restore(answer), mistakeInState, done);
 
-  apply: StateMachine['apply'] = (batch, done) => {
-    for (const { command } of batch.entries) this.#options.markShared?.(command.buffer);
+  apply: StateMachine['apply'] = (shared, done) => {
+    const batch = this.#stateMachine.sharedCommands === true ? this.#markedShared(shared) : copied(shared);
     this.#call<readonly Uint8Array[]>(
       batch,
-      (answer) => this.#options.stateMachine.apply(batch, answer),
+      (answer) => this.#stateMachine.apply(batch, answer),
       (results) => mistakeInResults(results, batch),
       (outcome) => done(outcome.ok ? outcome : this.#failure(batch, outcome.error)),
     );
@@ -61,6 +69,37 @@ export class StateMachineCaller implements StateMachine {
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
+    if (this.#stateMachine instanceof SimpleStateMachineAdapter) this.#stateMachine.stop();
+  }
+
+  #markedShared(batch: ApplyBatch): ApplyBatch {
+    for (const { command } of batch.entries) this.#options.markShared?.(command.buffer);
+    return batch;
+  }
+
+  /** The image is the application's code too. A failure while it is read fails the snapshot. */
+  #guarded(image: ByteSource): ByteSource {
+    const logger = { log: this.#options.log };
+    return {
+      next: (done) => this.#guard('next() of a snapshot', (answer) => image.next(answer), isAny, done),
+      close: () => callUser(logger, 'close() of a snapshot', () => image.close()),
+    };
+  }
+
+  /** As `#guard`, and warns if the call is slow. */
+  #call<T>(
+    call: string | ApplyBatch,
+    start: (answer: Done<T>) => unknown,
+    mistakeIn: (value: unknown) => string | null,
+    done: Done<T>,
+  ): void {
+    const inFlight = { call };
+    this.#inFlight = inFlight;
+    this.#timer ??= this.#watch();
+    this.#guard(call, start, mistakeIn, (outcome) => {
+      if (this.#inFlight === inFlight) this.#inFlight = null;
+      done(outcome);
+    });
   }
 
   /**
@@ -68,13 +107,12 @@ export class StateMachineCaller implements StateMachine {
    *
    * @param mistakeIn what is wrong with an answer; null if nothing is.
    */
-  #call<T>(
+  #guard<T>(
     call: string | ApplyBatch,
     start: (answer: Done<T>) => unknown,
     mistakeIn: (value: unknown) => string | null,
     done: Done<T>,
   ): void {
-    const underWay = { call };
     let isAnswered = false;
     const answer: Done<T> = (given) => {
       // Without types, anything may come.
@@ -83,7 +121,6 @@ export class StateMachineCaller implements StateMachine {
         | undefined;
       if (isAnswered) return;
       isAnswered = true;
-      if (this.#underWay === underWay) this.#underWay = null;
       if (outcome?.ok === true) {
         const mistake = mistakeIn(outcome.value);
         done(mistake === null ? given : this.#failure(call, mistake));
@@ -101,11 +138,9 @@ export class StateMachineCaller implements StateMachine {
         });
       answer(this.#failure(call, error));
     };
-    this.#underWay = underWay;
-    this.#timer ??= this.#watch();
     try {
       const returned = start(answer);
-      if (returned instanceof Promise) returned.catch(fail);
+      if (isPromise(returned)) returned.then(undefined, fail);
     } catch (error) {
       fail(error);
     }
@@ -117,11 +152,11 @@ export class StateMachineCaller implements StateMachine {
 
   /** One timer serves all calls, so that a call costs none. */
   #watch(): TimerHandle {
-    const watched = this.#underWay;
+    const watched = this.#inFlight;
     return this.#options.clock.setTimer(longMs, () => {
       this.#timer = null;
-      if (this.#underWay === null) return;
-      if (this.#underWay !== watched) this.#timer = this.#watch();
+      if (this.#inFlight === null) return;
+      if (this.#inFlight !== watched) this.#timer = this.#watch();
       else
         this.#options.log(
           'warn',
@@ -131,6 +166,14 @@ export class StateMachineCaller implements StateMachine {
     });
   }
 }
+
+const isAny = (): null => null;
+
+const copied = ({ entries, sessions, lastIndex }: ApplyBatch): ApplyBatch => ({
+  entries: entries.map(({ index, term, command, session }) => ({ index, term, command: copyOf(command), session })),
+  sessions,
+  lastIndex,
+});
 
 /** For an error: `apply() of the entries 5 to 9`. */
 function nameOf(call: string | ApplyBatch): string {

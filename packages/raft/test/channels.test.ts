@@ -119,7 +119,7 @@ describe('groups that share a channel', () => {
     );
     const channel = channelOf(1);
     channel.onMessage((from) => channel.send(from, of(1, accepted)));
-    expect(() => receive('a', encodeTogether([of(1, vote), of(2, vote)]))).toThrow('unknown');
+    receive('a', encodeTogether([of(1, vote), of(2, vote)]));
     channel.send('a', of(1, vote));
     expect(sent).toEqual([of(1, accepted), of(1, vote)]);
   });

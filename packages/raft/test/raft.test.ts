@@ -187,7 +187,7 @@ describe('the service', () => {
     await raft.stop();
     await reading;
     expect(seen.map(({ type }) => type)).toEqual(['RoleChanged', 'RoleChanged', 'LeaderChanged']);
-    expect(closed()).toBe(2);
+    expect(closed()).toBe(1);
     await expect(raft.propose(text('x'))).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
   });
 

@@ -5,7 +5,7 @@
  * crash the state machine must never be ahead of the log.
  */
 import { assert } from '@cluster/core';
-import { readOwner, Sessions, type SessionsCheckpoint } from './sessions.ts';
+import { isLostResult, readOwner, Sessions, type SessionsCheckpoint } from './sessions.ts';
 import type { Shared } from './state.ts';
 import type { RaftEffect, RaftOut } from './inputs-and-effects.ts';
 import type { AppliedEntry, Entry, SessionChange, SessionRecord, Verdict } from './types.ts';
@@ -143,7 +143,8 @@ export class Applying {
         if (judgement.type === 'tooOld') return { type: 'refused', status: 'sequenceTooOld' };
         if (judgement.type === 'duplicate') {
           const { result, position: first } = judgement.slot;
-          return result === null ? first : { type: 'known', result };
+          if (result === null) return first;
+          return isLostResult(result) ? { type: 'refused', status: 'sequenceTooOld' } : { type: 'known', result };
         }
         this.#sessions.use(session, index, position);
       }

@@ -4,7 +4,9 @@
  * A proposal waits for a leader, is appended to the log (here, or by the leader that it is forwarded to), and is
  * answered when its entry is applied. It can be forwarded again within a term, because the leader recognises a proposal
  * that it has already appended. After a change of leader, only proposals that are safe to repeat (a command of a
- * session, a barrier, the opening of a session) are proposed again automatically.
+ * session, a barrier, the opening of a session) are proposed again immediately. Any other forwarded proposal waits for
+ * the former leader, which returns the result or reports that it did not append the proposal. Only then is it retried at
+ * the new leader. If the former leader does not respond, the outcome is unknown.
  */
 import { NumberedTable, Prng, type Sink } from '@cluster/core';
 import { appliedBytes, batches } from './forwarding.ts';
@@ -21,14 +23,18 @@ type Out = Sink<RaftEffect>;
 interface Pending extends Draft {
   readonly ref: number;
   readonly deadlineMs: number;
-  /** `agreed`: a barrier whose index is known, but not applied here yet. */
-  at: 'waiting' | 'forwarded' | 'logged' | 'agreed';
+  /** `orphaned`: forwarded to a leader that has been replaced. `agreed`: a barrier whose index is known, but not applied here yet. */
+  at: 'waiting' | 'forwarded' | 'orphaned' | 'logged' | 'agreed';
   submitted: boolean;
   term: number;
   index: number;
   sentMs: number;
   /** The start of the leader to which the proposal was first forwarded in this term; 0 if that leader names none. */
   leaderStart?: number;
+  /** The leader that it was forwarded to; null if the connection to that leader has been lost. */
+  leaderId?: string | null;
+  /** When an orphaned proposal stops waiting for the former leader. */
+  orphanDeadlineMs?: number;
 }
 
 export interface ProposalsCheckpoint {
@@ -45,6 +51,8 @@ export interface ProposalsCheckpoint {
 const sweepTimer = 'proposals';
 // A boot id only has to differ from the one before the restart.
 const bootIds = 2 ** 32;
+/** An orphaned proposal waits for this many maximum election timeouts. */
+const orphanTimeouts = 2;
 
 export class Proposals {
   readonly #shared: Shared;
@@ -130,10 +138,26 @@ export class Proposals {
       if (pending.at === 'waiting') again.push(pending);
       else if (pending.at === 'forwarded' && pending.term !== term) {
         if (isHarmlessTwice(pending)) again.push(pending);
-        else this.#answer(pending, { status: 'unknown', submitted: true }, out);
+        else this.#orphan(pending, nowMs, out);
       }
     }
     this.#submit(again, nowMs, out);
+  }
+
+  #orphan(pending: Pending, nowMs: number, out: Out): void {
+    const { awaitsFormerLeader, electionTimeoutMaxMs } = this.#shared.config;
+    if (awaitsFormerLeader !== true || pending.leaderId == null) return this.#answer(pending, unknown, out);
+    pending.at = 'orphaned';
+    pending.orphanDeadlineMs = nowMs + orphanTimeouts * electionTimeoutMaxMs;
+  }
+
+  /** The connection to a peer is lost, so proposals do not wait for it after a leader change. */
+  peerLost(peer: string, out: Out): void {
+    for (const pending of this.#pending.values()) {
+      if (pending.leaderId !== peer) continue;
+      pending.leaderId = null;
+      if (pending.at === 'orphaned') this.#answer(pending, unknown, out);
+    }
   }
 
   /** Takes proposals that a peer has forwarded. */
@@ -201,7 +225,7 @@ export class Proposals {
     out: Out,
   ): void {
     const pending = this.#pending.get(ref);
-    if (boot !== this.#boot || pending?.at !== 'forwarded') return;
+    if (boot !== this.#boot || !awaitsVerdict(pending)) return;
     // A refusal by an earlier leader says nothing about what the present leader does.
     if (verdict.status !== 'applied' && asked !== pending.term) return;
     // A leader that has restarted with an older copy of its storage may have forgotten that it led, and which proposals
@@ -218,7 +242,7 @@ export class Proposals {
     this.#allCameInTerm = term;
     for (const { ref, verdict } of applied) {
       const pending = this.#pending.get(ref);
-      if (pending?.at === 'forwarded') this.#takeVerdict(pending, verdict, appliedIndex, out);
+      if (awaitsVerdict(pending)) this.#takeVerdict(pending, verdict, appliedIndex, out);
     }
   }
 
@@ -258,13 +282,24 @@ export class Proposals {
     this.#isSweepSet = false;
     const again: Pending[] = [];
     for (const pending of this.#pending.values()) {
-      if (pending.deadlineMs <= nowMs) {
+      if (pending.at === 'orphaned') this.#pollFormerLeader(pending, nowMs, out);
+      else if (pending.deadlineMs <= nowMs) {
         this.#answer(pending, { status: 'timeout', submitted: pending.submitted }, out);
       } else if (this.#isStale(pending, nowMs)) again.push(pending);
     }
     this.#submit(again, nowMs, out);
     this.#setSweepTimer(out);
     return true;
+  }
+
+  /** Resends the proposal with its old term, in case the verdict was lost. No later leader appends it. */
+  #pollFormerLeader(pending: Pending, nowMs: number, out: Out): void {
+    const { ref, kind, session, command, term, leaderId, deadlineMs, orphanDeadlineMs = 0 } = pending;
+    if (leaderId == null || nowMs >= Math.min(deadlineMs, orphanDeadlineMs)) return this.#answer(pending, unknown, out);
+    if (nowMs - pending.sentMs < this.#shared.config.electionTimeoutMinMs) return;
+    pending.sentMs = nowMs;
+    const drafts = [{ ref, kind, session, command }];
+    this.#shared.send(out, leaderId, { type: 'propose', term, boot: this.#boot, drafts });
   }
 
   /** Whether to submit a proposal again: it has been waiting for a leader, or the message or its answer may be lost. */
@@ -302,6 +337,7 @@ export class Proposals {
       const isSentAgain = pending.at === 'forwarded' && pending.term === term;
       if (!isSentAgain) pending.leaderStart = start;
       pending.at = 'forwarded';
+      pending.leaderId = this.#shared.leaderContactMs === null ? null : leaderId;
       pending.submitted = true;
       pending.term = term;
       pending.sentMs = nowMs;
@@ -372,11 +408,10 @@ export class Proposals {
         return;
       case 'dropped':
       case 'notLeader':
-        // The proposal is certainly not in the log. It waits for the next leader. A dropped proposal is submitted again
-        // at once.
+        // The proposal is certainly not in the log. It waits for the next leader, unless that one is already known.
+        if (verdict.status === 'dropped' || pending.at === 'orphaned') this.#dropped.push(pending);
         pending.at = 'waiting';
         pending.submitted = false;
-        if (verdict.status === 'dropped') this.#dropped.push(pending);
         return;
       case 'busy':
       case 'unknown':
@@ -448,5 +483,10 @@ export class Proposals {
     this.#heldDrafts = from.held.reduce((sum, { message }) => sum + message.drafts.length, 0);
   }
 }
+
+const unknown: Answer = { status: 'unknown', submitted: true };
+
+const awaitsVerdict = (pending: Pending | undefined): pending is Pending =>
+  pending?.at === 'forwarded' || pending?.at === 'orphaned';
 
 const isHarmlessTwice = ({ kind, session }: Pending): boolean => kind !== 'command' || session !== null;

@@ -229,6 +229,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       case 'MESSAGE':
         return this.#parts.messageHandler.receive(input.from, input.message, input.label, nowMs, out);
       case 'PEER_LOST':
+        this.#parts.proposals.peerLost(input.peer, out);
         return this.#parts.messageHandler.peerLost(input.peer, nowMs, out);
       case 'PERSISTED':
         return this.#persisted(input.sequence, nowMs, out);

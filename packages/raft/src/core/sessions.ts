@@ -16,6 +16,20 @@ export const ownerBytesMax = 256;
 export const readOwner = (command: Uint8Array): string =>
   command.length === 0 ? '' : new TextDecoder().decode(command.subarray(0, ownerBytesMax));
 
+/**
+ * Stands in for a result that the state machine did not store (see `session-recovery.ts`). It is ordinary bytes, so that
+ * it survives snapshots without a change of their format.
+ */
+export const lostResult: Uint8Array = new TextEncoder().encode('\0@cluster/raft: result not stored\0');
+
+export const isLostResult = (result: Uint8Array): boolean =>
+  result.length === lostResult.length && result.every((byte, at) => byte === lostResult[at]);
+
+export interface SessionLimits {
+  readonly sessionsMax: number;
+  readonly sessionResultsMax: number;
+}
+
 /** The result of a command, or its position in the batch that is being applied. */
 export interface Slot {
   result: Uint8Array | null;
@@ -51,7 +65,7 @@ export class Sessions {
   // In order of last use: a session that is used moves to the end.
   readonly #sessions = new Map<number, Session>();
 
-  constructor(limits: { readonly sessionsMax: number; readonly sessionResultsMax: number }) {
+  constructor(limits: SessionLimits) {
     this.#sessionsMax = limits.sessionsMax;
     this.#resultsMax = limits.sessionResultsMax;
   }

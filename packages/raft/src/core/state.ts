@@ -54,6 +54,8 @@ export interface CoreConfig {
   readonly rests?: boolean;
   /** A follower asks for `proposedAll`. Not in traces of older releases, which are replayed as they ran. */
   readonly asksForAll?: boolean;
+  /** After a leader change, a forwarded proposal waits for the former leader's verdict. Not in older traces either. */
+  readonly awaitsFormerLeader?: boolean;
 }
 
 /** What the log says at its base. The entries that said it are no longer in the log. */

@@ -17,6 +17,7 @@ export function putCommand(key: string, value: Uint8Array, headBytes = 0): Buffe
 const done = new Uint8Array(0);
 
 export class KeyValues implements StateMachine {
+  readonly sharedCommands = true;
   readonly #values = new Map<string, Uint8Array>();
   /** Without it nothing shortens the log. */
   readonly images: KeyValueImages | undefined;

@@ -1,0 +1,59 @@
+/** Wraps ports that the application may implement, so that an exception or a rejected promise never escapes. */
+import { type ClusterError, describeError, type Done, isPromise, type Logger } from '@cluster/core';
+import { logFailed, storageFailed } from './errors.ts';
+import type { LogStorage, RaftChannel, SnapshotStorage } from './ports.ts';
+
+/** A message that the channel fails to send is lost, as any message may be. Each run of failures is logged once per peer. */
+export function guardedSend(channel: RaftChannel, logger: Logger): RaftChannel['send'] {
+  const failing = new Set<string>();
+  const failed = (peer: string, error: unknown): void => {
+    if (failing.has(peer)) return;
+    failing.add(peer);
+    logger.log('warn', 'dropping Raft messages: send() of the channel threw', { peer, error: describeError(error) });
+  };
+  return (to, bytes) => {
+    try {
+      const sent: unknown = channel.send(to, bytes);
+      if (!isPromise(sent)) return void failing.delete(to);
+      sent.then(() => failing.delete(to), (error: unknown) => failed(to, error));
+    } catch (error) {
+      failed(to, error);
+    }
+  };
+}
+
+/** Fails the call if `start` throws or rejects before it has called back. */
+function call<T>(start: (done: Done<T>) => unknown, done: Done<T>, toError: (cause: unknown) => ClusterError): void {
+  let isDone = false;
+  const finish: Done<T> = (outcome) => {
+    if (isDone) return;
+    isDone = true;
+    done(outcome);
+  };
+  const fail = (cause: unknown): void => finish({ ok: false, error: toError(cause) });
+  try {
+    const returned = start(finish);
+    if (isPromise(returned)) returned.then(undefined, fail);
+  } catch (error) {
+    // After the callback, the exception is the caller's own.
+    if (isDone) throw error;
+    fail(error);
+  }
+}
+
+export const guardedLog = (storage: LogStorage): LogStorage => ({
+  recover: (groupId, done) => call((next) => storage.recover(groupId, next), done, logFailed),
+  write: (groupId, write, done) => call((next) => storage.write(groupId, write, next), done, logFailed),
+});
+
+const failed = (cause: unknown): ClusterError => storageFailed('The snapshot storage failed', cause);
+
+export const guardedSnapshots = (storage: SnapshotStorage): SnapshotStorage => ({
+  recover: (groupId, done) => call((next) => storage.recover(groupId, next), done, failed),
+  save: (groupId, meta, image, done) => call((next) => storage.save(groupId, meta, image, next), done, failed),
+  read: (groupId, id, offset, length, done) => call((next) => storage.read(groupId, id, offset, length, next), done, failed),
+  open: (groupId, id, done) => call((next) => storage.open(groupId, id, next), done, failed),
+  receive: (groupId, id, offset, bytes, done) => call((next) => storage.receive(groupId, id, offset, bytes, next), done, failed),
+  accept: (groupId, id, done) => call((next) => storage.accept(groupId, id, next), done, failed),
+  keepOnly: (groupId, ids, done) => call((next) => storage.keepOnly(groupId, ids, next), done, failed),
+});

@@ -1,0 +1,115 @@
+/**
+ * Adapts `{ apply, snapshot, restore }` to the `StateMachine` port.
+ *
+ * The adapter reports an empty state at every start. The replica then installs its latest snapshot, which also holds
+ * the client sessions, and replays the Raft log after it. So the application stores neither an index nor sessions.
+ */
+import { isPromise, rules, runTask, type Task, wait } from '@cluster/core';
+import { stateMachineFailed } from './errors.ts';
+import type { ApplyBatch, ByteSource, StateImages, StateMachine } from './ports.ts';
+
+/**
+ * A deterministic state machine that the replica rebuilds at every start, from its latest snapshot and the Raft log.
+ * It must be empty when the replica starts. Each method may be async; only one call is in flight at a time.
+ */
+export interface SimpleStateMachine {
+  /**
+   * Applies one committed command. The return value is the `result` of `propose()`; nothing means an empty result.
+   * Throwing stops the replica, and every replica gets the same command. So reject a command by returning a result.
+   */
+  apply(command: Uint8Array): Uint8Array | void | PromiseLike<Uint8Array | void>;
+  /** Serializes the whole state. If it throws, no snapshot is taken this time, and the replica continues. */
+  snapshot(): Uint8Array | PromiseLike<Uint8Array>;
+  /** Replaces the whole state with what `snapshot()` returned, on this node or on the leader. Throwing stops the replica. */
+  restore(bytes: Uint8Array): unknown;
+}
+
+/** The port's `apply` takes a batch and a callback. A port may have a method `snapshot` of its own. */
+export const isSimple = (given: StateMachine | SimpleStateMachine): given is SimpleStateMachine =>
+  typeof (given as SimpleStateMachine).snapshot === 'function' && given.apply.length < 2 && !('images' in given);
+
+const chunkBytes = 1024 * 1024;
+const empty = new Uint8Array(0);
+
+export class SimpleStateMachineAdapter implements StateMachine {
+  readonly #simple: SimpleStateMachine;
+  readonly #groupId: number;
+  #isStopped = false;
+
+  constructor(simple: SimpleStateMachine, groupId: number) {
+    this.#simple = simple;
+    this.#groupId = groupId;
+  }
+
+  readonly restore: StateMachine['restore'] = (done) =>
+    done({ ok: true, value: { appliedIndex: 0, sessions: [] } });
+
+  readonly apply: StateMachine['apply'] = (batch, done) => runTask(this.#apply(batch), done);
+
+  readonly images: StateImages = {
+    take: (done) => runTask(this.#take(), done),
+    install: (_meta, image, done) => runTask(this.#install(image), done),
+  };
+
+  /** The rest of a batch in flight is not applied. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  *#apply({ entries }: ApplyBatch): Task<readonly Uint8Array[]> {
+    const results: Uint8Array[] = [];
+    for (const { index, command } of entries) {
+      const call = `apply() of entry ${index}`;
+      const result = yield* this.#call(call, () => this.#simple.apply(command));
+      results.push(result == null ? empty : this.#copyOf(result, call));
+    }
+    return results;
+  }
+
+  *#take(): Task<ByteSource> {
+    const bytes = this.#copyOf(yield* this.#call('snapshot()', () => this.#simple.snapshot()), 'snapshot()');
+    let offset = 0;
+    return {
+      next: (done) => {
+        const chunk = bytes.subarray(offset, (offset += chunkBytes));
+        done({ ok: true, value: chunk.length === 0 ? null : chunk });
+      },
+      close: () => undefined,
+    };
+  }
+
+  /** The checksum is verified with the last chunk, so `restore` never sees a corrupt snapshot. */
+  *#install(image: ByteSource): Task<void> {
+    const next = (): Task<Uint8Array | null> => wait((done) => image.next(done));
+    const chunks: Uint8Array[] = [];
+    for (let chunk = yield* next(); chunk !== null; chunk = yield* next()) chunks.push(chunk);
+    const bytes = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
+    let offset = 0;
+    for (const chunk of chunks) {
+      bytes.set(chunk, offset);
+      offset += chunk.length;
+    }
+    yield* this.#call('restore()', () => this.#simple.restore(bytes));
+  }
+
+  *#call(name: string, call: () => unknown): Task<unknown> {
+    try {
+      if (this.#isStopped) throw new Error('the replica has stopped');
+      const returned = call();
+      if (!isPromise(returned)) return returned;
+      return yield* wait<unknown>((done) => {
+        const fail = (error: unknown): void =>
+          done({ ok: false, error: stateMachineFailed(this.#groupId, error, name) });
+        returned.then((value) => done({ ok: true, value }), fail);
+      });
+    } catch (error) {
+      throw stateMachineFailed(this.#groupId, error, name);
+    }
+  }
+
+  /** The application may return its own state, and modify it with the next command. */
+  #copyOf(returned: unknown, call: string): Uint8Array {
+    if (rules.bytes.accepts(returned)) return new Uint8Array(returned as Uint8Array);
+    throw stateMachineFailed(this.#groupId, `it must return a Uint8Array, not ${typeof returned}`, call);
+  }
+}
