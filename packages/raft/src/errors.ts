@@ -119,7 +119,8 @@ export const channelUnusable = (cause: unknown): ClusterError =>
     code: 'RAFT_ARGUMENT_INVALID',
     fault: 'caller',
     message: `Cannot register with the channel: ${describeError(cause)}`,
-    advice: 'The replica has not started. Use one channel per Raft group, e.g. from `channelOver(transport)`.',
+    advice:
+      'The replica has not started. Use one channel per Raft group, e.g. from `channelOver(transport)`.',
     cause,
   });
 

@@ -9,13 +9,19 @@ export function guardedSend(channel: RaftChannel, logger: Logger): RaftChannel['
   const failed = (peer: string, error: unknown): void => {
     if (failing.has(peer)) return;
     failing.add(peer);
-    logger.log('warn', 'dropping Raft messages: send() of the channel threw', { peer, error: describeError(error) });
+    logger.log('warn', 'dropping Raft messages: send() of the channel threw', {
+      peer,
+      error: describeError(error),
+    });
   };
   return (to, bytes) => {
     try {
       const sent: unknown = channel.send(to, bytes);
       if (!isPromise(sent)) return void failing.delete(to);
-      sent.then(() => failing.delete(to), (error: unknown) => failed(to, error));
+      sent.then(
+        () => failing.delete(to),
+        (error: unknown) => failed(to, error),
+      );
     } catch (error) {
       failed(to, error);
     }
@@ -23,7 +29,11 @@ export function guardedSend(channel: RaftChannel, logger: Logger): RaftChannel['
 }
 
 /** Fails the call if `start` throws or rejects before it has called back. */
-function call<T>(start: (done: Done<T>) => unknown, done: Done<T>, toError: (cause: unknown) => ClusterError): void {
+function call<T>(
+  start: (done: Done<T>) => unknown,
+  done: Done<T>,
+  toError: (cause: unknown) => ClusterError,
+): void {
   let isDone = false;
   const finish: Done<T> = (outcome) => {
     if (isDone) return;
@@ -50,10 +60,13 @@ const failed = (cause: unknown): ClusterError => storageFailed('The snapshot sto
 
 export const guardedSnapshots = (storage: SnapshotStorage): SnapshotStorage => ({
   recover: (groupId, done) => call((next) => storage.recover(groupId, next), done, failed),
-  save: (groupId, meta, image, done) => call((next) => storage.save(groupId, meta, image, next), done, failed),
-  read: (groupId, id, offset, length, done) => call((next) => storage.read(groupId, id, offset, length, next), done, failed),
+  save: (groupId, meta, image, done) =>
+    call((next) => storage.save(groupId, meta, image, next), done, failed),
+  read: (groupId, id, offset, length, done) =>
+    call((next) => storage.read(groupId, id, offset, length, next), done, failed),
   open: (groupId, id, done) => call((next) => storage.open(groupId, id, next), done, failed),
-  receive: (groupId, id, offset, bytes, done) => call((next) => storage.receive(groupId, id, offset, bytes, next), done, failed),
+  receive: (groupId, id, offset, bytes, done) =>
+    call((next) => storage.receive(groupId, id, offset, bytes, next), done, failed),
   accept: (groupId, id, done) => call((next) => storage.accept(groupId, id, next), done, failed),
   keepOnly: (groupId, ids, done) => call((next) => storage.keepOnly(groupId, ids, next), done, failed),
 });

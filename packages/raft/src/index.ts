@@ -38,6 +38,7 @@ export type {
   RaftChannel,
   RaftPorts,
   RecoveredLog,
+  SimpleStateMachine,
   SnapshotStorage,
   StateImages,
   StateMachine,
@@ -48,7 +49,6 @@ export type { AppliedCommands } from './applied-commands.ts';
 export { Raft, type WaitOptions } from './raft.ts';
 export type { ProposalResult } from './calls.ts';
 export { SnapshotFiles, type SnapshotFilesOptions } from './snapshots/snapshot-files.ts';
-export type { SimpleStateMachine } from './simple-state-machine.ts';
 export { channelOver, type ChannelOverOptions, type ChannelTransport } from './transport-channel.ts';
 export { WriteAheadLog, type WriteAheadLogOptions } from './wal/write-ahead-log.ts';
 export { raftCodecHash, raftLabelCodecHash, raftRestCodecHash } from './wire.ts';

@@ -23,8 +23,13 @@ import {
 import { calls } from './arguments.ts';
 import type { RaftConfigInput, WalConfigInput } from './generated/options.ts';
 import { dataNotTaken } from './errors.ts';
-import type { RaftChannel, RaftPorts, StateMachine, WithSimpleStateMachine } from './ports.ts';
-import type { SimpleStateMachine } from './simple-state-machine.ts';
+import type {
+  RaftChannel,
+  RaftPorts,
+  SimpleStateMachine,
+  StateMachine,
+  WithSimpleStateMachine,
+} from './ports.ts';
 import { Raft } from './raft.ts';
 import { cutWal, inspectWal, type WalReport } from './wal/repair.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
@@ -109,11 +114,18 @@ async function alone<T>(dataDir: string, work: (disk: Disk) => Task<T>): Promise
  * @throws ClusterError `RAFT_ARGUMENT_INVALID`, `RAFT_DATA_LOCKED`, `RAFT_ABORTED`, or as `Raft.start` does.
  */
 export function startRaft(options: StartRaftOptions): Promise<Raft>;
-export function startRaft(options: StartRaftConfig, ports: WithSimpleStateMachine<StartRaftPorts>): Promise<Raft>;
+export function startRaft(
+  options: StartRaftConfig,
+  ports: WithSimpleStateMachine<StartRaftPorts>,
+): Promise<Raft>;
 export function startRaft(options: StartRaftConfig, ports: StartRaftPorts): Promise<Raft>;
 export async function startRaft(options: StartRaftConfig, ports?: AnyPorts): Promise<Raft> {
   if (ports === undefined) return startRaft(...splitOptions(options as StartRaftOptions));
-  calls.check('startRaft', { dataDir: options?.dataDir, channel: ports?.channel, stateMachine: ports?.stateMachine });
+  calls.check('startRaft', {
+    dataDir: options?.dataDir,
+    channel: ports?.channel,
+    stateMachine: ports?.stateMachine,
+  });
   const { dataDir, wal, ...replicaOptions } = options;
   return startReplica(replicaOptions, ports, () =>
     openLogFolder({ dataDir, nodeId: options.nodeId, wal, metrics: ports.metrics }),
@@ -124,7 +136,10 @@ function splitOptions(options: StartRaftOptions): [StartRaftConfig, WithSimpleSt
   calls.check('startRaft', { dataDir: options?.dataDir });
   const { channel, stateMachine, logger, metrics, ...config } = options;
   const isAlone = config.voters?.length === 1;
-  return [config, { channel: channel ?? ((isAlone ? noChannel : undefined) as RaftChannel), stateMachine, logger, metrics }];
+  return [
+    config,
+    { channel: channel ?? ((isAlone ? noChannel : undefined) as RaftChannel), stateMachine, logger, metrics },
+  ];
 }
 
 /** For a single voter. If members are added later, the replica logs why it cannot reach them. */
@@ -136,7 +151,11 @@ const noChannel: RaftChannel = {
 };
 
 /** @param open returns the storage, and the function that releases it when this replica stops. */
-function startReplica(options: ReplicaOptions, ports: AnyPorts, open: () => Promise<LogFolder>): Promise<Raft> {
+function startReplica(
+  options: ReplicaOptions,
+  ports: AnyPorts,
+  open: () => Promise<LogFolder>,
+): Promise<Raft> {
   const { signal, trace, inspect, ...config } = options;
   const { logger, tracer } = ports;
   const source = { nodeId: config.nodeId, code: 'RAFT_CONFIG_INVALID', logger, tracer };
@@ -151,7 +170,9 @@ function startReplica(options: ReplicaOptions, ports: AnyPorts, open: () => Prom
     }
   };
   const codes = { abortedCode: 'RAFT_ABORTED', invalidCode: 'RAFT_ARGUMENT_INVALID' };
-  return startWithSignal({ signal, ...codes, logger }, () => withRecording({ trace, inspect }, source, start));
+  return startWithSignal({ signal, ...codes, logger }, () =>
+    withRecording({ trace, inspect }, source, start),
+  );
 }
 
 /** The folder to open, and its node. */
@@ -196,7 +217,10 @@ export async function openGroupStore(options: GroupStoreOptions): Promise<GroupS
   return {
     start: async (config: ReplicaOptions, ports: AnyPorts) => {
       calls.check('start', { channel: ports?.channel, stateMachine: ports?.stateMachine });
-      const raft = await startReplica({ ...config }, ports, async () => ({ ...opened, close: async () => undefined }));
+      const raft = await startReplica({ ...config }, ports, async () => ({
+        ...opened,
+        close: async () => undefined,
+      }));
       started.add(raft);
       return raft;
     },

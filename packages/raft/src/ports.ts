@@ -11,7 +11,6 @@ import type {
   SnapshotMeta,
 } from './core/types.ts';
 import type { StorageRecord } from './core/storages.ts';
-import type { SimpleStateMachine } from './simple-state-machine.ts';
 
 /**
  * Carries messages between the replicas of a group. It may lose, delay, duplicate and reorder them, but it has to name
@@ -64,6 +63,22 @@ export interface StateMachine {
   readonly sharedCommands?: boolean | undefined;
   /** Without images there are no snapshots, and the log is never shortened. */
   readonly images?: StateImages | undefined;
+}
+
+/**
+ * A deterministic state machine that the replica rebuilds at every start, from its latest snapshot and the Raft log.
+ * It must be empty when the replica starts. Each method may be async; only one call is in flight at a time.
+ */
+export interface SimpleStateMachine {
+  /**
+   * Applies one committed command. The return value is the `result` of `propose()`; nothing means an empty result.
+   * Throwing stops the replica, and every replica gets the same command. So reject a command by returning a result.
+   */
+  apply(command: Uint8Array): Uint8Array | void | PromiseLike<Uint8Array | void>;
+  /** Serializes the whole state. If it throws, no snapshot is taken this time, and the replica continues. */
+  snapshot(): Uint8Array | PromiseLike<Uint8Array>;
+  /** Replaces the whole state with what `snapshot()` returned, on this node or on the leader. Throwing stops the replica. */
+  restore(bytes: Uint8Array): unknown;
 }
 
 /** Bytes in order, one piece at a time. */

@@ -1,5 +1,15 @@
 /** A replica with promises, AbortSignals and async iteration. */
-import { type ClusterError, type Done, type DumpTraceOptions, EventHub, noRecording, onAbort, type Recording, toPromise, withReason } from '@cluster/core';
+import {
+  type ClusterError,
+  type Done,
+  type DumpTraceOptions,
+  EventHub,
+  noRecording,
+  onAbort,
+  type Recording,
+  toPromise,
+  withReason,
+} from '@cluster/core';
 import { type AppliedCommands, AppliedLog } from './applied-commands.ts';
 import { calls } from './arguments.ts';
 import type { RaftConfigInput } from './generated/options.ts';
@@ -52,7 +62,11 @@ export class Raft {
    * @throws ClusterError `RAFT_ARGUMENT_INVALID`, `RAFT_CONFIG_INVALID`, `RAFT_LOG_DAMAGED`, `RAFT_STORAGE_FAILED`,
    * `RAFT_LOG_BEHIND_STATE_MACHINE`
    */
-  static start(config: RaftConfigInput, ports: WithSimpleStateMachine<RaftPorts>, onStop?: () => Promise<void>): Promise<Raft>;
+  static start(
+    config: RaftConfigInput,
+    ports: WithSimpleStateMachine<RaftPorts>,
+    onStop?: () => Promise<void>,
+  ): Promise<Raft>;
   static start(config: RaftConfigInput, ports: RaftPorts, onStop?: () => Promise<void>): Promise<Raft>;
   static async start(
     config: RaftConfigInput,

@@ -48,7 +48,15 @@ import { guardedLog, guardedSend, guardedSnapshots } from './guarded-ports.ts';
 import { Meter, raftMetrics, type RaftMetrics } from './metrics.ts';
 import { openStorage } from './storage-validation.ts';
 import { packStep } from './packed-steps.ts';
-import type { ApplyBatch, LogStorage, RaftChannel, RaftPorts, RecoveredLog, StoredSnapshot, WithSimpleStateMachine } from './ports.ts';
+import type {
+  ApplyBatch,
+  LogStorage,
+  RaftChannel,
+  RaftPorts,
+  RecoveredLog,
+  StoredSnapshot,
+  WithSimpleStateMachine,
+} from './ports.ts';
 import { recoverSessions } from './session-recovery.ts';
 import { type AppliedState, SnapshotExecutor } from './snapshots/executor.ts';
 import { StateMachineCaller } from './state-machine-caller.ts';
@@ -116,7 +124,14 @@ export class RaftReplica {
     const rests = mayRest && preVote && !leaseReads && ports.channel.onPeerLost !== undefined;
     const snapshotEntriesMax = config.snapshotEntries ?? defaultSnapshotEntriesMax;
     const takesSnapshots = this.#snapshots !== null;
-    const coreConfig = { ...this.config, takesSnapshots, snapshotEntriesMax, rests, asksForAll: true, awaitsFormerLeader: true };
+    const coreConfig = {
+      ...this.config,
+      takesSnapshots,
+      snapshotEntriesMax,
+      rests,
+      asksForAll: true,
+      awaitsFormerLeader: true,
+    };
     this.core = new RaftCore(coreConfig, ports.seed, rules);
     this.#calls = new Calls({
       config: this.config,
@@ -564,7 +579,11 @@ export class RaftReplica {
         this.#calls.pump();
       } else this.#fail('storage', outcome.error);
     };
-    this.#storage.write(this.config.groupId, own === undefined ? write : { ...write, storage: own }, onWritten);
+    this.#storage.write(
+      this.config.groupId,
+      own === undefined ? write : { ...write, storage: own },
+      onWritten,
+    );
   }
 
   #apply(batch: ApplyBatch): void {

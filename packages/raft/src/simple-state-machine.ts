@@ -4,29 +4,15 @@
  * The adapter reports an empty state at every start. The replica then installs its latest snapshot, which also holds
  * the client sessions, and replays the Raft log after it. So the application stores neither an index nor sessions.
  */
-import { isPromise, rules, runTask, type Task, wait } from '@cluster/core';
+import { complete, isPromise, rules, runTask, type Task, wait } from '@cluster/core';
 import { stateMachineFailed } from './errors.ts';
-import type { ApplyBatch, ByteSource, StateImages, StateMachine } from './ports.ts';
-
-/**
- * A deterministic state machine that the replica rebuilds at every start, from its latest snapshot and the Raft log.
- * It must be empty when the replica starts. Each method may be async; only one call is in flight at a time.
- */
-export interface SimpleStateMachine {
-  /**
-   * Applies one committed command. The return value is the `result` of `propose()`; nothing means an empty result.
-   * Throwing stops the replica, and every replica gets the same command. So reject a command by returning a result.
-   */
-  apply(command: Uint8Array): Uint8Array | void | PromiseLike<Uint8Array | void>;
-  /** Serializes the whole state. If it throws, no snapshot is taken this time, and the replica continues. */
-  snapshot(): Uint8Array | PromiseLike<Uint8Array>;
-  /** Replaces the whole state with what `snapshot()` returned, on this node or on the leader. Throwing stops the replica. */
-  restore(bytes: Uint8Array): unknown;
-}
+import type { ApplyBatch, ByteSource, SimpleStateMachine, StateImages, StateMachine } from './ports.ts';
 
 /** The port's `apply` takes a batch and a callback. A port may have a method `snapshot` of its own. */
 export const isSimple = (given: StateMachine | SimpleStateMachine): given is SimpleStateMachine =>
-  typeof (given as SimpleStateMachine).snapshot === 'function' && given.apply.length < 2 && !('images' in given);
+  typeof (given as SimpleStateMachine).snapshot === 'function' &&
+  given.apply.length < 2 &&
+  !('images' in given);
 
 const chunkBytes = 1024 * 1024;
 const empty = new Uint8Array(0);
@@ -97,11 +83,10 @@ export class SimpleStateMachineAdapter implements StateMachine {
       if (this.#isStopped) throw new Error('the replica has stopped');
       const returned = call();
       if (!isPromise(returned)) return returned;
-      return yield* wait<unknown>((done) => {
-        const fail = (error: unknown): void =>
-          done({ ok: false, error: stateMachineFailed(this.#groupId, error, name) });
-        returned.then((value) => done({ ok: true, value }), fail);
+      const settled = Promise.resolve(returned).catch((error: unknown) => {
+        throw stateMachineFailed(this.#groupId, error, name);
       });
+      return yield* wait<unknown>((done) => void complete(() => settled, done));
     } catch (error) {
       throw stateMachineFailed(this.#groupId, error, name);
     }

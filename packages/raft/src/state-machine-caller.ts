@@ -17,8 +17,15 @@ import {
 import { copyOf } from './bytes.ts';
 import { stateMachineFailed } from './errors.ts';
 import type { AppliedState } from './snapshots/executor.ts';
-import type { ApplyBatch, ByteSource, RaftPorts, StateImages, StateMachine } from './ports.ts';
-import { isSimple, type SimpleStateMachine, SimpleStateMachineAdapter } from './simple-state-machine.ts';
+import type {
+  ApplyBatch,
+  ByteSource,
+  RaftPorts,
+  SimpleStateMachine,
+  StateImages,
+  StateMachine,
+} from './ports.ts';
+import { isSimple, SimpleStateMachineAdapter } from './simple-state-machine.ts';
 
 export interface StateMachineCallerOptions {
   readonly stateMachine: StateMachine | SimpleStateMachine;
@@ -46,8 +53,12 @@ export class StateMachineCaller implements StateMachine {
     const { images } = this.#stateMachine;
     this.images = images && {
       take: (done) =>
-        this.#call<ByteSource>('images.take()', (answer) => images.take(answer), isAny, (taken) =>
-          done(taken.ok ? { ok: true, value: this.#guarded(taken.value) } : taken)),
+        this.#call<ByteSource>(
+          'images.take()',
+          (answer) => images.take(answer),
+          isAny,
+          (taken) => done(taken.ok ? { ok: true, value: this.#guarded(taken.value) } : taken),
+        ),
       install: (meta, image, done) =>
         this.#call('images.install()', (answer) => images.install(meta, image, answer), isAny, done),
     };
@@ -170,7 +181,12 @@ export class StateMachineCaller implements StateMachine {
 const isAny = (): null => null;
 
 const copied = ({ entries, sessions, lastIndex }: ApplyBatch): ApplyBatch => ({
-  entries: entries.map(({ index, term, command, session }) => ({ index, term, command: copyOf(command), session })),
+  entries: entries.map(({ index, term, command, session }) => ({
+    index,
+    term,
+    command: copyOf(command),
+    session,
+  })),
   sessions,
   lastIndex,
 });

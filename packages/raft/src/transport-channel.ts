@@ -9,7 +9,7 @@ export interface ChannelTransport {
   /** Registers the handler of a message type. `from` must be authenticated. */
   handle(
     typeId: number,
-    handler: (bytes: Uint8Array, context: { readonly from: string }) => undefined,
+    handler: (bytes: Uint8Array, context: { readonly from: string }) => void,
     options: { readonly roles: readonly 'node'[]; readonly lent: true },
   ): unknown;
   /** Reports a lost connection as an event of type `down`. */
@@ -36,7 +36,7 @@ export function channelOver(transport: ChannelTransport, options: ChannelOverOpt
   let receive: ((from: string, bytes: Uint8Array) => void) | undefined;
   let lost: ((peer: string) => void) | undefined;
   // The replica copies what it keeps, so the transport can lend its buffer.
-  transport.handle(typeId, (bytes, { from }) => void receive?.(from, bytes), { roles: ['node'], lent: true });
+  transport.handle(typeId, (bytes, { from }) => receive?.(from, bytes), { roles: ['node'], lent: true });
   transport.onEvent?.(({ type, peer }) => {
     if (type === 'down') lost?.(peer);
   });

@@ -5,7 +5,8 @@ import { type Call, errorOf, TestGroup, valueOf } from './support/group.ts';
 import { type Ledger, words } from './support/ledger.ts';
 
 const forgetSessions = (ledger: Ledger): void => ledger.sessions.clear();
-const forgetResults = (ledger: Ledger): void => ledger.sessions.forEach(({ results }) => (results.length = 0));
+const forgetResults = (ledger: Ledger): void =>
+  ledger.sessions.forEach(({ results }) => (results.length = 0));
 
 function groupWithSession() {
   const warnings: string[] = [];
@@ -49,7 +50,8 @@ describe.each([
       if (snapshots === 'a current snapshot') snapshot(follower);
       restart(follower, forget);
       for (const sequence of [1, 2, 3]) valueOf(write(sequence));
-      for (const { ledger } of group.nodes.values()) expect(ledger.lines).toEqual(['write 1', 'write 2', 'write 3']);
+      for (const { ledger } of group.nodes.values())
+        expect(ledger.lines).toEqual(['write 1', 'write 2', 'write 3']);
       expect(warnings).toEqual([expect.stringContaining('rebuilt client sessions')]);
     },
   );

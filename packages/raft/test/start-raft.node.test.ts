@@ -45,7 +45,8 @@ async function start(options: Partial<StartRaftOptions>): Promise<Raft> {
 function transports(): (self: string) => ChannelTransport {
   const handlers = new Map<string, Parameters<ChannelTransport['handle']>[1]>();
   return (self) => ({
-    post: (to, typeId, bytes) => void setImmediate().then(() => handlers.get(`${to} ${typeId}`)?.(bytes, { from: self })),
+    post: (to, typeId, bytes) =>
+      void setImmediate().then(() => handlers.get(`${to} ${typeId}`)?.(bytes, { from: self })),
     handle: (typeId, handler) => {
       if (handlers.has(`${self} ${typeId}`)) throw new Error('already handled');
       handlers.set(`${self} ${typeId}`, handler);
@@ -53,7 +54,10 @@ function transports(): (self: string) => ChannelTransport {
   });
 }
 
-describe.each([['synchronous', false], ['async', true]])('a %s simple state machine', (_, isAsync) => {
+describe.each([
+  ['synchronous', false],
+  ['async', true],
+])('a %s simple state machine', (_, isAsync) => {
   it('is rebuilt from snapshot and log, and its sessions are kept for it', async () => {
     const dataDir = directory();
     const first = await start({ dataDir, stateMachine: wordList(isAsync) });
@@ -74,7 +78,11 @@ describe.each([['synchronous', false], ['async', true]])('a %s simple state mach
   it('reaches a new member by a snapshot of several chunks, under load and across its restart', async () => {
     const transportOf = transports();
     const [a, b] = [wordList(isAsync), wordList(isAsync)];
-    const leader = await start({ stateMachine: a, channel: channelOver(transportOf('a')), logTailEntries: 0 });
+    const leader = await start({
+      stateMachine: a,
+      channel: channelOver(transportOf('a')),
+      logTailEntries: 0,
+    });
     for (let at = 0; at < 3; at++) await leader.propose(text('x'.repeat(500_000)), wait);
     await leader.snapshot();
     const joining = { nodeId: 'b', voters: [], dataDir: directory(), channel: channelOver(transportOf('b')) };
@@ -101,7 +109,9 @@ describe('a simple state machine', () => {
   });
 
   it('only fails the snapshot when snapshot() rejects', async () => {
-    const raft = await start({ stateMachine: { ...wordList(), snapshot: () => Promise.reject(new Error('busy')) } });
+    const raft = await start({
+      stateMachine: { ...wordList(), snapshot: () => Promise.reject(new Error('busy')) },
+    });
     await raft.propose(text('x'));
     await expect(raft.snapshot()).rejects.toThrow('in snapshot(): busy.');
     expect(words((await raft.propose(text('y'))).result)).toBe('2');
@@ -137,7 +147,9 @@ describe('startRaft', () => {
 
   it('rejects when its signal is aborted, stops when it aborts later, and releases the directory', async () => {
     const dataDir = directory();
-    await expect(start({ dataDir, signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'RAFT_ABORTED' });
+    await expect(start({ dataDir, signal: AbortSignal.abort() })).rejects.toMatchObject({
+      code: 'RAFT_ABORTED',
+    });
     const controller = new AbortController();
     const raft = await start({ dataDir, signal: controller.signal });
     controller.abort();
@@ -154,7 +166,10 @@ describe('startRaft', () => {
     const trace = readFileSync(await raft.dumpTrace(join(directory(), 'a.cltrace')), 'utf8');
     expect(decodeTrace(trace).records.length).toBeGreaterThan(5);
     const secret = Buffer.from('top secret!!').toString('base64');
-    expect([trace.includes(secret), (await raft.dumpTrace(undefined, { values: true })).includes(secret)]).toEqual([false, true]);
+    expect([
+      trace.includes(secret),
+      (await raft.dumpTrace(undefined, { values: true })).includes(secret),
+    ]).toEqual([false, true]);
     await raft.stop();
     expect(raft.inspectUrl).toBeNull();
   });
@@ -164,7 +179,9 @@ it('channelOver reports lost connections only if the transport has events', () =
   expect(channelOver(transports()('a'))).not.toHaveProperty('onPeerLost');
   let publish: Parameters<NonNullable<ChannelTransport['onEvent']>>[0] = () => undefined;
   const lost: string[] = [];
-  channelOver({ ...transports()('a'), onEvent: (listener) => (publish = listener) }).onPeerLost?.((peer) => lost.push(peer));
+  channelOver({ ...transports()('a'), onEvent: (listener) => (publish = listener) }).onPeerLost?.((peer) =>
+    lost.push(peer),
+  );
   publish({ type: 'up', peer: 'b' });
   publish({ type: 'down', peer: 'c' });
   expect(lost).toEqual(['c']);

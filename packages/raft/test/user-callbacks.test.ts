@@ -17,7 +17,10 @@ function setUp() {
   const clock = new ManualClock();
   const start = async (ports: Partial<RaftPorts>, voters = ['a']): Promise<Raft> => {
     const channel = { send: () => undefined, onMessage: () => undefined };
-    const storages = { storage: new MemoryLogStorage(), snapshots: new SnapshotFiles({ disk: memoryDisk() }) };
+    const storages = {
+      storage: new MemoryLogStorage(),
+      snapshots: new SnapshotFiles({ disk: memoryDisk() }),
+    };
     const defaults = { clock, channel, ...storages, stateMachine: new Ledger(), seed: 1, logger };
     const raft = await Raft.start({ nodeId: 'a', voters }, { ...defaults, ...ports });
     clock.advance(1000);
@@ -38,7 +41,11 @@ describe.each([
     raft.replica.onProgress(fail);
     await raft.propose(text('x'));
     expect(await raft.snapshot()).toBe(2);
-    expect(lines.toSorted()).toEqual(['event listener threw', 'event listener threw', 'progress listener threw']);
+    expect(lines.toSorted()).toEqual([
+      'event listener threw',
+      'event listener threw',
+      'progress listener threw',
+    ]);
   });
 
   it('is logged once per peer if it is send()', async () => {
@@ -55,7 +62,10 @@ describe.each([
     channel.send('b', encodeMessage({ groupId: 0, message: heartbeat }));
     clock.advance(20);
     await Promise.resolve();
-    expect(lines).toEqual(['onUnknown callback threw', expect.stringContaining('send() of the channel threw')]);
+    expect(lines).toEqual([
+      'onUnknown callback threw',
+      expect.stringContaining('send() of the channel threw'),
+    ]);
   });
 
   it.each(['recover', 'write'])('fails the start if it is %s() of the log storage', async (method) => {
@@ -75,7 +85,10 @@ describe.each([
   });
 
   it('does not stop the replica if it is the logger', async () => {
-    const raft = await setUp().start({ logger: { log: fail }, channel: { send: throws, onMessage: () => undefined } }, ['a', 'b']);
+    const raft = await setUp().start(
+      { logger: { log: fail }, channel: { send: throws, onMessage: () => undefined } },
+      ['a', 'b'],
+    );
     expect(raft.replica.onProgress(() => undefined)).not.toBeNull();
   });
 });

@@ -144,7 +144,9 @@ export class Applying {
         if (judgement.type === 'duplicate') {
           const { result, position: first } = judgement.slot;
           if (result === null) return first;
-          return isLostResult(result) ? { type: 'refused', status: 'sequenceTooOld' } : { type: 'known', result };
+          return isLostResult(result)
+            ? { type: 'refused', status: 'sequenceTooOld' }
+            : { type: 'known', result };
         }
         this.#sessions.use(session, index, position);
       }

@@ -145,8 +145,11 @@ export class Proposals {
   }
 
   #orphan(pending: Pending, nowMs: number, out: Out): void {
-    const { awaitsFormerLeader, electionTimeoutMaxMs } = this.#shared.config;
-    if (awaitsFormerLeader !== true || pending.leaderId == null) return this.#answer(pending, unknown, out);
+    const { config, identity } = this.#shared;
+    const { awaitsFormerLeader, electionTimeoutMinMs, electionTimeoutMaxMs } = config;
+    // A leader that was replaced because it failed will not respond.
+    const isAlive = pending.leaderId != null && identity.silenceMsOf(pending.leaderId) < electionTimeoutMinMs;
+    if (awaitsFormerLeader !== true || !isAlive) return this.#answer(pending, unknown, out);
     pending.at = 'orphaned';
     pending.orphanDeadlineMs = nowMs + orphanTimeouts * electionTimeoutMaxMs;
   }
@@ -295,7 +298,8 @@ export class Proposals {
   /** Resends the proposal with its old term, in case the verdict was lost. No later leader appends it. */
   #pollFormerLeader(pending: Pending, nowMs: number, out: Out): void {
     const { ref, kind, session, command, term, leaderId, deadlineMs, orphanDeadlineMs = 0 } = pending;
-    if (leaderId == null || nowMs >= Math.min(deadlineMs, orphanDeadlineMs)) return this.#answer(pending, unknown, out);
+    if (leaderId == null || nowMs >= Math.min(deadlineMs, orphanDeadlineMs))
+      return this.#answer(pending, unknown, out);
     if (nowMs - pending.sentMs < this.#shared.config.electionTimeoutMinMs) return;
     pending.sentMs = nowMs;
     const drafts = [{ ref, kind, session, command }];

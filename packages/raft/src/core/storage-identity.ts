@@ -418,6 +418,11 @@ export class StorageIdentity {
     return this.#heard.get(id)?.label ?? null;
   }
 
+  /** How long ago the last message from a node arrived; 0 if that is not known. */
+  silenceMsOf(id: string): number {
+    return this.#nowMs - (this.#heard.get(id)?.atMs ?? this.#nowMs);
+  }
+
   /** Whether a node, as a member, last reported that its storage has lost data. */
   reportsLoss(id: string): boolean {
     const label = this.labelOf(id);
