@@ -1,6 +1,6 @@
 /**
- * The checks of a rolling restart: may a node go down, has it given away what it held, is it back? Each check returns the obstacle in words,
- * or null. All functions are pure.
+ * The checks of a rolling restart: may a node stop, has it drained, has it returned? Each check is pure, and returns
+ * the obstacle as a phrase, or null.
  */
 import { failoverRecord, type NodeLeaseRecord, nodeLeaseRecord, type RecordsView } from '@cluster/leases';
 import { type SlotRecord, slotRecord } from '@cluster/sessions';
@@ -18,32 +18,42 @@ export interface Situation {
 
 const transactionMsMax = 10_000;
 
-/** What forbids to take `node` down now. */
+/** Why `node` may not start draining. */
 export function restartObstacle(node: string, situation: Situation): string | null {
-  const { members, reports, records } = situation;
-  for (const [id, isAlive] of members)
-    if (!isAlive) return `${id} is not alive. If it will not come back, call removeNode('${id}')`;
-  for (const id of members.keys()) {
-    const report = reports.get(id) ?? null;
-    if (report === null) return `${id} does not answer, or runs an older release`;
-    if (report.life === null) return `${id} has no lease yet`;
-    if (report.oldestTransactionMs > transactionMsMax) return `a transaction at ${id} is open for long`;
-    for (const group of report.groups)
-      if (group.isChanging) return `the members of the group ${group.name} are being changed`;
+  const { reports, records } = situation;
+  const obstacle = stopObstacle(node, situation);
+  if (obstacle !== null) return obstacle;
+  for (const [id, report] of reports) {
+    if (!report?.life) return `${id} has no lease yet`;
+    if (report.oldestTransactionMs > transactionMsMax)
+      return `a transaction on ${id} has been open for more than ${transactionMsMax} ms`;
   }
   for (const [lease, { value }] of records.all(failoverRecord))
-    if (value.step !== 'done') return `the failover of ${lease} is under way`;
-  return groupObstacle(node, situation) ?? slotObstacle(records, (lease) => records.stands(lease));
+    if (value.step !== 'done') return `the failover of ${lease} is in progress`;
+  return slotObstacle(records, (lease) => records.stands(lease));
 }
 
-/** What forbids any restart for as long as the nodes are configured as they are, so that waiting is useless. */
+/** Why stopping `node` now could cost a quorum. A drain takes time, so this is checked before it and again immediately before the stop. */
+export function stopObstacle(node: string, situation: Situation): string | null {
+  const { members, reports } = situation;
+  for (const [id, isAlive] of members)
+    if (!isAlive) return `${id} is not alive. If it will not come back, call removeNode('${id}')`;
+  for (const [id, report] of reports) {
+    if (report === null) return `${id} does not respond, or runs an older release`;
+    const changing = report.groups.find(({ isChanging }) => isChanging);
+    if (changing !== undefined) return `a membership change of Raft group ${changing.name} is in progress`;
+  }
+  return groupObstacle(node, situation);
+}
+
+/** An obstacle that only a configuration change removes, so that waiting is pointless. */
 export function lastingObstacle({ reports }: Pick<Situation, 'reports'>): string | null {
   for (const [node, report] of reports)
     for (const { name, voters, isDurable } of report?.groups ?? []) {
       if (!voters.includes(node)) continue;
-      if (!isDurable) return `${node} keeps its log of the group ${name} in memory only: give it a dataDir`;
+      if (!isDurable) return `${node} keeps the log of Raft group ${name} only in memory: give it a dataDir`;
       if (voters.length < 3)
-        return `the group ${name} has ${voters.length} voters, and would lose its majority with one of them`;
+        return `Raft group ${name} has ${voters.length} voters, and would lose its quorum if one stops`;
     }
   return null;
 }
@@ -57,12 +67,15 @@ function groupObstacle(node: string, { reports, committed }: Situation): string 
       return id !== node && group !== undefined && group.appliedIndex >= (committed.get(name) ?? Infinity);
     });
     if (upToDate.length < Math.floor(voters.length / 2) + 1)
-      return `the group ${name} would have ${upToDate.length} of ${voters.length} voters without ${node}`;
+      return `Raft group ${name} would have ${upToDate.length} of ${voters.length} voters caught up without ${node}`;
   }
   return null;
 }
 
-/** What keeps sessions from being at two nodes each. Null also if only one node can serve them. @param stands whether a lease can be relied on. */
+/**
+ * Why not every session has an owner and a backup replica. Null also if only one node serves sessions. @param stands
+ * whether a lease is valid.
+ */
 export function slotObstacle(
   records: Pick<RecordsView, 'all'>,
   stands: (lease: string | null) => boolean,
@@ -70,25 +83,25 @@ export function slotObstacle(
   const serving = [...records.all(nodeLeaseRecord).values()].filter(({ value }) => canServe(value));
   if (serving.length < 2) return null;
   for (const slot of slotsOf(records)) {
-    if (!stands(slot.owner)) return 'sessions wait for a new owner';
-    if (!stands(slot.copy)) return 'sessions wait for a copy';
+    if (!stands(slot.owner)) return 'sessions are waiting for a new owner';
+    if (!stands(slot.copy)) return 'sessions are waiting for a backup replica';
   }
   return null;
 }
 
-/** What the node still has to give away before it can go down without disturbing others. */
+/** What the node still has to hand over before it can stop. */
 export function drainObstacle(node: string, lease: string, { reports, records }: Situation): string | null {
   const report = reports.get(node) ?? null;
-  if (report === null) return `${node} does not answer`;
+  if (report === null) return `${node} does not respond`;
   const leads = report.groups.find(({ isLeader }) => isLeader);
-  if (leads !== undefined) return `${node} still leads the group ${leads.name}`;
-  if (report.transactions > 0) return `${node} still has ${report.transactions} transactions`;
+  if (leads !== undefined) return `${node} still leads Raft group ${leads.name}`;
+  if (report.transactions > 0) return `${node} still has ${report.transactions} open transactions`;
   // Sessions that nobody else can serve end with the node.
   if (!canAnotherServe(records, lease)) return null;
   let named = 0;
   for (const { owner, copy, next } of slotsOf(records))
     if ([owner, copy, next?.owner, next?.copy].includes(lease)) named++;
-  return named === 0 ? null : `${node} still holds ${named} slots of sessions`;
+  return named === 0 ? null : `${node} still holds ${named} session slots`;
 }
 
 /** What the node still lacks after its restart: it must have another lease, and its replicas must be up to date. */
@@ -97,10 +110,10 @@ export function returnObstacle(node: string, lease: string | null, situation: Si
   const report = reports.get(node) ?? null;
   if (report === null) return `${node} has not come back`;
   if (report.life === null || report.life === lease) return `${node} has no new lease yet`;
-  if (members.get(node) !== true) return `${node} is not seen alive yet`;
+  if (members.get(node) !== true) return `gossip does not report ${node} as alive yet`;
   for (const { name, appliedIndex } of report.groups) {
     const target = committed.get(name) ?? 0;
-    if (appliedIndex < target) return `${node} has applied ${appliedIndex} of ${target} in the group ${name}`;
+    if (appliedIndex < target) return `${node} has applied ${appliedIndex} of ${target} entries in Raft group ${name}`;
   }
   return null;
 }

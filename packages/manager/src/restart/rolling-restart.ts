@@ -1,8 +1,9 @@
 /**
- * Carries out a rolling restart, at the node whose caller asked for it.
+ * Coordinates a rolling restart, on the node where it was called.
  *
- * The record `restart` always shows the progress. Each step is written there before it begins, on the condition that this node's lease has not
- * ended. After the death of this node, another call at any node continues from the record, and this node can no longer write to it.
+ * The `restart` record always shows the progress. Each step is written there before it starts, conditional on this
+ * node's lease. If this node fails, a call at any other node resumes from the record, and this node can no longer
+ * write to it.
  */
 import {
   type Clock,
@@ -37,11 +38,12 @@ import {
   restartOrder,
   returnObstacle,
   type Situation,
+  stopObstacle,
 } from './preflight.ts';
 import { progressOf } from './progress.ts';
 import { RollingRestartCore, type RollingRestartEffect } from './rolling-restart-core.ts';
 
-/** What a rolling restart needs from outside. */
+/** Ports of {@link RollingRestart}. */
 export interface RollingRestartParts {
   readonly nodeId: string;
   readonly clock: Clock;
@@ -71,12 +73,15 @@ export interface RollingRestartPlan {
   readonly soakMs: number;
   readonly patienceMs: number;
   readonly returnMs: number;
+  /** Reports older than this do not justify a stop. Default 2000 ms. */
+  readonly reportMs?: number;
   readonly onProgress: (progress: RestartProgress) => void;
 }
 
 /** If this node still runs so long after its own hook, its program restarts it later, or not at all. */
 const ownStopMs = 30_000;
 const pollMs = 200;
+const reportMsDefault = 2000;
 /** The first pause between two checks of a step. It doubles up to `pollMs`, so that a short step ends soon, and a long one costs little. */
 const pollMsMin = 20;
 
@@ -95,7 +100,7 @@ export class RollingRestart {
   #step: RestartStep | null = null;
   #timer: TimerHandle | null = null;
   /** What the current step waits for, or why the rolling restart was halted. */
-  #reason = 'it has not begun';
+  #reason = 'the restart has not started';
   #enteredMs = 0;
   #healthySinceMs: number | null = null;
   #unhealthySinceMs: number | null = null;
@@ -114,7 +119,7 @@ export class RollingRestart {
       const record = this.#record?.value;
       // A restart of this node ends its lease, too. `stop` follows then.
       if (type === 'ended' && id === record?.by && record.node !== parts.nodeId)
-        this.#end({ ok: false, error: halted('The lease of this node has ended meanwhile.') });
+        this.#end({ ok: false, error: halted("This node's lease ended during the rolling restart.") });
     });
     this.#core = new RollingRestartCore(plan);
     this.#driver = new Driver({
@@ -129,13 +134,13 @@ export class RollingRestart {
     });
   }
 
-  /** Begins a rolling restart, or continues the one in the record. To be called once; `done` is called once. */
+  /** Starts a rolling restart, or resumes the recorded one. Call it once; `done` is called once. */
   begin(done: Done<void>): void {
     this.#done = done;
     this.#begin(this.#parts.clock.nowMs() + this.#plan.patienceMs);
   }
 
-  /** Ends the work of this node as its death would. The record stays, and another call can continue. */
+  /** Stops coordinating the restart, as if this node had crashed. The record stays, so another call can resume. */
   stop(): void {
     this.#end({ ok: false, error: halted('This node has stopped.') });
   }
@@ -151,7 +156,7 @@ export class RollingRestart {
     const held = records.get(restartRecord);
     const { id } = lease;
     if (id === null || !lease.isHeld() || !records.isKnown) {
-      this.#reason = 'this node has no lease: the records cannot be reached';
+      this.#reason = 'this node has no lease: the control store is unreachable';
       if (clock.nowMs() >= giveUpMs) return this.#fail(this.#reason);
       this.#timer = clock.setTimer(pollMs, () => this.#begin(giveUpMs));
       return;
@@ -159,7 +164,7 @@ export class RollingRestart {
     if (held === undefined) return this.#askNodes((situation) => this.#create(id, situation));
     const { by, halted, life: oldLease, step } = held.value;
     if (halted === null && records.stands(by)) {
-      const error = managerError('MANAGER_RESTART_RUNNING', `${nodeOfLease(by)} is restarting the cluster.`);
+      const error = managerError('MANAGER_RESTART_RUNNING', `${nodeOfLease(by)} is already coordinating a rolling restart.`);
       return this.#end({ ok: false, error });
     }
     // The last caller's hook may have stopped the node. In that case the node is coming back, and must not be restarted again.
@@ -209,22 +214,35 @@ export class RollingRestart {
     this.#write(change, () => {
       this.#report(step);
       if (this.#step !== step) return;
-      if (step === 'restarting') this.#callHook();
+      if (step === 'restarting') this.#stopWhenSafe();
       else if (step !== 'pausing') this.#poll(step, pollMsMin);
     });
   }
 
-  #callHook(): void {
-    if (this.#step !== 'restarting') return;
-    const { value, revision } = this.#record as Held<RestartRecord>;
-    const node = value.node as string;
-    if (!this.#parts.lease.isHeld()) {
-      // The node may have led that goes down: then the next heartbeat finds another controller. `#watch` tells when the lease has ended.
-      this.#reason = 'this node does not count on its lease any more';
-      this.#timer = this.#parts.clock.setTimer(pollMs, () => this.#callHook());
-      return;
-    }
-    this.#plan.restart(node, { epoch: revision, signal: this.#hook.signal }).then(
+  /** Checks the cluster once more and calls the hook in the same tick: a node may have failed while the step was being recorded. */
+  #stopWhenSafe(): void {
+    const { clock, lease } = this.#parts;
+    const { patienceMs, reportMs = reportMsDefault } = this.#plan;
+    const askedMs = clock.nowMs();
+    this.#askNodes((situation) => {
+      if (this.#step !== 'restarting') return;
+      const { value, revision } = this.#record as Held<RestartRecord>;
+      const node = value.node as string;
+      const obstacle =
+        stopObstacle(node, situation) ??
+        (clock.nowMs() - askedMs > reportMs ? `the nodes took more than ${reportMs} ms to report` : null) ??
+        // If the drained node was the lease controller, the next heartbeat finds the new one.
+        (lease.isHeld() ? null : "this node's lease has lapsed");
+      if (obstacle === null) return this.#callHook(node, revision);
+      this.#reason = obstacle;
+      if (clock.nowMs() - this.#enteredMs >= patienceMs) return this.#fail(obstacle);
+      this.#timer = clock.setTimer(pollMs, () => this.#stopWhenSafe());
+    });
+  }
+
+  #callHook(node: string, epoch: number): void {
+    this.#reason = 'the restart hook did not complete in time';
+    this.#plan.restart(node, { epoch, signal: this.#hook.signal }).then(
       () => this.#driver.dispatch({ type: 'RESTARTED' }),
       (error: unknown) => this.#fail(`restart(${node}) failed: ${describeError(error)}`),
     );
@@ -258,7 +276,7 @@ export class RollingRestart {
       step === 'preflight'
         ? restartObstacle(node, situation)
         : step === 'draining'
-          ? drainObstacle(node, lease ?? '', situation)
+          ? (drainObstacle(node, lease ?? '', situation) ?? stopObstacle(node, situation))
           : returnObstacle(node, lease, situation);
     if (obstacle !== null) this.#reason = obstacle;
     const obstacleForAll = step === 'preflight' ? lastingObstacle(situation) : null;
@@ -283,7 +301,7 @@ export class RollingRestart {
     const nowMs = this.#parts.clock.nowMs();
     this.#soakedLife ??= lease;
     if (lease !== null && lease !== this.#soakedLife)
-      return this.#fail('it was back, and then it began again');
+      return this.#fail('the node restarted again during its soak time');
     if (obstacle === null) {
       this.#healthySinceMs ??= nowMs;
       this.#unhealthySinceMs = null;
@@ -292,7 +310,7 @@ export class RollingRestart {
     }
     this.#healthySinceMs = null;
     this.#unhealthySinceMs ??= nowMs;
-    if (nowMs - this.#unhealthySinceMs >= patienceMs) this.#fail(`it was back, and then ${obstacle}`);
+    if (nowMs - this.#unhealthySinceMs >= patienceMs) this.#fail(`during the soak time, ${obstacle}`);
   }
 
   /** Asks every node for its report, and continues when all have answered or failed. */
@@ -327,7 +345,7 @@ export class RollingRestart {
         const { result, revision: committedAt } = outcome.value;
         if (result === 'committed') return this.#written(value, committedAt, then);
         if (result === 'lost')
-          return this.#end({ ok: false, error: halted('The lease of this node has ended meanwhile.') });
+          return this.#end({ ok: false, error: halted("This node's lease ended during the rolling restart.") });
         this.#checkWritten(commit.put[0]?.value ?? null, value, then);
       };
       // A repetition of the first write may still be on its way. It must not begin another rolling restart, which nobody would carry out.
@@ -362,7 +380,7 @@ export class RollingRestart {
       }
       const [now] = outcome.value.entries;
       if ((now?.value ?? null) === wanted) return this.#written(value, now?.revision ?? 0, then);
-      this.#end({ ok: false, error: halted('Somebody else has taken it over, or dropped it.') });
+      this.#end({ ok: false, error: halted('Another node took over or abandoned the rolling restart.') });
     });
   }
 

@@ -5,6 +5,7 @@ import {
   callOptions,
   callOptionSchemas,
   describeError,
+  isPromise,
   onAbort,
   throwIfAborted,
   toPromise,
@@ -14,22 +15,23 @@ import * as z from 'zod';
 import type { NodeInfo, RestartProgress } from '../types.ts';
 import { RollingRestart, type RollingRestartParts } from './rolling-restart.ts';
 
-/** How `rollingRestart()` restarts the nodes. */
+/** Options of `rollingRestart()`. */
 export interface RollingRestartOptions extends CallOptions {
   /**
-   * Restarts the node. Resolves when its process is back, or about to be. `epoch` rises with every call of a hook in this cluster. Whatever
-   * carries out the restart should refuse an epoch that is lower than one it has seen, because a caller may have been suspended just before
-   * its hook. `signal` aborts when the rolling restart is halted, and when this node stops or loses its lease, because another node may then
-   * continue.
+   * Restarts the node, and resolves when its process is back or about to be. `epoch` is a fencing token that increases
+   * with each call in this cluster: the supervisor should reject a lower one than it has seen, because a coordinator
+   * may have been paused just before the call. `signal` aborts when the rolling restart halts, and when this node
+   * stops or loses its lease.
    */
   readonly restart: (
     node: NodeInfo,
     context: { readonly epoch: number; readonly signal: AbortSignal },
   ) => Promise<void>;
-  /** Milliseconds between two nodes. Default 0. */
+  /** Delay between two nodes. Default 0 ms. */
   readonly delayMs?: number;
   /** How long a restarted node must stay healthy before the next node is restarted. Default 10,000 ms. */
   readonly soakMs?: number;
+  /** Called at each step. If it throws or rejects, the rolling restart halts. */
   readonly onProgress?: (progress: RestartProgress) => void;
   /** Removes the record of an unfinished rolling restart, and restarts nothing. */
   readonly abandon?: boolean;
@@ -89,10 +91,12 @@ export class RestartService {
       patienceMs,
       returnMs: options.timeoutMs ?? returnMsDefault,
       onProgress: (progress: RestartProgress): void => {
+        const halt = (error: unknown): void => restart.abort(`onProgress failed: ${describeError(error)}`);
         try {
-          onProgress(progress);
+          const result: unknown = onProgress(progress);
+          if (isPromise(result)) result.then(undefined, halt);
         } catch (error) {
-          restart.abort(`onProgress failed: ${describeError(error)}`);
+          halt(error);
         }
       },
     };
@@ -108,7 +112,7 @@ export class RestartService {
     onDone();
   }
 
-  /** Ends the rolling restarts of this node as its death would. Another call can continue from the record. */
+  /** Stops coordinating restarts, as if this node had crashed. Another call can resume from the record. */
   stop(): void {
     for (const running of this.#running) running.stop();
   }

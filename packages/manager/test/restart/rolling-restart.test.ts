@@ -237,7 +237,7 @@ describe('a rolling restart', () => {
     await fleet.clock.advance(400);
     expect([code(), message()]).toEqual([
       'MANAGER_RESTART_HALTED',
-      'this node has no lease: the records cannot be reached.',
+      'this node has no lease: the control store is unreachable.',
     ]);
   });
 
@@ -402,6 +402,6 @@ describe('a rolling restart', () => {
     fleet.kill('a');
     fleet.boot('a');
     await fleet.clock.advance(1000);
-    expect(again.message()).toContain('it began again');
+    expect(again.message()).toContain('restarted again');
   });
 });
