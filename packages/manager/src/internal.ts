@@ -1,6 +1,9 @@
 /** @packageDocumentation What this package is made of, for tests and tools. It may change with every release. */
 export { type ClusterClientParts, PortableClient } from './client/client.ts';
 export { eventText } from './events/event-text.ts';
+export { GracefulLeave } from './leave/graceful-leave.ts';
+export { LeavePermits } from './leave/leave-permits.ts';
+export { CommandVersionUpgrade } from './replication/command-version-upgrade.ts';
 export { PortableManager } from './manager.ts';
 export { MessageCodec, messageCodecHash, type MessageCodecOptions } from './messaging/codec.ts';
 export type { BalancerComponent, Endpoint, PickRequest } from './queries/ports.ts';

@@ -6,6 +6,9 @@ export {
   electionMachine as officeMachine,
   suspicionMachine,
 } from '@cluster/leases/machines';
+export { leavePermitsMachine } from './leave/leave-permits.machine.ts';
+export { leaveMachine } from './leave/leave.machine.ts';
+export { commandVersionMachine } from './replication/command-version.machine.ts';
 export { lifecycleMachine } from './lifecycle/lifecycle.machine.ts';
 export { rollingRestartMachine } from './restart/rolling-restart.machine.ts';
 export { slotMachine } from '@cluster/sessions/machines';

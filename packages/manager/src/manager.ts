@@ -556,18 +556,21 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Gives away what this node owns, finishes the calls under way, and tells the others that it leaves. After that, calls are refused. Then call
-   * `stop()`, also after an error. Ends when every session is at two other nodes, when no other node can take one, or after `leaveTimeoutMs`.
-   * With `spareMs`, a voter first waits until the other voters can do without it; meanwhile it works on, and is not ready.
-   * @param options `signal` ends that wait.
-   * @throws ClusterError `MANAGER_LEAVE_CUT_SHORT` names the sessions that are lost because the time was up.
+   * Leaves gracefully: migrates this node's sessions, transfers leadership, finishes the calls in flight and announces
+   * the leave. Later calls are rejected. Call `stop()` afterwards, also after an error. Takes at most
+   * `leaveTimeoutMs`.
+   *
+   * With `spareMs`, a voter first waits until the other voters form a quorum without it; meanwhile it keeps serving
+   * but is not ready. It checks again after a long drain.
+   * @param options `signal` cancels the wait for the quorum.
+   * @throws ClusterError `MANAGER_LEAVE_CUT_SHORT`, which names the sessions that were lost because of the timeout.
    */
   async leave(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     calls.check('leave', {}, options);
-    const { spareMs = 0 } = this.#environment.config;
-    if (spareMs > 0 && this.#lifecycle.isOpen)
-      await this.#runtime.running('leave').departure.untilSpared(spareMs, options.signal);
-    return this.#lifecycle.leave();
+    const leave = (): Promise<void> => this.#lifecycle.leave();
+    return this.#lifecycle.isOpen
+      ? this.#runtime.running('leave').departure.leave(options.signal, leave)
+      : leave();
   }
 
   /** Closes everything. You may call it in any state, and more than once. Without `leave()` the other nodes treat it as dead. */

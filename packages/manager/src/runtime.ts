@@ -26,7 +26,7 @@ import { ClientGuard } from './queries/client-permissions.ts';
 import { NodeQueries } from './queries/node-queries.ts';
 import { OwnWrites } from './queries/own-writes.ts';
 import { Reconfiguration } from './reconfiguration/reconfiguration.ts';
-import { CommandRules } from './replication/command-version.ts';
+import { CommandVersions } from './replication/command-version.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from './replication/leadership.ts';
 import type { LogComponent } from './replication/ports.ts';
 import { PreferredLeader } from './replication/preferred-leader.ts';
@@ -94,7 +94,7 @@ export class Runtime {
       work: {
         open: (signal) => this.#open(signal),
         join: () => this.#started().bootstrap.join(this.#joining),
-        leave: () => this.#started().departure.leave(),
+        leave: () => this.#started().departure.drain(),
         close: () => this.#close(),
       },
       onState: (state) => this.#stateChanged(state),
@@ -283,15 +283,9 @@ export class Runtime {
     const sessions = this.#own(
       openSessions({ ...shared, controlStore, members, replicas, transactions, onBug }),
     );
-    const departure = new Departure({
-      ...shared,
-      coordination,
-      lifecycle,
-      queries,
-      replicas,
-      sessions,
-      transactions,
-    });
+    const departure = this.#own(
+      new Departure({ ...shared, coordination, lifecycle, queries, replicas, sessions, transactions, onBug }),
+    );
     return {
       components,
       members,
@@ -317,12 +311,14 @@ export class Runtime {
     this.health.serve(node);
     this.#own({ stop: events.watch(components, replicas.databases) });
     this.#own(
-      new CommandRules({
+      new CommandVersions({
         nodeId,
         clock,
+        tracer: context.tracer,
         messenger,
         databases: replicas.databases,
         logOf: (group) => replicas.logOf(group),
+        onBug: (error) => lifecycle.componentFailed(asClusterError(error)),
       }),
     );
     const { prefer } = config.leadership ?? {};

@@ -113,7 +113,8 @@ export function returnObstacle(node: string, lease: string | null, situation: Si
   if (members.get(node) !== true) return `gossip does not report ${node} as alive yet`;
   for (const { name, appliedIndex } of report.groups) {
     const target = committed.get(name) ?? 0;
-    if (appliedIndex < target) return `${node} has applied ${appliedIndex} of ${target} entries in Raft group ${name}`;
+    if (appliedIndex < target)
+      return `${node} has applied ${appliedIndex} of ${target} entries in Raft group ${name}`;
   }
   return null;
 }

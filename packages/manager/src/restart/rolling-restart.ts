@@ -164,7 +164,10 @@ export class RollingRestart {
     if (held === undefined) return this.#askNodes((situation) => this.#create(id, situation));
     const { by, halted, life: oldLease, step } = held.value;
     if (halted === null && records.stands(by)) {
-      const error = managerError('MANAGER_RESTART_RUNNING', `${nodeOfLease(by)} is already coordinating a rolling restart.`);
+      const error = managerError(
+        'MANAGER_RESTART_RUNNING',
+        `${nodeOfLease(by)} is already coordinating a rolling restart.`,
+      );
       return this.#end({ ok: false, error });
     }
     // The last caller's hook may have stopped the node. In that case the node is coming back, and must not be restarted again.
@@ -345,7 +348,10 @@ export class RollingRestart {
         const { result, revision: committedAt } = outcome.value;
         if (result === 'committed') return this.#written(value, committedAt, then);
         if (result === 'lost')
-          return this.#end({ ok: false, error: halted("This node's lease ended during the rolling restart.") });
+          return this.#end({
+            ok: false,
+            error: halted("This node's lease ended during the rolling restart."),
+          });
         this.#checkWritten(commit.put[0]?.value ?? null, value, then);
       };
       // A repetition of the first write may still be on its way. It must not begin another rolling restart, which nobody would carry out.

@@ -48,7 +48,7 @@ it('a voter that is told to go stays while another one is down', async () => {
   expect(gone).toEqual([]);
   const health = await world.settle(manager('n2').healthCheck());
   expect(health.ready).toBe(false);
-  expect(health.reasons.join()).toContain('1 of 3 voters would stay, and 2 are needed');
+  expect(health.reasons.join()).toContain('only 1 of 3 voters would remain, and the quorum is 2');
   await world.settle(manager('n1').query('ADD x 1'));
   world.restart('n3');
   await world.pass(5000);

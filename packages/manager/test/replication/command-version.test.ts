@@ -1,7 +1,7 @@
 import { encode, failure, ManualClock } from '@cluster/sim/testing';
 import type { Database, DatabaseRules } from '@cluster/transactions';
 import { expect, it } from 'vitest';
-import { CommandRules } from '../../src/replication/command-version.ts';
+import { CommandVersions } from '../../src/replication/command-version.ts';
 import { FakeDatabase, FakeLog, FakeMessenger } from '../fakes.ts';
 
 class Rules implements DatabaseRules {
@@ -27,7 +27,8 @@ function node(answers: Readonly<Record<string, () => Promise<Uint8Array>>>) {
   const watchCopies = (given: typeof hasApplied): void => void (hasApplied = given);
   const database: Database = Object.assign(new FakeDatabase(), { rules, watchCopies });
   const logOf = (): FakeLog | null => log;
-  const made = new CommandRules({
+  const made = new CommandVersions({
+    onBug: (error) => expect.unreachable(String(error)),
     nodeId: 'n1',
     clock,
     messenger,
@@ -46,7 +47,8 @@ it('a node that is the only member raises the rules before its first write', () 
   log.state = { ...log.state, voters: ['n1'] };
   expect(rules.now).toBe(0);
   const database: Database = Object.assign(new FakeDatabase(), { rules });
-  new CommandRules({
+  new CommandVersions({
+    onBug: (error) => expect.unreachable(String(error)),
     nodeId: 'n1',
     clock,
     messenger,

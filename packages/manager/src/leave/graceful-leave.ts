@@ -1,0 +1,152 @@
+/** Runs `leave.machine.ts`: executes its effects through callback ports, so that the simulator runs the same code. */
+import {
+  type Clock,
+  type Done,
+  Driver,
+  MachineCore,
+  type MachineEffect,
+  type Outcome,
+  type Tracer,
+} from '@cluster/core';
+import type { LogStatus } from '../replication/ports.ts';
+import { type LeaveEvent, leaveMachine, type LeaveTimings } from './leave.machine.ts';
+
+/** The work of one leave, in this order. */
+export interface LeaveSteps {
+  /** The time that remains of the leave timeout. */
+  readonly leftMs: () => number;
+  readonly drainSessions: (done: Done<void>) => void;
+  readonly transferLeadership: (done: Done<void>) => void;
+  readonly finishCalls: (done: Done<void>) => void;
+  readonly releaseLease: (done: Done<void>) => void;
+  readonly announce: (done: Done<void>) => void;
+}
+
+/** Ports and settings of {@link GracefulLeave}. */
+export interface GracefulLeaveOptions {
+  readonly nodeId: string;
+  readonly clock: Clock;
+  readonly tracer: Tracer | undefined;
+  readonly timings: LeaveTimings;
+  /** How long the node may wait for permits, in total. */
+  readonly spareMs: number;
+  /** The main Raft group. Null if this node is not a member. */
+  readonly status: () => Pick<LogStatus, 'voters' | 'leaderId' | 'isCutOff'> | null;
+  /** Yields the reason for a denial, or null for a permit. */
+  readonly requestPermit: (leaderId: string, timeoutMs: number, done: Done<string | null>) => void;
+  readonly onBug: (error: unknown) => void;
+  /** A machine with an injected bug, for testing the invariant checkers. */
+  readonly machine?: typeof leaveMachine | undefined;
+}
+
+type LeaveEffect = MachineEffect<typeof leaveMachine>;
+
+const completions = {
+  drainSessions: 'SESSIONS_DRAINED',
+  transferLeadership: 'LEADERSHIP_TRANSFERRED',
+  finishCalls: 'CALLS_FINISHED',
+  releaseLease: 'LEASE_RELEASED',
+  announce: 'ANNOUNCED',
+} as const;
+
+const isStep = (type: string): type is keyof typeof completions => type in completions;
+
+/** The graceful leave of one node. */
+export class GracefulLeave {
+  readonly #options: GracefulLeaveOptions;
+  readonly #core: MachineCore<typeof leaveMachine>;
+  readonly #driver: Driver<LeaveEvent, LeaveEffect>;
+  readonly #onCleared: (() => void)[] = [];
+  #drain: { readonly steps: LeaveSteps; readonly done: Done<void>; readonly spareMs: number } | null = null;
+  #outcome: Outcome<void> = { ok: true, value: undefined };
+  #requestedMs: number | null = null;
+
+  constructor(options: GracefulLeaveOptions) {
+    this.#options = options;
+    const { nodeId, clock, tracer, timings, onBug, machine = leaveMachine } = options;
+    this.#core = new MachineCore(machine, timings);
+    this.#driver = new Driver({
+      node: nodeId,
+      name: 'leave',
+      core: this.#core,
+      clock,
+      tracer,
+      view: () => ({ leave: this.#core.state || 'serving' }),
+      execute: (effect) => this.#execute(effect),
+      onBug,
+    });
+  }
+
+  /** Why the node cannot leave yet. Null unless it is waiting for a permit. */
+  get obstacle(): string | null {
+    return this.#core.state.startsWith('awaitingPermit') ? (this.#core.view['reason'] as string) : null;
+  }
+
+  /** Whether the node leaves with a valid permit, as opposed to without one. */
+  get isPermitted(): boolean {
+    return this.#core.view['permit'] === 'valid';
+  }
+
+  /** Calls `cleared` when the leader permits the leave, when waiting is pointless, or after `spareMs`. */
+  awaitPermit(cleared: () => void): void {
+    const { clock, spareMs } = this.#options;
+    const isWaiting = this.#requestedMs === null || this.obstacle !== null;
+    if (spareMs === 0 || this.#drain !== null || !isWaiting) return cleared();
+    this.#onCleared.push(cleared);
+    this.#requestedMs ??= clock.nowMs();
+    this.#driver.dispatch({ type: 'LEAVE_REQUESTED', waitMs: spareMs });
+  }
+
+  /** Leaves without waiting for a permit any longer. */
+  waive(): void {
+    this.#driver.dispatch({ type: 'WAIVED' });
+  }
+
+  /** Runs the steps. Call it once, after `awaitPermit` has completed. */
+  drain(steps: LeaveSteps, done: Done<void>): void {
+    const nowMs = this.#options.clock.nowMs();
+    this.#drain = { steps, done, spareMs: this.#options.spareMs - (nowMs - (this.#requestedMs ?? nowMs)) };
+    this.#driver.dispatch({ type: 'DRAIN_REQUESTED' });
+  }
+
+  /** Releases the callers of `awaitPermit`. A drain in progress never completes. */
+  stop(): void {
+    this.#driver.stop();
+    this.#reportCleared();
+  }
+
+  #execute({ type }: LeaveEffect): void {
+    if (type === 'requestPermit') return this.#requestPermit();
+    if (type === 'reportCleared') return this.#reportCleared();
+    if (this.#drain === null) return;
+    const { steps, done, spareMs } = this.#drain;
+    if (type === 'reportLeft') return done(this.#outcome);
+    if (!isStep(type)) return;
+    steps[type]((outcome) => {
+      this.#outcome = outcome;
+      const event = outcome.ok ? completions[type] : 'STEP_FAILED';
+      if (event !== 'CALLS_FINISHED') return this.#driver.dispatch({ type: event });
+      this.#driver.dispatch({ type: event, waitMs: Math.max(0, Math.min(spareMs, steps.leftMs())) });
+    });
+  }
+
+  #reportCleared(): void {
+    for (const cleared of this.#onCleared.splice(0)) cleared();
+  }
+
+  #requestPermit(): void {
+    const { nodeId, clock, timings, status, requestPermit } = this.#options;
+    const { voters = [], leaderId = null, isCutOff = false } = status() ?? {};
+    // With fewer than three voters, the quorum never survives a stop.
+    if (voters.length < 3 || !voters.includes(nodeId)) return this.waive();
+    if (leaderId === null || isCutOff) return this.#driver.dispatch({ type: 'LEADER_MISSING' });
+    const sentMs = clock.nowMs();
+    requestPermit(leaderId, timings.retryMs, (outcome) => {
+      if (!outcome.ok && outcome.error.code === 'TRANSPORT_UNKNOWN_TYPE') return this.waive();
+      // After a process pause, a stale response can be handled before its timeout fires.
+      const isInTime = outcome.ok && clock.nowMs() - sentMs <= timings.retryMs;
+      const reason = isInTime ? outcome.value : 'the leader did not respond';
+      this.#driver.dispatch(reason === null ? { type: 'PERMITTED' } : { type: 'DENIED', reason });
+    });
+  }
+}

@@ -1,0 +1,65 @@
+/** Runs `command-version.machine.ts` for one Raft group, through callback ports. */
+import { type Clock, type Done, Driver, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
+import type { DatabaseRules } from '@cluster/transactions';
+import { type CommandVersionEvent, commandVersionMachine } from './command-version.machine.ts';
+
+/** Ports of {@link CommandVersionUpgrade}. */
+export interface CommandVersionUpgradeOptions {
+  readonly nodeId: string;
+  readonly group: number;
+  readonly clock: Clock;
+  readonly tracer: Tracer | undefined;
+  readonly rules: DatabaseRules;
+  /** The committed voters and learners. Null if unknown. */
+  readonly members: () => readonly string[] | null;
+  /** Asks another node for the newest version that it supports. */
+  readonly versionOf: (nodeId: string, done: Done<number>) => void;
+  readonly onBug: (error: unknown) => void;
+  /** A machine with an injected bug, for testing the invariant checkers. */
+  readonly machine?: typeof commandVersionMachine | undefined;
+}
+
+/** Raises the command version of one database when all members of its Raft group support the new one. */
+export class CommandVersionUpgrade {
+  readonly #options: CommandVersionUpgradeOptions;
+  readonly #driver: Driver<CommandVersionEvent, MachineEffect<typeof commandVersionMachine>>;
+
+  constructor(options: CommandVersionUpgradeOptions) {
+    this.#options = options;
+    const { nodeId, group, clock, tracer, rules, onBug, machine = commandVersionMachine } = options;
+    const core = new MachineCore(machine);
+    this.#driver = new Driver({
+      node: nodeId,
+      name: `commandVersion:${group}`,
+      core,
+      clock,
+      tracer,
+      view: () => ({ upgrade: core.state || 'settled' }),
+      execute: (effect) => {
+        if (effect.type === 'raiseVersion') rules.raise(effect.version);
+        else if (effect.type === 'queryMembers') for (const member of effect.members) this.#query(member);
+      },
+      onBug,
+    });
+  }
+
+  /** Polls the members, unless the version is already the newest or a poll is in flight. */
+  check(): void {
+    const { rules } = this.#options;
+    const current = rules.current();
+    const members = current < rules.newest ? this.#options.members() : null;
+    if (members?.length) this.#driver.dispatch({ type: 'UPGRADE_POSSIBLE', current, members });
+  }
+
+  stop(): void {
+    this.#driver.stop();
+  }
+
+  #query(member: string): void {
+    const { nodeId, rules, members, versionOf } = this.#options;
+    const report = (version: number): void =>
+      this.#driver.dispatch({ type: 'VERSION_REPORTED', nodeId: member, version, members: members() });
+    if (member === nodeId) report(rules.newest);
+    else versionOf(member, (outcome) => report(outcome.ok ? outcome.value : 0));
+  }
+}
