@@ -11,6 +11,7 @@ catalog:
   '@photostructure/sqlite': 1.2.1
   '@preact/signals': ^2.11.4
   '@prisma/adapter-libsql': ^7.10.1
+  '@statelyai/inspect': ^0.7.2
   '@swc/wasm-typescript': ^1.16.2
   '@types/node': ^20.19.0
   commander: 14.0.3
@@ -35,7 +36,10 @@ catalog:
   turbo: ^2.11.11
   typescript: 7.0.2
   vitest: ^4.1.12
-  xstate: 5.33.3
+  xstate: ^5.20.0
+  # The ends of that range, for tools/lab/test/xstate.node.test.ts.
+  xstate-newest: npm:xstate@^5.33.4
+  xstate-oldest: npm:xstate@5.20.0
   zod: ^4.6.7
 # Adapters of ORMs depend on several versions of it, each with a database of its own.
 overrides:
