@@ -30,7 +30,7 @@ export function writeBenchPage(
   // One plot for the plain command, and one for the latest run with other cases.
   const picture = `${result.name}${/--(cases|beside)/.test(command) ? '-selected' : ''}.svg`;
   if (plot !== null) writeFileSync(join(dirname(file), picture), plot);
-  const table = benchTable(result) + (plot === null ? '' : `\n\n![The rates as bars](${picture})`);
+  const table = benchTable(result) + (plot === null ? '' : `\n\n![Throughput as a bar chart](${picture})`);
   writeFileSync(file, withTable(page, command, `${day}, ${commit}, ${machine}`, table));
   return file;
 }

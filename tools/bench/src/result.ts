@@ -74,7 +74,7 @@ export function pairedRow({ ours, limit, peers = {}, interval = quartiles, ...na
 /** What a table beside another checkout is read for. @param rows with the interval of the median. */
 export function slowerThanBefore(rows: readonly BenchRow[]): string {
   const slower = rows.filter(({ ratioInterval }) => ratioInterval !== undefined && ratioInterval[1] < 1);
-  if (slower.length === 0) return 'No row is slower than before, as far as the interval of its median shows.';
+  if (slower.length === 0) return 'No row is significantly slower than before.';
   return `Slower than before: ${slower.map((row) => row.case).join('; ')}.`;
 }
 

@@ -50,7 +50,7 @@ describe('bench balancer', () => {
     expect(rows).toHaveLength(4);
     // Errors keep requests away for as long as they last in the average.
     expect(rows[1]?.peers['peak EWMA']).toBeGreaterThan(2 * Number(rows[1]?.ours));
-    const about = result.expectations?.filter(({ what }) => /little to do|one error/.test(what));
+    const about = result.expectations?.filter(({ what }) => /at low load|one error/.test(what));
     expect(about?.map(({ held }) => held)).toEqual([true, true]);
   });
 
@@ -68,8 +68,8 @@ describe('bench balancer', () => {
         '10 endpoints',
         '100 endpoints',
         '1000 endpoints',
-        '10 endpoints, with texts',
-        '50 endpoints, with texts',
+        '10 endpoints, with statement text',
+        '50 endpoints, with statement text',
       ].map((pool) => `a pick and its outcome, ${pool}`),
     );
   });

@@ -61,7 +61,7 @@ it('a page gets a plot whose bars are in proportion, and the next run replaces t
   write(7);
   expect(write(50).match(/^(!\[|\| a < b).*/gm)).toEqual([
     expect.stringMatching(/\| 50 /),
-    '![The rates as bars](sql.svg)',
+    '![Throughput as a bar chart](sql.svg)',
   ]);
   const plot = readFileSync(join(folder, 'sql.svg'), 'utf8');
   expect([...plot.matchAll(/<rect x.* width="([\d.]+)"/g)].map(([, width]) => Number(width))).toEqual([

@@ -51,12 +51,12 @@ it('bench raft starts one again from a long log, and brings one back that was aw
   });
   expect(config['ours']).toMatchObject({ snapshotEntries: 500, logTailEntries: 100, heartbeatMs: 50 });
   expect(expectations).toEqual([
-    { what: 'who was away came back by a snapshot', held: true },
+    { what: 'the follower caught up from a snapshot', held: true },
     { what: "the leader's log stayed within logBytesMax", held: true },
   ]);
   const of = (what: string): number | undefined => rows.find((row) => row.case === what)?.ours;
   expect(of('restart with 2000 entries, log read')).toBeGreaterThan(0);
-  expect(of('snapshot it is sent')).toBeGreaterThan(0);
-  expect(of('return, until it is level')).toBeGreaterThan(0);
+  expect(of('snapshot size')).toBeGreaterThan(0);
+  expect(of('catch-up, total')).toBeGreaterThan(0);
   expect(readdirSync(folder)).toEqual([]);
 }, 240_000);

@@ -117,7 +117,7 @@ describe('a table', () => {
     const heads = cellsOf(text.split('\n').find((line) => line.startsWith('| case')) ?? '');
     expect(heads).toEqual(['case', 'unit', 'ours', '±', 'before', 'of before']);
     expect(slowerThanBefore(rows)).toBe('Slower than before: puts.');
-    expect(slowerThanBefore(rows.slice(1))).toContain('No row is slower');
+    expect(slowerThanBefore(rows.slice(1))).toContain('No row is significantly slower');
   });
 
   it('has a dash where there is no limit, nothing where a peer lacks the case, and the notes at the end', () => {

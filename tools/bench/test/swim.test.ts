@@ -45,7 +45,7 @@ describe('sightings', () => {
     expect(sightings.detection('x', ['a', 'b'], 3200).allDeadMs).toBeNull();
   });
 
-  it('say whether all hold all for alive, and how many pairs do not', () => {
+  it('say whether all members see each other alive, and how many pairs do not', () => {
     const sightings = seen(['a', 'alive', 'b', 1], ['b', 'alive', 'a', 2], ['a', 'suspect', 'b', 3]);
     expect(sightings.agreeAlive(['a', 'b'], ['a', 'b'])).toBe(true);
     sightings.add({ observer: 'a', kind: 'dead', member: 'b', atMs: 4 });

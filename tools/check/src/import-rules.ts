@@ -27,17 +27,17 @@ export type ImportRule =
 /** What is wrong, said so that a reader knows where the import belongs. */
 export const importRules: Readonly<Record<ImportRule, string>> = {
   'builtin-outside-node': 'Only src/node.ts and src/node/** may use Node: declare a port, bind it there.',
-  'computed-import': 'A package names its modules: a computed import escapes every rule.',
+  'computed-import': 'Import specifiers must be literals: a computed import bypasses these rules.',
   'internal-entry':
     "Another package's /internal entry is not stable: export what you need from a documented entry.",
   'manager-layer':
     'A feature of the manager imports only those below it: see tools/check/src/manager-layers.ts.',
   'leaves-package': 'A relative import stays in its package: import other packages by name.',
-  'node-entry': 'Nothing outside src/node.ts and src/node/** may reach a Node binding.',
-  'package-imports-tool': 'Packages do not know the tools.',
+  'node-entry': 'Only src/node.ts and src/node/** may import Node-specific modules.',
+  'package-imports-tool': 'Packages must not import tools.',
   'private-entry': "Use the package's public entry points, not its src or dist.",
   'self-import': 'Inside a package, import by relative path.',
-  sibling: 'Siblings are strangers: declare a port; the manager joins them where `joinsSiblings` says.',
+  sibling: 'Packages must not import their siblings: declare a port, which the manager wires up (see `joinsSiblings`).',
 };
 
 export interface ImportBreach {

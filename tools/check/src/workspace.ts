@@ -17,7 +17,7 @@ export function workspaceRoot(): string {
   let folder = dirname(fileURLToPath(import.meta.url));
   while (!existsSync(join(folder, 'pnpm-workspace.yaml'))) {
     const parent = dirname(folder);
-    if (parent === folder) throw new Error('This command works inside a checkout of the repository only.');
+    if (parent === folder) throw new Error('This command must run inside a checkout of the repository.');
     folder = parent;
   }
   return folder;

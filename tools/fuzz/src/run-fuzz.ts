@@ -86,7 +86,7 @@ export async function runFuzz(targets: readonly FuzzTarget[], options: FuzzOptio
         const memoryMb = Math.ceil(process.memoryUsage.rss() / megabyte);
         peakMemoryMb = Math.max(peakMemoryMb, memoryMb);
         if (memoryMb > memoryMbMax) {
-          fail(`the process takes ${memoryMb} MB; ${memoryMbMax} are allowed`);
+          fail(`the process uses ${memoryMb} MB; the limit is ${memoryMbMax} MB`);
           break;
         }
         progress?.(target.name, row.inputs);

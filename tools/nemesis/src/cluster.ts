@@ -114,7 +114,7 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
   async startLoad(load: Load): Promise<void> {
     const { folder, processes, programs, network, leaseReads } = this.#options;
     const authority = this.#authority;
-    if (authority === null) throw new Error('The cluster is assembled before there is load.');
+    if (authority === null) throw new Error('The cluster must be assembled before the load starts.');
     const tls = await issueClientCertificate(authority, { clusterName, clientId: 'nemesis' });
     const config: ClientConfig = { ...load, leaseReads, clusterName, nodeIds: this.nodeIds, tls };
     const file = join(folder, 'client.json');
@@ -221,7 +221,7 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
   /** The clients end what is under way, and read everything once more. */
   async finishLoad(): Promise<void> {
     this.#client?.send({ kind: 'finish' });
-    await this.until('the clients have read everything once more', () => this.#finished, boundsMs.finish);
+    await this.until('the clients have finished their final reads', () => this.#finished, boundsMs.finish);
   }
 
   /** Done when all have applied the same log; says whether all hold the same. */

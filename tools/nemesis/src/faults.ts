@@ -47,7 +47,7 @@ const hold = ({ cluster, prng }: FaultContext): Promise<void> => cluster.sleep(b
 const rest = ({ cluster, prng }: FaultContext): Promise<void> => cluster.sleep(between(prng, 500, 1500));
 
 const killLeader: Fault = {
-  description: 'SIGKILL of the leader, and a restart on its own log, again and again',
+  description: 'SIGKILL of the leader, and a restart from its Raft log, repeatedly',
   needsNetwork: false,
   kills: true,
   async round(context) {
@@ -63,7 +63,7 @@ const killLeader: Fault = {
 };
 
 const killSome: Fault = {
-  description: 'SIGKILL of a minority, one after the other, and restarts, in which half are killed once more',
+  description: 'SIGKILL of a minority, one node at a time; half are killed again during startup',
   needsNetwork: false,
   kills: true,
   async round(context) {
@@ -90,7 +90,7 @@ const killSome: Fault = {
 };
 
 const killAll: Fault = {
-  description: 'SIGKILL of all nodes at once, and restarts',
+  description: 'SIGKILL of all nodes simultaneously, and restarts',
   needsNetwork: false,
   kills: true,
   async round(context) {
@@ -106,7 +106,7 @@ const killAll: Fault = {
 };
 
 const killRandom: Fault = {
-  description: 'SIGKILL at random moments, of some or all at once, and restarts without a pause',
+  description: 'SIGKILL at random moments, of some or all nodes, and immediate restarts',
   needsNetwork: false,
   kills: true,
   async round({ cluster, prng }) {
@@ -167,7 +167,7 @@ const cutting = (
   async round(context) {
     const { cluster } = context;
     const { network } = cluster;
-    if (network === null) throw new Error('This fault needs a network of its own.');
+    if (network === null) throw new Error('This fault requires network namespaces.');
     cluster.say(await cut(network, context));
     await hold(context);
     cluster.say('healing the network');
@@ -177,7 +177,7 @@ const cutting = (
 });
 
 const partition: Fault = {
-  ...cutting('a minority, mostly with the leader, cut off from the others', async (network, context) => {
+  ...cutting('a partitioned minority, usually including the leader', async (network, context) => {
     const few = await minority(context);
     const many = context.cluster.nodeIds.filter((nodeId) => !few.includes(nodeId));
     for (const a of few) for (const b of many) await Promise.all([network.cut(a, b), network.cut(b, a)]);
@@ -188,7 +188,7 @@ const partition: Fault = {
 };
 
 const oneWay = cutting(
-  'the leader or another node deaf, or mute, to all other nodes',
+  'an asymmetric partition: one node cannot send, or cannot receive',
   async (network, { cluster, prng }) => {
     const leader = await cluster.leader();
     const victim = prng.below(3) > 0 ? leader : (shuffled(prng, cluster.nodeIds)[0] ?? leader);
@@ -200,7 +200,7 @@ const oneWay = cutting(
 );
 
 const bridge = cutting(
-  'two groups that only one node can both speak to',
+  'two partitions, bridged by a single node',
   async (network, { cluster, prng }) => {
     const [middle = '', ...others] = shuffled(prng, cluster.nodeIds);
     const left = others.slice(0, Math.ceil(others.length / 2));
@@ -230,7 +230,7 @@ const single = {
 };
 
 const mixed: Fault = {
-  description: 'any of the others, one after the other',
+  description: 'a random sequence of the other faults',
   needsNetwork: true,
   leaseReads: true,
   async round(context) {

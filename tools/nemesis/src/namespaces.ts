@@ -39,15 +39,15 @@ export function sweepNamespaces(kind: string): void {
 
 /** Why there can be no namespaces here; null when there can. */
 export function whyNoNamespaces(): string | null {
-  if (process.platform !== 'linux') return 'network namespaces are a matter of Linux';
+  if (process.platform !== 'linux') return 'network namespaces require Linux';
   if (process.getuid?.() !== 0) return 'network namespaces need root';
   const probe = spawnSync('ip', ['netns', 'list'], { stdio: 'ignore' });
   if (probe.error !== undefined || probe.status !== 0)
-    return 'there is no ip command with namespaces (iproute2)';
+    return 'the ip command (iproute2) is missing or lacks namespace support';
   const name = namespaceName('probe', 'probe');
   const made = spawnSync('ip', ['netns', 'add', name], { encoding: 'utf8' });
   removeNamespace(name);
-  return made.status === 0 ? null : `namespaces cannot be made here: ${made.stderr.trim()}`;
+  return made.status === 0 ? null : `cannot create network namespaces: ${made.stderr.trim()}`;
 }
 
 /** @throws ClusterError `NETWORK_SETUP_FAILED` when it cannot be made; nothing is left of it then. */

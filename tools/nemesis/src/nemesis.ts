@@ -96,7 +96,7 @@ export async function runNemesis(options: NemesisOptions): Promise<number> {
     return failed > 0 || (skipped.length > 0 && Boolean(process.env['CI'])) ? 1 : 0;
   } catch (error) {
     if (abort.signal.aborted) {
-      write('Interrupted; the processes, networks and temporary folders are gone.\n');
+      write('Interrupted; removed all processes, networks and temporary directories.\n');
       return interrupted;
     }
     if (ClusterError.is(error)) throw error;
@@ -139,7 +139,7 @@ async function checkFiles(
     const objections = objectionsTo(report);
     write(`${printable(history)}: ${report.operations} operations on ${report.keys} keys\n`);
     for (const objection of objections) write(`  FAILED: ${printable(objection)}\n`);
-    if (objections.length === 0) write('  linearizable; no acknowledged write is gone\n');
+    if (objections.length === 0) write('  linearizable; no acknowledged write was lost\n');
   }
   if (json) process.stdout.write(printableText(`${JSON.stringify({ histories: reports })}\n`));
   return reports.every((report) => objectionsTo(report).length === 0) ? 0 : 1;
@@ -155,7 +155,7 @@ function sentence(result: ScenarioResult): string {
   const greed =
     result.greed === undefined
       ? ''
-      : `99 of 100 queries within ${Math.round(result.greed.besideMs)} ms beside a greedy client and ${Math.round(result.greed.usualMs)} ms without it, `;
+      : `query p99 ${Math.round(result.greed.besideMs)} ms beside a greedy client and ${Math.round(result.greed.usualMs)} ms without it, `;
   const numbers = `${greed}${bank}${operations} operations, ${acknowledgedWrites} writes acknowledged, ${unknownOutcomes} of unknown outcome, ${faults} faults, SIGKILL at ${kills} moments, longest interruption ${String(interruptionMs)} ms`;
   return `${ok ? 'held' : 'DID NOT HOLD'}: ${numbers}; ${history}`;
 }

@@ -21,8 +21,8 @@ export function runCheck(
         new ClusterError({
           code: 'NEMESIS_CHECK_FAILED',
           fault: 'caller',
-          message: `There is no verdict on ${files[0] ?? 'no file'}: ${reason}`,
-          advice: 'Give a file of JSON lines that the nemesis has written.',
+          message: `Cannot check ${files[0] ?? 'no file'}: ${reason}`,
+          advice: 'Pass a JSON Lines file written by the nemesis.',
           cause: error ?? undefined,
         }),
       );

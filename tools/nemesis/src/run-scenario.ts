@@ -110,12 +110,12 @@ export async function runScenario(
     const goesOn = (): boolean =>
       'kills' in until ? played.kills < until.kills : performance.now() < beganMs + until.seconds * 1000;
     for (; goesOn(); rounds++) await round(context);
-    say('no more faults; the clients read everything once more');
+    say('faults stopped; the clients do their final reads');
     await played.mend();
     await played.writesGoOn();
     await played.finishLoad();
     replicasAgree = await played.replicasAgree();
-    if (!replicasAgree) failures.push('the replicas have applied the same log and hold different things');
+    if (!replicasAgree) failures.push('the replicas have diverged: same Raft log, different state');
     await played.stop();
   };
   try {

@@ -87,7 +87,7 @@ export abstract class RunningNodes<In, Out, Node extends RunningNode<In, Out>> {
       if (ready()) return;
       if (performance.now() > deadline)
         throw failed(
-          `Waited ${Math.round(timeoutMs / 1000)} s for this and it did not happen: ${what}.${seen()}`,
+          `Timed out after ${Math.round(timeoutMs / 1000)} s waiting until ${what}.${seen()}`,
         );
       await new Promise((resolve) => {
         setTimeout(resolve, lookEveryMs);

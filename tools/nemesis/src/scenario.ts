@@ -26,7 +26,7 @@ export function chooseScenarios(names: readonly string[]): readonly Scenario[] {
     if (chosen.length > 0) return chosen;
     const known = Object.keys(all).join(', ');
     throw new RangeError(
-      `there is no scenario ${name}; there are ${known}, and a number of nodes may follow: -3 or -5`,
+      `unknown scenario ${name}: choose from ${known}, optionally with the node count -3 or -5`,
     );
   });
 }
@@ -37,7 +37,7 @@ export function chooseKilling(names: readonly string[]): readonly Scenario[] {
   const killing = chosen.filter(({ fault }) => fault.kills === true);
   if (names.length > 0 && killing.length < chosen.length) {
     const known = Object.keys(all).filter((name) => all[name]?.kills === true);
-    throw new RangeError(`kills can be counted in ${known.join(', ')}, and in no other scenario`);
+    throw new RangeError(`--kills applies only to ${known.join(', ')}`);
   }
   return killing;
 }

@@ -32,11 +32,11 @@ describe('a history as text', () => {
     ['an unknown status', line({ status: 'maybe' }), 'status'],
     ['a write of nothing', line({ value: null }), 'value'],
     ['a call that is text', line({ call: '1' }), 'call'],
-    ['an answer without a time', line({ return: null }), 'returned'],
+    ['an answer without a time', line({ return: null }), 'return time'],
     ['an answer before its call', line({ return: 0 }), 'before'],
   ])('refuses %s, naming the line', (_, bad, named) => {
     const text = `${line({})}\n\n${bad}\n`;
-    expect(() => parseHistory(text)).toThrow(/^Line 3 is no operation/);
+    expect(() => parseHistory(text)).toThrow(/^Line 3 is not a valid operation/);
     expect(() => parseHistory(text)).toThrow(named);
   });
 });

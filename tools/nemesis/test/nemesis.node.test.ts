@@ -153,7 +153,7 @@ describe('the nemesis', () => {
     const { code, stdout } = await ended;
     expect([code, stdout.trimEnd().split('\n').at(-1)]).toEqual([
       130,
-      'Interrupted; the processes, networks and temporary folders are gone.',
+      'Interrupted; removed all processes, networks and temporary directories.',
     ]);
     expect([foldersLeft(), processesRunning(), networksLeft(child.pid ?? 0)]).toEqual([[], [], []]);
   });

@@ -55,7 +55,7 @@ describe('the report on a history', () => {
     const report = reportOn(text, null, { stepsMax: 0 });
     expect(report.linearizable).toBeNull();
     expect(objectionsTo(report)).toEqual([
-      'linearizability is unknown: the search was given up for 2 of 2 keys',
+      'linearizability is unknown: the search limit was reached for 2 of 2 keys',
     ]);
   });
 

@@ -107,7 +107,7 @@ export function benchBalancer(options: BalancerBenchOptions, say: (line: string)
     ],
     notes: [
       `As a picture: ${picture}`,
-      'limit: the oracle, which knows every queue, speed and fault at the moment it chooses.',
+      'baseline: the oracle, which knows every queue, speed and fault at the moment it chooses.',
       ...[...scenarios, ...(learningSeconds > 0 ? statementScenarios : [])].map(
         ({ name, summary }) => `${name}: ${summary}.`,
       ),

@@ -55,10 +55,10 @@ export function compareLearning(
   const [mean, worst] = [sum(ratios) / ratios.length, Math.max(...ratios)];
   return {
     rows: measured.map(({ row }) => row),
-    note: `With their texts, statements take so many times as long: ${measured.map(({ name, ratio }) => `${name} ${ratio.toFixed(2)}`).join('; ')}.`,
+    note: `Relative latency with learned statement costs: ${measured.map(({ name, ratio }) => `${name} ${ratio.toFixed(2)}`).join('; ')}.`,
     expectations: [
       {
-        what: `with their texts, statements take at most ${meanMax} times as long on average over these cases, and nowhere above ${worstMax} times (${mean.toFixed(3)}, ${worst.toFixed(3)})`,
+        what: `with learned costs, statements take at most ${meanMax} times as long on average over these cases, and nowhere above ${worstMax} times (${mean.toFixed(3)}, ${worst.toFixed(3)})`,
         held: mean <= meanMax && worst <= worstMax,
       },
     ],

@@ -86,7 +86,7 @@ export function measureLowRates(seeds: readonly number[]): {
     ]),
     expectations: [
       {
-        what: `with little to do, every server gets at least half of its fair share (${shares})`,
+        what: `at low load, every server gets at least half of its fair share (${shares})`,
         held: measured.every(({ own }) => own.leastShare >= shareMin),
       },
       {

@@ -27,7 +27,7 @@ function measureMemory(): BenchRow {
   });
   const own = bytesPerEvent(balancer);
   return {
-    case: 'memory that a pick and its outcome leave behind',
+    case: 'memory allocated per pick and outcome',
     unit: 'bytes',
     higherIsBetter: false,
     ours: own,
@@ -66,7 +66,7 @@ function measureTime(options: MeasureOptions): BenchRow[] {
     const limit = measured.get(`limit ${name}`) as { median: number };
     const size = name.replace(' told', '');
     return {
-      case: `a pick and its outcome, ${size} endpoints${name === size ? '' : ', with texts'}`,
+      case: `a pick and its outcome, ${size} endpoints${name === size ? '' : ', with statement text'}`,
       unit: 'µs',
       higherIsBetter: false,
       ours: own.median,

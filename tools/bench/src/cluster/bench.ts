@@ -230,23 +230,23 @@ function rowsOf(figures: Figures): BenchRow[] {
     spread: 0,
   });
   return [
-    row('started together, until all see all', 'ms', startMs),
-    row('CPU that this takes, of a node', 'ms', startCpuMs / size),
-    row('connections of a node at rest', 'connections', connections),
-    row('CPU of a node at rest', 'percent of a core', cpuShare * 100),
+    row('simultaneous start until convergence', 'ms', startMs),
+    row('CPU time for that, per node', 'ms', startCpuMs / size),
+    row('connections per idle node', 'connections', connections),
+    row('CPU per idle node', 'percent of a core', cpuShare * 100),
     row('memory of a node', 'MiB', residentMib),
     ...broadcasts.flatMap(({ bytes, tookMs, stoodMs }) => [
       row(`a broadcast of ${bytes} bytes`, 'ms', tookMs),
-      row(`the sender's event loop stands for it`, 'ms', stoodMs),
+      row(`event loop stall at the sender`, 'ms', stoodMs),
     ]),
-    row('a death known to all', 'ms', deathMs),
+    row('failure detected by all', 'ms', deathMs),
   ];
 }
 
 function expectationsOf(figures: Figures): Expectation[] {
   const { size, startMs, joinsFailed, suspicions, broadcasts, deathMs, wronged } = figures;
   return [
-    { what: `of ${size} managers all come to see all`, held: startMs !== null },
+    { what: `of ${size} managers, membership converges`, held: startMs !== null },
     { what: `of ${size} managers no join fails (${joinsFailed.length} did)`, held: joinsFailed.length === 0 },
     { what: `of ${size} managers nobody is suspected (${suspicions} were)`, held: suspicions === 0 },
     {
@@ -254,7 +254,7 @@ function expectationsOf(figures: Figures): Expectation[] {
       held: broadcasts.every(({ delivered, failed }) => delivered === size - 1 && failed === 0),
     },
     {
-      what: `of ${size} managers the one that is killed is known to be dead to all, and no other is told dead`,
+      what: `of ${size} managers all detect the killed one, and no other is declared dead`,
       held: deathMs !== null && wronged === 0,
     },
   ];

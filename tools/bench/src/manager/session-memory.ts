@@ -53,7 +53,7 @@ export async function sessionMemoryRows(
   return {
     rows: [
       {
-        case: `memory of a session with its copy, state of ${stateBytes} bytes`,
+        case: `memory of a session with its backup replica, state of ${stateBytes} bytes`,
         unit: 'bytes',
         higherIsBetter: false,
         ours: each,

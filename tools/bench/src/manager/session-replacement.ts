@@ -1,5 +1,5 @@
 /**
- * How long calls to sessions take while all nodes that serve them are replaced by others with new names, one by one: each new node is ready before an
+ * How long session calls take while all nodes that serve them are replaced by others with new names, one by one: each new node is ready before an
  * old one leaves.
  */
 import { formatAddress, silentLogger } from '@cluster/core';
@@ -62,7 +62,7 @@ export async function sessionReplacementRows(
     await Promise.all(clients);
     const sorted = ascending(tookMs);
     const row = (name: string, ours: number): BenchRow => ({
-      case: `${name} of ${sorted.length} calls to sessions while their nodes are replaced`,
+      case: `${name} of ${sorted.length} session calls while their nodes are replaced`,
       unit: 'ms',
       higherIsBetter: false,
       ours,

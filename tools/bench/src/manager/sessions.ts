@@ -7,7 +7,7 @@
  * - A caller that serves no session, and two nodes that do. Every call crosses the network twice: to the owner, and from there to the copy.
  *
  * Three rows show the runs with each cluster, because none of them tells everything:
- * - The rate on this machine. With fewer cores than nodes, the work of all nodes limits it.
+ * - The throughput. With fewer cores than nodes, the work of all nodes limits it.
  * - The processor time of the busiest node. It limits the rate where every node has a core of its own.
  * - The processor time of all nodes, which is what a call costs altogether.
  */
@@ -106,7 +106,7 @@ export function sessionRows(
         samples[name].at(-1)?.perSecond.toFixed(0),
       );
       say(
-        `calls to sessions, round ${round + 1}: ${calls}/s, from outside ${outside}/s; bare requests ${requests}/s, sendMessage ${messages}/s`,
+        `session calls, round ${round + 1}: ${calls}/s, from outside ${outside}/s; bare requests ${requests}/s, sendMessage ${messages}/s`,
       );
     }
     const rowsOf = (name: ContenderName, what: string): readonly BenchRow[] => {
@@ -117,7 +117,7 @@ export function sessionRows(
         read: (one: Sample) => number,
       ): BenchRow =>
         pairedRow({
-          case: `${what}, ${figure}; limit: requests over the bare transport`,
+          case: `${what}, ${figure}; baseline: transport requests`,
           unit,
           higherIsBetter,
           ours: samples[name].map(read),
@@ -125,16 +125,16 @@ export function sessionRows(
           peers: {},
         });
       return [
-        row('rate on this machine', '/s', true, ({ perSecond }) => perSecond),
-        row('CPU of the busiest node for each', 'µs', false, ({ busiestUs }) => busiestUs),
-        row('CPU of all nodes for each', 'µs', false, ({ allUs }) => allUs),
+        row('throughput', '/s', true, ({ perSecond }) => perSecond),
+        row('CPU of the busiest node per call', 'µs', false, ({ busiestUs }) => busiestUs),
+        row('CPU of all nodes per call', 'µs', false, ({ allUs }) => allUs),
       ];
     };
     return {
       rows: [
         ...rowsOf('messages', 'sendMessage'),
-        ...rowsOf('calls', 'calls to sessions'),
-        ...rowsOf('callsFromOutside', 'calls from a node that serves none'),
+        ...rowsOf('calls', 'session calls'),
+        ...rowsOf('callsFromOutside', 'session calls from a non-serving node'),
       ],
       expectations: [{ what: 'every session ran every request once', held: isRight }],
     };

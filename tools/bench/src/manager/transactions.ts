@@ -76,14 +76,14 @@ export async function transactionRows(
     const who = `${count} ${count === 1 ? 'client' : 'clients'}`;
     rows.push(
       row(
-        `transactions over two shards, ${who}; limit: single writes`,
+        `transactions over two shards, ${who}; baseline: single writes`,
         '/s',
         true,
         ours,
         limit,
         ({ perSecond }) => perSecond,
       ),
-      row(`flushes of a node for each, ${who}`, 'flushes', false, ours, limit, (sample) => sample.flushes),
+      row(`flushes per node and transaction, ${who}`, 'flushes', false, ours, limit, (sample) => sample.flushes),
     );
   }
   const sum = async (group: number): Promise<number> => {
@@ -101,7 +101,7 @@ export async function transactionRows(
     rows,
     expectations: [
       {
-        what: 'every transaction happened in both shards, once',
+        what: 'every transaction was applied exactly once in both shards',
         held: left === transactions && right === -transactions,
       },
     ],

@@ -70,7 +70,7 @@ export async function watchedRows(
   return {
     rows: [
       {
-        case: 'messages while the steps are watched; limit: nobody watches',
+        case: 'messages with the lab attached; baseline: not attached',
         unit: '/s',
         higherIsBetter: true,
         ours: median,

@@ -11,7 +11,7 @@ export function otherCheckout(folder: string, tool = 'tools/bench'): OtherChecko
   const root = resolve(folder);
   const importer = join(root, tool);
   if (!existsSync(join(importer, 'package.json')))
-    throw new RangeError(`${folder} is no checkout of this project: ${importer} is missing`);
+    throw new RangeError(`${folder} is not a checkout of this project: ${importer} is missing`);
   if (!existsSync(join(importer, 'node_modules')))
     throw new RangeError(`the dependencies of ${folder} are not installed: run \`pnpm install\` there`);
   return { root, importer };

@@ -87,7 +87,7 @@ export class AwayRun {
       while (!(await this.#isLevel())) {
         const { snapshot } = await cluster.status(this.#absent);
         if (installedMs === 0 && (snapshot?.index ?? 0) > leftAt) installedMs = performance.now() - begunMs;
-        if (performance.now() - begunMs > patienceMs) throw new Error(`not level within ${patienceMs} ms`);
+        if (performance.now() - begunMs > patienceMs) throw new Error(`not caught up within ${patienceMs} ms`);
       }
     };
     const back = comeBack().finally(() => {
@@ -102,7 +102,7 @@ export class AwayRun {
     await back;
     const { snapshot, firstIndex } = await cluster.status(this.#absent);
     say(
-      `away: level again after ${returnMs.toFixed(0)} ms, puts/s meanwhile: ${returning.map(Math.round).join(' ')}`,
+      `away: caught up after ${returnMs.toFixed(0)} ms, puts/s meanwhile: ${returning.map(Math.round).join(' ')}`,
     );
     const after = await this.#slices((done) => done < wholeSlices);
     return {
@@ -182,30 +182,30 @@ export function awayRows(result: AwayResult): BenchRow[] {
     ...common,
   });
   const rates = [
-    rate('all three there', whole),
-    rate(`one away for ${entriesAway} entries`, away),
+    rate('all three up', whole),
+    rate(`one down for ${entriesAway} entries`, away),
     rate('while it returns', returning),
-    rate('all three there again', after),
+    rate('all three up again', after),
   ];
   const of = (at: number): number => rates[at]?.ours ?? 0;
   return [
     ...rates,
-    one('puts kept while it returns, of those with all three', '%', (100 * of(2)) / of(0), true),
-    one('puts kept while it returns, of those with one away', '%', (100 * of(2)) / of(1), true),
-    one('return, from the start of its process until it has read its log', 'ms', startedMs),
-    one('return, until it has the snapshot in place', 'ms', installedMs),
-    one('return, until it is level', 'ms', returnMs),
-    one('snapshot it is sent', 'MiB', snapshotBytes / mebi),
-    one("the most in the leader's log", 'MiB', logBytes / mebi),
-    one("leader's memory, all three there", 'MiB', memory.whole / mebi),
-    one("leader's memory, the most since", 'MiB', memory.most / mebi),
+    one('puts during catch-up, relative to all three up', '%', (100 * of(2)) / of(0), true),
+    one('puts during catch-up, relative to one down', '%', (100 * of(2)) / of(1), true),
+    one('catch-up, until the WAL is replayed', 'ms', startedMs),
+    one('catch-up, until the snapshot is installed', 'ms', installedMs),
+    one('catch-up, total', 'ms', returnMs),
+    one('snapshot size', 'MiB', snapshotBytes / mebi),
+    one("peak size of the leader's log", 'MiB', logBytes / mebi),
+    one("leader's memory, all three up", 'MiB', memory.whole / mebi),
+    one("leader's memory, peak", 'MiB', memory.most / mebi),
   ];
 }
 
 export function awayExpectations({ bySnapshot, logBytes }: AwayResult): Expectation[] {
   const { logBytesMax } = raftConfigSchema.parse({ nodeId: 'n1', voters: [...serverNames] });
   return [
-    { what: 'who was away came back by a snapshot', held: bySnapshot },
+    { what: 'the follower caught up from a snapshot', held: bySnapshot },
     { what: "the leader's log stayed within logBytesMax", held: logBytes <= logBytesMax },
   ];
 }

@@ -117,12 +117,12 @@ class RaftBench {
     const isWanted = options.beside === undefined;
     for (const name of isWanted ? options.peers.filter(isPutPeer) : [])
       if (putPeers[name].isInstalled()) this.#putPeers.push(name);
-      else this.#notes.push(`1 peer skipped: ${name}, for it is not installed here.`);
+      else this.#notes.push(`1 peer skipped: ${name}, which is not installed.`);
     this.#hasEtcd = isWanted && hasCommand('etcd', '--version');
     if (this.#hasEtcd || !isWanted) return;
     if (process.env['CI'] !== undefined)
       throw new Error('The peer etcd is missing: it is not installed here.');
-    this.#notes.push('1 peer skipped: etcd, for it is not installed here.');
+    this.#notes.push('1 peer skipped: etcd, which is not installed.');
   }
 
   static async prepare(

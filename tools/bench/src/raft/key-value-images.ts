@@ -77,7 +77,7 @@ export class KeyValueImages implements StateImages {
       }
       rest = rest.subarray(at);
     }
-    if (rest.length > 0) throw new Error('An image ends within a value.');
+    if (rest.length > 0) throw new Error('The snapshot is truncated in the middle of a value.');
     this.#values.clear();
     for (const [key, value] of values) this.#values.set(key, value);
   }

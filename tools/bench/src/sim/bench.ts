@@ -100,7 +100,7 @@ export function benchSim(options: SimBenchOptions, say: (line: string) => void):
     config: { ...options, network: 'one-way delay 1 ms on average, nothing lost', swim: 'defaults' },
     rows: [...figures.flatMap(rowsOf), ...(slow?.rows ?? []), ...halfCut.rows],
     notes: [
-      `limit: derived for this schedule of probes; e/(e - 1): the mean time to the first detection by the paper, which counts from the choice of the dead member and not from its death.`,
+      `baseline: derived for this schedule of probes; e/(e - 1): the mean time to the first detection by the paper, which counts from the choice of the dead member and not from its death.`,
     ],
     expectations: [
       ...(figures.length === 0 ? [] : expectationsOf(figures)),
@@ -157,12 +157,12 @@ function measureHalfCut({ seed, halfCut }: SimBenchOptions, say: (line: string) 
       const count = (config: (typeof rules)[keyof typeof rules]): number =>
         wrongDeaths(seed, size, halfCut, trouble, config);
       const [ours, memberlist] = [count(rules.ours), count(rules.memberlist)];
-      const what = `${troubledOf(size, halfCut)} of ${size} half cut off (${trouble}): healthy ones declared dead`;
+      const what = `${troubledOf(size, halfCut)} of ${size} asymmetrically partitioned (${trouble}): healthy ones declared dead`;
       rows.push({ ...common, case: what, unit: 'deaths told', ours, peers: { memberlist } });
       return ours;
     });
     expectations.push({
-      what: `of ${size} members, no healthy one is declared dead by another because some are half cut off`,
+      what: `of ${size} members, no healthy one is declared dead by another because of an asymmetric partition`,
       held: found.every((deaths) => deaths === 0),
     });
   }
@@ -173,7 +173,7 @@ function measureHalfCut({ seed, halfCut }: SimBenchOptions, say: (line: string) 
     meanBurialSeconds(seed, size, halfCut.deaths, config);
   const [ours, atOnce] = [seconds({}), seconds({ deathNeedsSuspicion: false })];
   const peers = { 'deaths believed at once': atOnce };
-  rows.push({ ...common, case: `${size} members: a death known to all, mean`, unit: 's', ours, peers });
+  rows.push({ ...common, case: `${size} members: failure detected by all, mean`, unit: 's', ours, peers });
   expectations.push({
     what: `of ${size} members, a real death is known to all as soon as if each were believed at once, within ${burialTolerance * 100}%`,
     held: ours <= atOnce * (1 + burialTolerance),

@@ -115,7 +115,7 @@ export function meanBurialSeconds(seed: number, size: number, deaths: number, co
     victim = pool.names[pool.names.length - 1 - (i % (size - 1))] as string;
     const diedAtMs = world.nowMs;
     pool.kill(victim);
-    pool.await('a death known to all', () => buriedBy.size === pool.engines.size, patienceMs);
+    pool.await('failure detected by all', () => buriedBy.size === pool.engines.size, patienceMs);
     sum += world.nowMs - diedAtMs;
     world.restart(victim);
   }

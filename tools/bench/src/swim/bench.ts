@@ -142,10 +142,10 @@ class SwimBench {
     const [ours, serf] = pools.map(of);
     const isShared = this.#shares.every(({ isHeld }) => isHeld);
     const notes = [
-      ...(serf === undefined ? ['1 peer skipped: serf, for it is not installed here.'] : []),
+      ...(serf === undefined ? ['1 peer skipped: serf, which is not installed.'] : []),
       ...(isShared
         ? []
-        : ['The processors were not shared evenly: no control group for them can be made here.']),
+        : ['CPU time was not shared evenly: cannot create a cgroup.']),
     ];
     return {
       name: 'swim',
@@ -186,7 +186,7 @@ class SwimBench {
     of: (pool: TestPool) => PoolFigures,
     seconds: number,
   ): Promise<void> {
-    this.#say(`nothing happens for ${seconds} s`);
+    this.#say(`idle for ${seconds} s`);
     const fromMs = wallMs();
     const begun = await Promise.all(
       pools.map(async (pool) => ({
@@ -245,7 +245,7 @@ class SwimBench {
     of: (pool: TestPool) => PoolFigures,
     seconds: number,
   ): Promise<void> {
-    this.#say(`the cable is pulled for ${seconds} s`);
+    this.#say(`partitioned for ${seconds} s`);
     const cutMs = wallMs();
     await Promise.all(pools.map((pool) => pool.network.cut()));
     await pause(seconds * 1000);
@@ -274,7 +274,7 @@ class SwimBench {
       await pool.look();
       if (pool.sightings.agreeAlive(this.#names, this.#names)) {
         const tookMs = pool.sightings.lastAliveMs(this.#names, fromMs) - fromMs;
-        this.#say(`${pool.name}: all hold all for alive ${when}, within ${Math.round(tookMs)} ms`);
+        this.#say(`${pool.name}: all members see each other alive ${when}, within ${Math.round(tookMs)} ms`);
         return tookMs;
       }
       await pause(200);

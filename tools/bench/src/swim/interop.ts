@@ -67,7 +67,7 @@ export function runInterop(
 function runUpgrade(former: string, say: (line: string) => void): Promise<InteropResult> {
   const formerProgram = join(resolve(former), nodeProgram);
   if (!existsSync(formerProgram))
-    throw new Error(`${former} is no checkout of this project: it has no ${nodeProgram}.`);
+    throw new Error(`${former} is not a checkout of this project: it has no ${nodeProgram}.`);
   return Workplace.use(async (place) => {
     const programs = await bundle({
       programs: { now: fileURLToPath(new URL('./node-program.ts', import.meta.url)), former: formerProgram },
@@ -230,7 +230,7 @@ class MixedPool {
       ({ atMs, kind, member }) => atMs >= fromMs && kind === 'dead' && member === name,
     );
     this.#report(
-      'and nobody held it for failed',
+      'and no member declared it failed',
       deaths.length === 0 && (await areAlive()),
       wallMs() - fromMs,
     );

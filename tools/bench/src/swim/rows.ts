@@ -54,7 +54,7 @@ export function swimRows(ours: PoolFigures, serf: PoolFigures | null, run: RunSh
     ...killFigures(ours),
     { case: 'partition, own side declared dead', unit: 'deaths', read: (of) => of.falseDeathsAtCut },
     {
-      case: 'partition of 60/40, all alive to all after its end',
+      case: '60/40 partition, convergence after healing',
       unit: 'ms',
       read: (of) => of.healedMs ?? undefined,
     },
@@ -152,8 +152,8 @@ function killFigures(ours: PoolFigures): Figure[] {
       1,
     ),
     { case: 'killed, others declared dead', unit: 'deaths', read: (of) => of.falseDeathsAtKills },
-    row('back again, alive to all, median', ({ rejoinsMs }) => rejoinsMs, 0.5),
-    row('back again, alive to all, worst', ({ rejoinsMs }) => rejoinsMs, 1),
+    row('rejoined, seen alive by all, median', ({ rejoinsMs }) => rejoinsMs, 0.5),
+    row('rejoined, seen alive by all, worst', ({ rejoinsMs }) => rejoinsMs, 1),
   ];
 }
 
@@ -163,7 +163,7 @@ export function expectationsOf(ours: PoolFigures, serf: PoolFigures | null, run:
     (figures.idle?.traffic.payloadBytes ?? 0) / (figures.idle?.seconds ?? 1);
   const ratio = serf === null ? null : payload(ours) / payload(serf);
   return [
-    { what: 'nobody was falsely declared dead while nothing happened', held: ours.idle?.falseDeaths === 0 },
+    { what: 'nobody was falsely declared dead while idle', held: ours.idle?.falseDeaths === 0 },
     ...(ratio === null
       ? []
       : [
@@ -183,9 +183,9 @@ export function expectationsOf(ours: PoolFigures, serf: PoolFigures | null, run:
     ...(run.cutSeconds === 0
       ? []
       : [
-          { what: 'the partition was one', held: ours.apart > 0 },
-          { what: 'nobody was declared dead by his own side', held: ours.falseDeathsAtCut === 0 },
-          { what: 'after the partition all are alive to all', held: ours.healedMs !== null },
+          { what: 'the partition separated the sides', held: ours.apart > 0 },
+          { what: 'no member was declared dead by its own side', held: ours.falseDeathsAtCut === 0 },
+          { what: 'membership converged after the partition', held: ours.healedMs !== null },
         ]),
   ];
 }

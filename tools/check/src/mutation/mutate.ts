@@ -91,8 +91,8 @@ async function baseline(pool: WorkerPool, root: string, files: readonly string[]
   await pool.each(files, async (file, worker) => {
     const reply = await worker.run({ file, mutant: null }, baselineTimeoutMs);
     if (reply === 'timeout' || !reply.ok) {
-      const why = reply === 'timeout' ? 'it does not end' : reply.failure;
-      throw new Error(`${relative(root, file)} fails without any mutant, mend it first: ${why}`);
+      const why = reply === 'timeout' ? 'it timed out' : reply.failure;
+      throw new Error(`${relative(root, file)} fails without any mutant; fix it first: ${why}`);
     }
     const { durationMs, machines } = reply;
     if (machines.length > 0) witnesses.push({ file, durationMs, machines: new Set(machines), kills: 0 });

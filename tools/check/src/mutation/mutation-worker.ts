@@ -40,7 +40,7 @@ export class MutationWorker implements Disposable {
       child.once('exit', (code) => {
         settle();
         this.#child = undefined;
-        reject(new Error(`The mutation worker ended with code ${code} while it ran ${request.file}.`));
+        reject(new Error(`The mutation worker exited with code ${code} while it ran ${request.file}.`));
       });
       child.send(request);
     });
@@ -73,7 +73,7 @@ export class MutationWorker implements Disposable {
         resolve(child);
       });
       child.once('exit', (code) =>
-        reject(new Error(`The mutation worker ended with code ${code} at its start.`)),
+        reject(new Error(`The mutation worker exited with code ${code} during startup.`)),
       );
     });
   }

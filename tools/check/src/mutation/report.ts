@@ -12,7 +12,7 @@ export function reportLines({ machines, survivors, outdated, mutants, killed }: 
   for (const { mutant, reason } of survivors)
     lines.push(reason === undefined ? `SURVIVED  ${mutant}` : `accepted  ${mutant} (${reason})`);
   for (const id of outdated)
-    lines.push(`OUTDATED  ${id} is in ${survivorsFile}, but it is killed or no longer there`);
+    lines.push(`OUTDATED  ${id} is in ${survivorsFile}, but it is killed or no longer exists`);
   lines.push(`${killed} of ${mutants} mutants killed`);
   return lines;
 }

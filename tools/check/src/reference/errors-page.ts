@@ -28,9 +28,9 @@ export async function errorsPage(
   return {
     file: 'errors.md',
     title: 'Errors',
-    about: 'each code, and what to do',
-    text: `Every error is a \`ClusterError\` with a \`code\`. Its message says what happened, and its \`advice\` what to do, which stands
-here, too. [How to handle them](../guides/write-and-read.md#errors).\n\n${errors.map(({ name, text }) => `### ${name}\n\n${text}`).join('\n\n')}`,
+    about: 'every error code, with advice',
+    text: `Every error is a \`ClusterError\` with a \`code\`. Its message says what failed, and its \`advice\` what to do.
+See [error handling](../guides/write-and-read.md#errors).\n\n${errors.map(({ name, text }) => `### ${name}\n\n${text}`).join('\n\n')}`,
     entries: errors.map(({ name }) => ({ kind: 'error', name, link: `errors.md#${anchorOf(name)}` })),
   };
 }

@@ -21,8 +21,8 @@ export function eventsPage(entries: readonly ApiEntry[]): Page {
     file: 'events.md',
     title: 'Events',
     about: 'what `manager.events()` yields',
-    text: `\`for await (const event of manager.events())\` yields them, and \`event.type\` is the name. In brackets are the other fields. Each
-event also has \`at\`, in milliseconds since the Unix epoch.\n\n${tableOf(['event', 'what has happened'], rows)}`,
+    text: `\`for await (const event of manager.events())\` yields these events. \`event.type\` is the name, and the other fields are in parentheses. Each
+event also has \`at\`, in milliseconds since the Unix epoch.\n\n${tableOf(['event', 'meaning'], rows)}`,
     entries: events.flatMap(({ names }) =>
       names.map((name) => ({ kind: 'event' as const, name, link: 'events.md' })),
     ),

@@ -36,10 +36,10 @@ export function metricsPage(members: readonly WorkspacePackage[]): Page {
   return {
     file: 'metrics.md',
     title: 'Metrics',
-    about: 'what a node tells Prometheus',
-    text: `\`/metrics\` has these names, in seconds and bytes. \`manager.prometheus()\` has those in the second column where they differ, and
-\`manager.getAllMetrics()\` the main ones as numbers. [Alerts](../../deploy/alerts.yaml) for them are at hand.\n\n${tableOf(
-      ['metric', 'in `prometheus()`', 'what it says'],
+    about: 'the Prometheus metrics of a node',
+    text: `\`/metrics\` exposes these metrics, in seconds and bytes. The second column has the name in \`manager.prometheus()\` where it differs.
+\`manager.getAllMetrics()\` returns the main ones as numbers. See also the [alerting rules](../../deploy/alerts.yaml).\n\n${tableOf(
+      ['metric', 'in `prometheus()`', 'description'],
       metrics.map(({ name, text, before }) => [code(name), before === name ? '' : code(before), text]),
     )}`,
     entries: metrics.map(({ name }) => ({ kind: 'metric', name, link: 'metrics.md' })),

@@ -57,7 +57,7 @@ function apiPart(entries: readonly ApiEntry[], shown: ReadonlySet<string>): stri
 
 function itemOf({ kind, name, signature, comment, members, source }: ApiExport): string {
   if (source.startsWith('src/generated/'))
-    return `#### ${name}\n\n[The settings](settings.md), as a program gives them.\n`;
+    return `#### ${name}\n\n[The settings](settings.md), as passed by a program.\n`;
   const title =
     kind === 'class' || members.length > 0
       ? `#### ${name}\n\n${kind === 'class' ? '' : extendsOf(signature)}${textOf(comment)}\n`

@@ -58,7 +58,7 @@ function indexPage(main: readonly Page[], others: readonly Page[]): Page {
     file: 'README.md',
     title: 'Reference',
     about: 'the index',
-    text: `Search this page for a name: it lists all of them.\n\n${listOf(main)}\n\nFor authors of protocols, and of databases that take part:\n\n${listOf(others)}\n\n${lists.join('\n\n')}`,
+    text: `This page indexes every public name.\n\n${listOf(main)}\n\nFor authors of protocols and custom databases:\n\n${listOf(others)}\n\n${lists.join('\n\n')}`,
     entries: [],
   };
 }

@@ -40,7 +40,7 @@ const sections: readonly Section[] = [
     schema: 'raftConfigSchema',
     owned: ['nodeId', 'groupId', 'voters', 'dataDir'],
   },
-  { title: 'Files of the log', prefix: 'raft.wal.', module: 'raft/src/config.ts', schema: 'walConfigSchema' },
+  { title: 'Write-ahead log', prefix: 'raft.wal.', module: 'raft/src/config.ts', schema: 'walConfigSchema' },
   {
     title: 'Messages',
     prefix: 'messaging.',
@@ -62,7 +62,7 @@ const sections: readonly Section[] = [
     prefix: 'quorum.',
     module: 'swim/src/quorum/config.ts',
     schema: 'quorumConfigSchema',
-    note: 'Without `quorum: {}`, a manager keeps none. The same on every node. It costs a second, small log.',
+    note: 'Off unless `quorum: {}` is set. It must be identical on every node, and adds a small Raft group.',
     owned: ['name', 'strategy'],
   },
   {
@@ -70,7 +70,7 @@ const sections: readonly Section[] = [
     prefix: 'coordination.',
     module: 'leases/src/config.ts',
     schema: 'coordinationConfigSchema',
-    note: '`coordination: false` switches off sessions, transactions and failover. The same on every node.',
+    note: '`coordination: false` disables sessions, transactions and failover. It must be identical on every node.',
   },
   {
     title: 'Routing',
@@ -141,10 +141,10 @@ export async function settingsPage(root: string): Promise<Page> {
   return {
     file: 'settings.md',
     title: 'Settings',
-    about: 'what `create()` takes, by subject',
-    text: `These are the keys of what \`ClusterNetworkManager.create()\` takes: \`raft.heartbeatMs\` stands for
+    about: 'the options of `create()`, by topic',
+    text: `These are the options of \`ClusterNetworkManager.create()\`: \`raft.heartbeatMs\` stands for
 \`create({ raft: { heartbeatMs: 100 } })\`. [The \`cluster\` command](../../packages/cli/README.md#settings) takes them as
-options and variables. A name ends with the unit of its value.\n\n${parts.join('\n\n')}`,
+flags and environment variables. Each name ends with the unit of its value.\n\n${parts.join('\n\n')}`,
     entries,
   };
 }
@@ -155,7 +155,7 @@ const isSection = (key: string, type: string): boolean =>
 
 const introductionOf = ({ module, note, prefix }: Section): string => {
   const name = module.split('/', 1)[0];
-  const home = `Of [\`@cluster/${name}\`](../../packages/${name}/README.md), which takes them without \`${prefix}\` when it is used alone.`;
+  const home = `Settings of [\`@cluster/${name}\`](../../packages/${name}/README.md), which takes them without \`${prefix}\` when it is used alone.`;
   return note === undefined ? home : `${home} ${note}`;
 };
 

@@ -36,7 +36,7 @@ export interface Operation {
 
 export const formatOperation = (operation: Operation): string => `${JSON.stringify(operation)}\n`;
 
-/** @throws ClusterError `NEMESIS_HISTORY_INVALID` naming the first line that is no operation. */
+/** @throws ClusterError `NEMESIS_HISTORY_INVALID` naming the first line that is not a valid operation. */
 export function parseHistory(text: string): Operation[] {
   const operations: Operation[] = [];
   for (const [at, line] of text.split('\n').entries()) {
@@ -58,17 +58,17 @@ export function parseHistory(text: string): Operation[] {
 }
 
 function problemOf(parsed: unknown): string | null {
-  if (typeof parsed !== 'object' || parsed === null) return 'it is no object';
+  if (typeof parsed !== 'object' || parsed === null) return 'it is not an object';
   const { client, op, key, value, expect, call, return: end, status } = parsed as Record<string, unknown>;
-  if (!Number.isSafeInteger(client)) return 'client is no integer';
-  if (!operationKinds.includes(op as OperationKind)) return `op is none of ${operationKinds.join(', ')}`;
-  if (typeof key !== 'string') return 'key is no text';
-  if (value !== null && typeof value !== 'string') return 'value is neither text nor null';
-  if (expect !== null && typeof expect !== 'string') return 'expect is neither text nor null';
-  if (status !== 'ok' && status !== 'fail' && status !== 'info') return 'status is none of ok, fail, info';
+  if (!Number.isSafeInteger(client)) return 'client is not an integer';
+  if (!operationKinds.includes(op as OperationKind)) return `op is not one of ${operationKinds.join(', ')}`;
+  if (typeof key !== 'string') return 'key is not a string';
+  if (value !== null && typeof value !== 'string') return 'value is neither a string nor null';
+  if (expect !== null && typeof expect !== 'string') return 'expect is neither a string nor null';
+  if (status !== 'ok' && status !== 'fail' && status !== 'info') return 'status is not one of ok, fail, info';
   if (op !== 'get' && op !== 'del' && value === null) return `a ${op as string} needs a value`;
-  if (typeof call !== 'number' || !Number.isFinite(call)) return 'call is no number';
-  if (end === null) return status === 'info' ? null : `what has status ${status} has returned`;
+  if (typeof call !== 'number' || !Number.isFinite(call)) return 'call is not a number';
+  if (end === null) return status === 'info' ? null : `status ${status} requires a return time`;
   if (typeof end !== 'number' || !Number.isFinite(end)) return 'return is neither a number nor null';
   return end < call ? 'it returned before its call' : null;
 }
@@ -87,7 +87,7 @@ const invalid = (line: number, problem: string): ClusterError =>
   new ClusterError({
     code: 'NEMESIS_HISTORY_INVALID',
     fault: 'caller',
-    message: `Line ${line} is no operation: ${problem}.`,
+    message: `Line ${line} is not a valid operation: ${problem}.`,
     advice:
       'Each line is {client, op, key, value, expect, call, return, status}; see the README of the nemesis.',
   });

@@ -57,10 +57,10 @@ export function objectionsTo(report: HistoryReport): string[] {
   );
   if (report.unknownKeys.length > 0)
     objections.push(
-      `linearizability is unknown: the search was given up for ${report.unknownKeys.length} of ${report.keys} keys`,
+      `linearizability is unknown: the search limit was reached for ${report.unknownKeys.length} of ${report.keys} keys`,
     );
   if (report.acknowledgedWritesLost > 0)
-    objections.push(`${report.acknowledgedWritesLost} acknowledged writes are gone`);
+    objections.push(`${report.acknowledgedWritesLost} acknowledged writes were lost`);
   for (const { counter, acknowledged, unknown, mismatches, final } of report.countersWrong)
     objections.push(
       `${counter} came to ${String(final)}: ${acknowledged} counts were acknowledged, ${unknown} are unknown, ${mismatches} answers were out of order`,

@@ -119,7 +119,7 @@ export class ManagerCluster extends RunningNodes<ToManager, FromManager, Manager
   ): Promise<void> {
     const { folder, processes, programs, network, evidence, greedy } = this.#options;
     const authority = this.#authority;
-    if (authority === null) throw new Error('The cluster is assembled before there is load.');
+    if (authority === null) throw new Error('The cluster must be assembled before the load starts.');
     const reachAs = async (clientId: string) => ({
       clusterName,
       tls: await issueClientCertificate(authority, { clusterName, clientId }),
@@ -372,7 +372,7 @@ export class ManagerCluster extends RunningNodes<ToManager, FromManager, Manager
   async #everybodyLives(): Promise<void> {
     const alive = (): boolean =>
       this.nodeIds.every((nodeId) => this.nodes.get(nodeId)?.status?.holdsLease === true);
-    await this.until('every node has a life', alive, boundsMs.role);
+    await this.until('every node has a lease', alive, boundsMs.role);
   }
 
   async #whoever(what: string, is: (status: ManagerStatus) => boolean): Promise<string> {

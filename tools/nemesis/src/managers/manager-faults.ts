@@ -75,12 +75,12 @@ export const managerFaults: Readonly<Record<string, ManagerFault>> = {
     },
   ),
   'failover-coordinator': killing(
-    'SIGKILL of a node that coordinates a transaction, between its last yes and the decision',
+    'SIGKILL of a node that coordinates a transaction, between the last vote and the decision',
     3,
     async ({ cluster, prng }) => {
       const victim = prng.pick(cluster.nodeIds) as string;
       await cluster.killDeciding(victim);
-      cluster.say(`SIGKILL ${victim}, which had every yes`);
+      cluster.say(`SIGKILL ${victim}, which had all yes votes`);
       return [victim];
     },
   ),
@@ -97,7 +97,7 @@ export const managerFaults: Readonly<Record<string, ManagerFault>> = {
     },
   ),
   'failover-two': killing(
-    'SIGKILL of two nodes at once, mostly with the leader',
+    'SIGKILL of two nodes simultaneously, usually including the leader',
     5,
     async ({ cluster, prng }) => {
       const leader = await cluster.leader();
@@ -123,13 +123,13 @@ export const managerFaults: Readonly<Record<string, ManagerFault>> = {
   },
   'failover-partition': {
     kind: 'managers',
-    description: "a session's owner on the small side of a partition",
+    description: "a session's owner on the minority side of a partition",
     nodes: 3,
     needsNetwork: true,
     async round(context) {
       const { cluster } = context;
       const { network } = cluster;
-      if (network === null) throw new Error('This fault needs a network of its own.');
+      if (network === null) throw new Error('This fault requires network namespaces.');
       const owner = await cluster.owner();
       cluster.say(`partition: ${owner}, which serves sessions | ${others(cluster, owner).join(', ')}`);
       for (const other of others(cluster, owner))
@@ -142,14 +142,14 @@ export const managerFaults: Readonly<Record<string, ManagerFault>> = {
   },
   'relay-link': {
     kind: 'managers',
-    description: 'one link cut without a word: its two ends go on over a third node',
+    description: 'one link silently drops all packets: its ends continue through a relay',
     nodes: 5,
     needsNetwork: true,
     relays: true,
     async round(context) {
       const { cluster, prng } = context;
       const { network } = cluster;
-      if (network === null) throw new Error('This fault needs a network of its own.');
+      if (network === null) throw new Error('This fault requires network namespaces.');
       const a = prng.pick(cluster.nodeIds) as string;
       const b = prng.pick(others(cluster, a)) as string;
       await cluster.callEachOther(a, b);
@@ -166,7 +166,7 @@ export const managerFaults: Readonly<Record<string, ManagerFault>> = {
   },
   'failover-majority': {
     kind: 'managers',
-    description: 'SIGSTOP of a majority for 20 s: nobody can decide anything',
+    description: 'SIGSTOP of a majority for 20 s: quorum is lost',
     nodes: 3,
     needsNetwork: false,
     async round(context) {

@@ -10,7 +10,7 @@ const [history, ...others] = process.argv.slice(2);
 
 function report(): HistoryReport | null {
   try {
-    if (history === undefined) throw new Error('Give the file of a history.');
+    if (history === undefined) throw new Error('Missing argument: a history file.');
     const [counters = null, evidence = null] = others.map((file) => readFileSync(file, 'utf8'));
     return reportOn(readFileSync(history, 'utf8'), counters, { evidence, nowMs: () => performance.now() });
   } catch (error) {
