@@ -28,7 +28,9 @@ export async function machineFiles(
   const add = (packageName: string, id: string, extension: string, content: string): void => {
     const file = `${id.includes('.') ? id : `${packageName}.${id}`}.${extension}`;
     if (files.has(file))
-      throw new Error(`Two machines of ${packageName} map to the same diagram ${file}: give them distinct IDs.`);
+      throw new Error(
+        `Two machines of ${packageName} map to the same diagram ${file}: give them distinct IDs.`,
+      );
     files.set(file, content);
   };
   if (format === 'svg')

@@ -37,7 +37,8 @@ export const importRules: Readonly<Record<ImportRule, string>> = {
   'package-imports-tool': 'Packages must not import tools.',
   'private-entry': "Use the package's public entry points, not its src or dist.",
   'self-import': 'Inside a package, import by relative path.',
-  sibling: 'Packages must not import their siblings: declare a port, which the manager wires up (see `joinsSiblings`).',
+  sibling:
+    'Packages must not import their siblings: declare a port, which the manager wires up (see `joinsSiblings`).',
 };
 
 export interface ImportBreach {

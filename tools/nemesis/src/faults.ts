@@ -199,16 +199,13 @@ const oneWay = cutting(
   },
 );
 
-const bridge = cutting(
-  'two partitions, bridged by a single node',
-  async (network, { cluster, prng }) => {
-    const [middle = '', ...others] = shuffled(prng, cluster.nodeIds);
-    const left = others.slice(0, Math.ceil(others.length / 2));
-    const right = others.slice(left.length);
-    for (const a of left) for (const b of right) await Promise.all([network.cut(a, b), network.cut(b, a)]);
-    return `bridge: ${left.join(', ')} | ${middle} | ${right.join(', ')}`;
-  },
-);
+const bridge = cutting('two partitions, bridged by a single node', async (network, { cluster, prng }) => {
+  const [middle = '', ...others] = shuffled(prng, cluster.nodeIds);
+  const left = others.slice(0, Math.ceil(others.length / 2));
+  const right = others.slice(left.length);
+  for (const a of left) for (const b of right) await Promise.all([network.cut(a, b), network.cut(b, a)]);
+  return `bridge: ${left.join(', ')} | ${middle} | ${right.join(', ')}`;
+});
 
 const unplug = cutting("the leader's link down, for its clients as well", async (network, { cluster }) => {
   const leader = await cluster.leader();

@@ -86,9 +86,7 @@ export abstract class RunningNodes<In, Out, Node extends RunningNode<In, Out>> {
       if (this.#died !== null) throw failed(this.#died);
       if (ready()) return;
       if (performance.now() > deadline)
-        throw failed(
-          `Timed out after ${Math.round(timeoutMs / 1000)} s waiting until ${what}.${seen()}`,
-        );
+        throw failed(`Timed out after ${Math.round(timeoutMs / 1000)} s waiting until ${what}.${seen()}`);
       await new Promise((resolve) => {
         setTimeout(resolve, lookEveryMs);
       });

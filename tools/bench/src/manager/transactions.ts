@@ -83,7 +83,14 @@ export async function transactionRows(
         limit,
         ({ perSecond }) => perSecond,
       ),
-      row(`flushes per node and transaction, ${who}`, 'flushes', false, ours, limit, (sample) => sample.flushes),
+      row(
+        `flushes per node and transaction, ${who}`,
+        'flushes',
+        false,
+        ours,
+        limit,
+        (sample) => sample.flushes,
+      ),
     );
   }
   const sum = async (group: number): Promise<number> => {

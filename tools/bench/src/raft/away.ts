@@ -87,7 +87,8 @@ export class AwayRun {
       while (!(await this.#isLevel())) {
         const { snapshot } = await cluster.status(this.#absent);
         if (installedMs === 0 && (snapshot?.index ?? 0) > leftAt) installedMs = performance.now() - begunMs;
-        if (performance.now() - begunMs > patienceMs) throw new Error(`not caught up within ${patienceMs} ms`);
+        if (performance.now() - begunMs > patienceMs)
+          throw new Error(`not caught up within ${patienceMs} ms`);
       }
     };
     const back = comeBack().finally(() => {

@@ -143,9 +143,7 @@ class SwimBench {
     const isShared = this.#shares.every(({ isHeld }) => isHeld);
     const notes = [
       ...(serf === undefined ? ['1 peer skipped: serf, which is not installed.'] : []),
-      ...(isShared
-        ? []
-        : ['CPU time was not shared evenly: cannot create a cgroup.']),
+      ...(isShared ? [] : ['CPU time was not shared evenly: cannot create a cgroup.']),
     ];
     return {
       name: 'swim',

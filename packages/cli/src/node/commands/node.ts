@@ -3,7 +3,7 @@ import type { ClusterNetworkManager, CreateOptions } from '@cluster/manager/node
 import { Command } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
 import { withDatabase } from '../database.ts';
-import { eventText } from '@cluster/manager/internal';
+import { eventText } from '@cluster/manager';
 import { nodeConfiguration, type NodeOptions } from '../node-configuration.ts';
 import { line } from '../safe-output.ts';
 
