@@ -733,7 +733,7 @@ describe('health and metrics', () => {
 describe('an argument that is wrong', () => {
   type Call = (manager: PortableManager) => unknown;
   it.each<[string, Call]>([
-    ['joinCluster(seeds) must be host:port of a member', (m) => m.joinCluster('nowhere')],
+    ['joinCluster(seeds) must be the host:port of a member', (m) => m.joinCluster('nowhere')],
     ['joinCluster(options.signal)', (m) => m.joinCluster(['127.0.0.1:1'], { signal: 1 as never })],
     ['events(options.signal)', (m) => m.events({ signal: {} as never })],
     ['did you mean "round-robin"? (it is "RoundRobin")', (m) => m.setRoutingStrategy('RoundRobin' as never)],
@@ -909,7 +909,7 @@ describe('the configuration', () => {
     expect(codeOf({ bind: '0.0.0.0:7000' })).toMatch(/advertise: required/);
     expect(codeOf({ bind: 'nonsense' })).toMatch(/bind/);
     expect(codeOf({ bnid: '127.0.0.1:1' } as never)).toMatch(/bnid/);
-    expect(codeOf({ metadata: { ta: 'x' } })).toMatch(/taken/);
+    expect(codeOf({ metadata: { ta: 'x' } })).toMatch(/reserved/);
     expect(codeOf({ voters: ['a', 'a'] })).toMatch(/once/);
     expect(codeOf({ quorum: {} })).toMatch(/quorum: requires voters/);
     expect(codeOf({ inspect: true, trace: { steps: 0 } })).toMatch(/inspect: requires trace.steps above 0/);

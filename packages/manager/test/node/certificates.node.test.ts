@@ -144,7 +144,7 @@ describe('the certificates of a running node', () => {
     expect(String(await rejection(renewal.renew()))).toContain('not the key');
     files = tls('2', '2');
     await clock.advance(5000);
-    expect([taken, lines.at(-1)]).toEqual([['2'], 'info the certificates of this node were renewed']);
+    expect([taken, lines.at(-1)]).toEqual([['2'], 'info reloaded the certificates of this node']);
     // Read while it is written: half of the authorities would do, and cut off whom the others certify.
     unfinished.push(tls('half', 'half'));
     files = tls('3', '3');

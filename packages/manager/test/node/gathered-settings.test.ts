@@ -77,7 +77,7 @@ describe('the settings of a node', () => {
       refused('CLUSTER_NODEID is not a known setting. Did you mean CLUSTER_NODE_ID?'),
     );
     const twice = { CLUSTER_NODE_ID: 'a', CLUSTER_NODE_ID_FILE: '/x' };
-    await expect(settings({ env: twice })).rejects.toMatchObject(refused('both given'));
+    await expect(settings({ env: twice })).rejects.toMatchObject(refused('both set'));
     await expect(settings({ env: { CLUSTER_NODE_ID_FILE: join(folder, 'no') } })).rejects.toMatchObject(
       refused('cannot be read'),
     );
