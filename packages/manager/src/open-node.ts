@@ -27,7 +27,7 @@ import { backupOf } from './replication/backup.ts';
 import type { Environment } from './environment.ts';
 import type { Shard } from './replication/shard.ts';
 import { isWildcard, type ManagerConfig } from './config.ts';
-import { ClientTurns, withClientTurns } from './messaging/fair-scheduler.ts';
+import { FairScheduler, withFairScheduling } from './messaging/fair-scheduler.ts';
 import { tracedMessenger } from './tracing/tracing.ts';
 import { tagNames } from './membership/node-info.ts';
 import { messageCodecHash } from './messaging/codec.ts';
@@ -164,7 +164,9 @@ async function openNode(
       isFar,
     );
     const fair =
-      ports.nextTurn === undefined ? plain : withClientTurns(plain, new ClientTurns(clock, ports.nextTurn));
+      ports.nextTurn === undefined
+        ? plain
+        : withFairScheduling(plain, new FairScheduler(clock, ports.nextTurn));
     const messenger = tracing === undefined ? fair : tracedMessenger(fair, tracing);
     throwIfAborted(signal);
 

@@ -1,103 +1,87 @@
 /**
- * A FIFO wait queue for a limited resource. Each waiter is woken once: waking all of them to compete would make the cost
- * of a burst quadratic.
+ * Admission control: a wait queue for a limited resource. It is FIFO for each caller and round-robin between callers. Each
+ * waiter is woken once: waking all of them to compete would make the cost of a burst quadratic.
  */
-import { type Clock, Fifo, onAbort } from '@cluster/core';
+import { type Clock, FairQueue, onAbort } from '@cluster/core';
 import type { Deadline } from '../deadline.ts';
 import type { ManagerErrorCode } from '../errors.ts';
 
-interface Waiter<T> {
-  /** Null if the waiter has cancelled. */
-  give: ((item: T) => void) | null;
-}
-
-export class WaitingLine<T> {
+export class WaitQueue<T> {
   readonly #clock: Clock;
   readonly #take: () => T | null;
-  readonly #waiters = new Fifo<Waiter<T>>();
+  readonly #waiters = new FairQueue<(item: T) => void>();
   /** Waiters that were granted an item and have not run yet. New callers queue behind them too. */
   #woken = 0;
 
-  /** @param take null: there is nothing now. */
+  /** @param take acquires one item of the resource; null if none is free. */
   constructor(clock: Clock, take: () => T | null) {
     this.#clock = clock;
     this.#take = take;
   }
 
-  /** Null: the caller has to wait. */
+  /** Null if the caller has to wait. */
   takeNow(): T | null {
     return this.#waiters.size + this.#woken === 0 ? this.#take() : null;
   }
 
-  /** For a caller that `takeNow` has turned away. @param code of the error when the time is up. */
-  wait(deadline: Deadline, code: ManagerErrorCode): Promise<T> {
-    const turn = new Promise<T>((resolve, reject) => {
+  /** Waits for an item after `takeNow` has returned null. @param code of the timeout error. */
+  wait(deadline: Deadline, code: ManagerErrorCode, caller = ''): Promise<T> {
+    const granted = new Promise<T>((resolve, reject) => {
       deadline.check(code);
-      const leave = (): void => {
-        waiter.give = null;
+      const cleanUp = (): void => {
         timer.cancel();
         stopListening();
       };
-      const giveUp = (): void => {
-        leave();
+      const grant = (item: T): void => {
+        cleanUp();
+        resolve(item);
+      };
+      const cancel = (): void => {
+        cleanUp();
+        this.#waiters.remove(caller, grant);
         reject(deadline.error(code));
       };
-      const waiter: Waiter<T> = {
-        give: (item) => {
-          leave();
-          resolve(item);
-        },
-      };
-      const timer = this.#clock.setTimer(deadline.leftMs, giveUp);
-      const stopListening = onAbort(deadline.signal, giveUp);
-      this.#waiters.push(waiter);
+      const timer = this.#clock.setTimer(deadline.leftMs, cancel);
+      const stopListening = onAbort(deadline.signal, cancel);
+      this.#waiters.push(caller, grant);
     });
-    turn.then(this.#resumed, () => this.goOn());
-    return turn;
+    granted.then(this.#resumed, () => this.wake());
+    return granted;
   }
 
-  /** To be called when there may be something to take again. */
-  goOn(): void {
-    for (let first = this.#waiters.peek(); first !== undefined; first = this.#waiters.peek()) {
-      if (first.give !== null) {
-        const item = this.#take();
-        if (item === null) return;
-        this.#woken++;
-        first.give(item);
-      }
-      this.#waiters.shift();
+  /** Call this whenever an item may have become free. */
+  wake(): void {
+    while (this.#waiters.size > 0) {
+      const item = this.#take();
+      if (item === null) return;
+      this.#woken++;
+      this.#waiters.shift()?.(item);
     }
   }
 
   readonly #resumed = (): void => {
     this.#woken--;
-    this.goOn();
+    this.wake();
   };
 }
 
-/**
- * Limits the requests of one kind that a client has in flight. Requests above a node's per-client limit would be
- * rejected or delayed and then retried, until the nodes did little else.
- */
-export class RequestPlaces {
-  readonly #line: WaitingLine<number>;
-  #taken = 0;
+/** Limits the number of requests in flight. */
+export class Semaphore extends WaitQueue<true> {
+  /** The limit may change at any time; a higher one takes effect at the next release. */
+  readonly permits: { limit: number; taken: number };
 
-  constructor(clock: Clock, max: number) {
-    this.#line = new WaitingLine(clock, () => (this.#taken < max ? ++this.#taken : null));
+  constructor(clock: Clock, limit: number) {
+    const permits = { limit, taken: 0 };
+    super(clock, () => {
+      if (permits.taken >= permits.limit) return null;
+      permits.taken++;
+      return true;
+    });
+    this.permits = permits;
   }
 
-  /** False: the caller has to wait. */
-  takeNow(): boolean {
-    return this.#line.takeNow() !== null;
-  }
-
-  wait(deadline: Deadline, code: ManagerErrorCode): Promise<unknown> {
-    return this.#line.wait(deadline, code);
-  }
-
-  giveBack(): void {
-    this.#taken--;
-    this.#line.goOn();
+  release(): void {
+    this.permits.taken--;
+    this.wake();
   }
 }

@@ -19,7 +19,7 @@ import type { SendOptions } from '../messaging/ports.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, stoppedMeanwhile } from '../errors.ts';
 import { typeOf } from '../messaging/message-type.ts';
-import { RequestPlaces } from '../base/semaphore.ts';
+import { Semaphore } from '../base/semaphore.ts';
 
 export interface ClientSenderOptions {
   readonly clock: Clock;
@@ -43,12 +43,12 @@ export class ClientSender {
   /** Epochs by slot, as nodes have told them. A first request carries one, so that its repetition does not run after the slot's state was lost. */
   readonly #epochs = new Map<number, number>();
   /** A place is for one attempt, so a slow session does not keep it for long. */
-  readonly #places: RequestPlaces;
+  readonly #permits: Semaphore;
   #preferred = 0;
 
   constructor(options: ClientSenderOptions) {
     this.#options = options;
-    this.#places = new RequestPlaces(options.clock, callsMax);
+    this.#permits = new Semaphore(options.clock, callsMax);
   }
 
   readonly send: SendSessionRequest = (request, listener) => {
@@ -88,12 +88,12 @@ export class ClientSender {
     let last: ClusterError | undefined;
     // Who listens gets an answer when there is an event.
     const isListening = request.extras?.asks === 'events';
-    const places = isListening ? null : this.#places;
+    const permits = isListening ? null : this.#permits;
     for (let attempt = 1; ; attempt++) {
-      const hasPlace = places?.takeNow() !== false || (await this.#awaitPlace(dueMs, signal));
+      const hasPermit = permits?.takeNow() !== null || (await this.#awaitPermit(dueMs, signal));
       const leftMs = dueMs - clock.nowMs();
-      if (!hasPlace || isGivenUp() || leftMs <= 0) {
-        if (hasPlace) places?.giveBack();
+      if (!hasPermit || isGivenUp() || leftMs <= 0) {
+        if (hasPermit) permits?.release();
         return isGivenUp() ? undefined : listener.onError(timedOut(request, isRepeated, last));
       }
       const nodes = targets();
@@ -136,15 +136,15 @@ export class ClientSender {
         if (this.#preferred === at) this.#preferred = (at + 1) % Math.max(1, nodes.length);
         if (attempt % Math.max(1, nodes.length) === 0) await this.#pause();
       } finally {
-        places?.giveBack();
+        permits?.release();
       }
     }
   }
 
   /** False: the time is up, or the caller has gone. */
-  #awaitPlace(dueMs: number, signal: AbortSignal | undefined): Promise<boolean> {
+  #awaitPermit(dueMs: number, signal: AbortSignal | undefined): Promise<boolean> {
     const { clock } = this.#options;
-    return this.#places.wait(new Deadline(clock, dueMs - clock.nowMs(), signal), 'MANAGER_OVERLOADED').then(
+    return this.#permits.wait(new Deadline(clock, dueMs - clock.nowMs(), signal), 'MANAGER_OVERLOADED').then(
       () => true,
       () => false,
     );

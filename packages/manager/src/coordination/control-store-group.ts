@@ -10,9 +10,9 @@ import type { StateMachine } from '@cluster/transactions';
 import type { LogComponent, LogStatus } from '../replication/ports.ts';
 import { followMembers } from '../replication/follow-members.ts';
 import { logComponent } from '../replication/raft-adapter.ts';
-import { recordsMachine } from './control-store-state-machine.ts';
+import { controlStoreStateMachine } from './control-store-state-machine.ts';
 
-export interface RecordsGroupOptions {
+export interface ControlStoreGroupOptions {
   readonly clock: Clock;
   readonly data: LogComponent;
   readonly channel: RaftChannel;
@@ -29,7 +29,7 @@ export interface RecordsGroupOptions {
 const groupId = 2;
 
 /** Settings of the log. A command may be eight times as large as a commit, because some characters take six in JSON. */
-export const recordsSettings = {
+export const controlStoreSettings = {
   groupId,
   snapshotEntries: 5000,
   logTailEntries: 1000,
@@ -47,14 +47,14 @@ interface Opened {
   readonly following: { cancel(): void };
 }
 
-export class RecordsGroup {
-  readonly #options: RecordsGroupOptions;
+export class ControlStoreGroup {
+  readonly #options: ControlStoreGroupOptions;
   #opening: Promise<Opened | null> | null = null;
   #opened: Opened | null = null;
   #closed = false;
   #isBroken = false;
 
-  constructor(options: RecordsGroupOptions) {
+  constructor(options: ControlStoreGroupOptions) {
     this.#options = options;
     const { channel, data } = options;
     // Another member needs the group. Its message is lost, and it will send it again.
@@ -72,7 +72,7 @@ export class RecordsGroup {
     return this.current();
   }
 
-  /** As {@link RecordsGroup.store}, but opens nothing. */
+  /** As {@link ControlStoreGroup.store}, but opens nothing. */
   current(): LogStore | null {
     const opened = this.#opened;
     return opened === null || opened.log.status().standing === 'none' ? null : opened.store;
@@ -128,7 +128,7 @@ export class RecordsGroup {
   async #start(): Promise<Opened> {
     const { channel, clock, data, open, logger, timings } = this.#options;
     const replica = new RecordsReplica();
-    const raft = await open({ channel, stateMachine: recordsMachine(replica) });
+    const raft = await open({ channel, stateMachine: controlStoreStateMachine(replica) });
     const log = logComponent(raft, (error) => logger.log('error', describeError(error)));
     log.onEvent((change) => {
       if (change.type === 'Failed') this.#failed(change.error);

@@ -8,7 +8,7 @@ import type { ByteSource, StateMachine } from '@cluster/transactions';
 import { managerError } from '../errors.ts';
 import { piecesOf, readImage } from '../replication/snapshot-chunks.ts';
 
-export function recordsMachine(replica: RecordsReplica): StateMachine {
+export function controlStoreStateMachine(replica: RecordsReplica): StateMachine {
   return {
     restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
     apply: ({ entries }, done) => {

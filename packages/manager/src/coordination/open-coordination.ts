@@ -20,7 +20,7 @@ import type { ManagerConfig } from '../config.ts';
 import { agreedMembers } from '../replication/committed-members.ts';
 import { controlTypeIds } from '../messaging/messages.ts';
 import type { Logs } from '../replication/raft-groups.ts';
-import { RecordsGroup, recordsSettings } from './control-store-group.ts';
+import { ControlStoreGroup, controlStoreSettings } from './control-store-group.ts';
 
 export interface OpenCoordinationInput {
   readonly nodeId: string;
@@ -57,17 +57,17 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     const options = { timeoutMs, priority: 'High', failFast: true } as const;
     void complete(() => messenger.request(to, controlTypeIds.coordination, question, options), done);
   };
-  const newGroup = (): RecordsGroup | null =>
+  const newGroup = (): ControlStoreGroup | null =>
     etcd !== undefined || data === null
       ? null
-      : new RecordsGroup({
+      : new ControlStoreGroup({
           clock,
           data,
           timings,
           logger,
           onLeaderChanged: () => coordination.leaderChanged(),
-          channel: input.logs.channelOf(recordsSettings.groupId),
-          open: (ports) => input.logs.openBeside(data, 'records', recordsSettings, ports),
+          channel: input.logs.channelOf(controlStoreSettings.groupId),
+          open: (ports) => input.logs.openBeside(data, 'records', controlStoreSettings, ports),
         });
   let group = newGroup();
   const members = (): string[] => {

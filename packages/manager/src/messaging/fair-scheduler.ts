@@ -1,27 +1,27 @@
 /**
- * Lets clients take turns while there is more to do than one turn of the event loop should do. So a client with thousands of messages at once holds up
- * neither the other clients nor the node.
+ * Fair scheduling of client messages. When they need more than one time slice of the event loop, clients are served round-robin, so a
+ * client with thousands of concurrent messages starves neither other clients nor the node.
  */
 import { type Clock, FairQueue } from '@cluster/core';
 import type { MessengerComponent } from './ports.ts';
 
-/** How long the messages of clients may occupy one turn. */
-const turnMs = 10;
+/** The time slice of client messages in one event loop iteration. */
+const sliceMs = 10;
 
-export class ClientTurns {
+export class FairScheduler {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #schedule: (run: () => void) => void;
   readonly #waiting = new FairQueue<() => void>();
-  /** When the first message of this turn was begun; null: none was. */
+  /** When this time slice started; null if it has not. */
   #sinceMs: number | null = null;
 
-  /** @param schedule runs something in the next turn of the event loop. */
+  /** @param schedule runs a function in the next event loop iteration. */
   constructor(clock: Pick<Clock, 'nowMs'>, schedule: (run: () => void) => void) {
     this.#clock = clock;
     this.#schedule = schedule;
   }
 
-  /** Null: it is the turn of this client; else resolves when it is. */
+  /** Null if the client may run now; otherwise resolves when it may. */
   next(client: string): Promise<void> | null {
     if (this.#waiting.size === 0 && this.#hasTime()) return null;
     return new Promise((resolve) => this.#waiting.push(client, resolve));
@@ -31,35 +31,38 @@ export class ClientTurns {
     const nowMs = this.#clock.nowMs();
     if (this.#sinceMs === null) {
       this.#sinceMs = nowMs;
-      this.#schedule(this.#nextTurn);
+      this.#schedule(this.#nextSlice);
     }
-    return nowMs - this.#sinceMs < turnMs;
+    return nowMs - this.#sinceMs < sliceMs;
   }
 
-  readonly #nextTurn = (): void => {
+  readonly #nextSlice = (): void => {
     this.#sinceMs = null;
-    this.#goOn();
+    this.#runNext();
   };
 
-  readonly #goOn = (): void => {
+  readonly #runNext = (): void => {
     if (this.#waiting.size === 0 || !this.#hasTime()) return;
     this.#waiting.shift()?.();
     // By then, the message is being handled.
-    queueMicrotask(this.#goOn);
+    queueMicrotask(this.#runNext);
   };
 }
 
-/** A messenger that handles the messages of clients in turns. */
-export const withClientTurns = (messenger: MessengerComponent, turns: ClientTurns): MessengerComponent => ({
+/** A messenger that schedules the messages of clients fairly. */
+export const withFairScheduling = (
+  messenger: MessengerComponent,
+  scheduler: FairScheduler,
+): MessengerComponent => ({
   ...messenger,
   handle: (typeId, roles, handler, options) =>
     messenger.handle(
       typeId,
       roles,
       (bytes, context) => {
-        const turn = context.role === 'client' ? turns.next(context.from) : null;
+        const turn = context.role === 'client' ? scheduler.next(context.from) : null;
         if (turn === null) return handler(bytes, context);
-        // Its sender may have gone meanwhile.
+        // Its sender may have disconnected meanwhile.
         return turn.then(() => (context.signal.aborted ? undefined : handler(bytes, context)));
       },
       options,

@@ -26,7 +26,7 @@ import type { Proposer } from '../replication/proposer.ts';
 import { RecentMaximum } from './recent-maximum.ts';
 import { queryMessage, type RemotePort, type RemoteQueries } from './remote.ts';
 import { ReplicaChoice, type RouteRequest } from './replica-choice.ts';
-import { WriteLine } from './write-queue.ts';
+import { WriteQueue } from './write-queue.ts';
 
 /** How fresh a read is; see {@link QueryOptions.consistency}. */
 export type Consistency = 'read-your-writes' | 'linearizable' | 'stale';
@@ -143,7 +143,7 @@ export class QueryService {
   /** Queries in flight, by sender. */
   readonly #pending: Shares;
   /** Null without a log. */
-  readonly #writes: WriteLine | null;
+  readonly #writes: WriteQueue | null;
   readonly #applying: AppliedWatch;
 
   constructor(options: QueryServiceOptions) {
@@ -151,7 +151,7 @@ export class QueryService {
     this.#self = identityOf('node', options.nodeId);
     this.#pending = new Shares(options.maxPending);
     this.#applying = new AppliedWatch(options.clock, applyPollMs, () => options.log);
-    this.#writes = options.log && new WriteLine(options.clock, options.log);
+    this.#writes = options.log && new WriteQueue(options.clock, options.log);
     this.#choice = new ReplicaChoice({ ...options, hasDatabase: options.database !== null });
   }
 

@@ -6,7 +6,7 @@
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
-import { RequestPlaces } from '../base/semaphore.ts';
+import { Semaphore } from '../base/semaphore.ts';
 import type { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, stoppedMeanwhile } from '../errors.ts';
 import type { MessageOf } from '../messaging/messages.ts';
@@ -77,12 +77,12 @@ export class RemoteQueries {
   readonly #options: RemoteOptions;
   readonly #writer: Writer;
   readonly #leader: KnownLeader;
-  readonly #reads: RequestPlaces;
+  readonly #reads: Semaphore;
   #preferred = 0;
 
   constructor(options: RemoteOptions) {
     this.#options = options;
-    this.#reads = new RequestPlaces(options.clock, readsMax);
+    this.#reads = new Semaphore(options.clock, readsMax);
     this.#leader = new KnownLeader(options.clock, (to) => options.port.leader(to));
     this.#writer = new Writer(options.clock, (deadline) => this.openWriter(null, deadline));
   }
@@ -95,8 +95,8 @@ export class RemoteQueries {
   ): Promise<QueryResult | null> {
     if (!looksReadOnly(query.sql)) return null;
     const ofRead = deadline.ofRead();
-    const places = priority === 'High' || priority === 'Critical' ? null : this.#reads;
-    if (places?.takeNow() === false) await places.wait(ofRead, 'MANAGER_QUERY_TIMEOUT');
+    const permits = priority === 'High' || priority === 'Critical' ? null : this.#reads;
+    if (permits?.takeNow() === null) await permits.wait(ofRead, 'MANAGER_QUERY_TIMEOUT');
     try {
       // Nodes refuse a write without a mark.
       return await this.#askAs(query, null, priority, ofRead);
@@ -104,7 +104,7 @@ export class RemoteQueries {
       if (!ClusterError.is(error) || error.code !== 'MANAGER_SESSION_REQUIRED') throw error;
       return null;
     } finally {
-      places?.giveBack();
+      permits?.release();
     }
   }
 

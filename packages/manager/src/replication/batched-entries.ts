@@ -12,7 +12,7 @@ import type { Committed } from './ports.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError } from '../errors.ts';
 
-export interface SharedEntriesOptions {
+export interface EntryBatcherOptions {
   readonly clock: Clock;
   /** Runs a function after this turn of the event loop. */
   readonly afterTurn: (run: () => void) => void;
@@ -38,8 +38,8 @@ interface Write extends Due {
   isSent: boolean;
 }
 
-export class SharedEntries {
-  readonly #options: SharedEntriesOptions;
+export class EntryBatcher {
+  readonly #options: EntryBatcherOptions;
   /** Writes that are not sent yet. One that has ended meanwhile stays here until it is its turn, or its place is needed. */
   #waiting: Write[] = [];
   /** The writes that have not ended. */
@@ -49,7 +49,7 @@ export class SharedEntries {
   readonly #results: (() => void)[] = [];
   #isNextTurnDue = false;
 
-  constructor(options: SharedEntriesOptions) {
+  constructor(options: EntryBatcherOptions) {
     this.#options = options;
     this.#open = new DueTimes(options.clock, (write) => this.#giveUp(write));
   }

@@ -12,7 +12,7 @@ import type { Committed, LogComponent } from './ports.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, type ManagerErrorDetails } from '../errors.ts';
 import { untilFree, Writer } from './writer.ts';
-import { SharedEntries } from './batched-entries.ts';
+import { EntryBatcher } from './batched-entries.ts';
 
 const pauseMs = 20;
 const applyPollMs = 2;
@@ -43,14 +43,14 @@ export interface ProposerOptions {
 export class Proposer {
   readonly #options: ProposerOptions;
   readonly #writer: Writer;
-  readonly #shared: SharedEntries | null;
+  readonly #shared: EntryBatcher | null;
 
   constructor(options: ProposerOptions) {
     this.#options = options;
     const { clock, sharing, afterTurn = (run) => void clock.setTimer(0, run) } = options;
     const propose = (command: Uint8Array, deadline: Deadline): Promise<Committed> =>
       this.propose(command, deadline);
-    this.#shared = sharing === undefined ? null : new SharedEntries({ clock, afterTurn, sharing, propose });
+    this.#shared = sharing === undefined ? null : new EntryBatcher({ clock, afterTurn, sharing, propose });
     this.#writer = new Writer(options.clock, (deadline) => this.openWriter(options.self, deadline));
   }
 

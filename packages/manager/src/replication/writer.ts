@@ -6,7 +6,7 @@
 import { type Clock, ClusterError } from '@cluster/core';
 import type { SessionMark } from '@cluster/transactions';
 import { Sequencer } from './sequencer.ts';
-import { WaitingLine } from '../base/semaphore.ts';
+import { WaitQueue } from '../base/semaphore.ts';
 import { Deadline } from '../deadline.ts';
 
 const openTimeoutMs = 60_000;
@@ -35,11 +35,11 @@ export async function untilFree<T>(
 /** The sequences of one client id, and the writes that wait for one. */
 export class Marks {
   readonly #sequencer: Sequencer;
-  readonly #line: WaitingLine<SessionMark>;
+  readonly #queue: WaitQueue<SessionMark>;
 
   constructor(clock: Clock, clientId: number) {
     this.#sequencer = new Sequencer(clientId);
-    this.#line = new WaitingLine(clock, () => {
+    this.#queue = new WaitQueue(clock, () => {
       const sequence = this.#sequencer.take();
       return sequence === null ? null : { clientId, sequence };
     });
@@ -47,17 +47,17 @@ export class Marks {
 
   /** Null: the write has to wait. */
   takeNow(): SessionMark | null {
-    return this.#line.takeNow();
+    return this.#queue.takeNow();
   }
 
   wait(deadline: Deadline): Promise<SessionMark> {
-    return this.#line.wait(deadline, 'MANAGER_OVERLOADED');
+    return this.#queue.wait(deadline, 'MANAGER_OVERLOADED');
   }
 
   /** To be called once for each mark: when its result is known, or is not needed any more. */
   settle({ sequence }: SessionMark): void {
     this.#sequencer.settle(sequence);
-    this.#line.goOn();
+    this.#queue.wake();
   }
 }
 

@@ -7,7 +7,7 @@ import { RaftReplica } from '@cluster/raft/internal';
 import { type NodePorts, World } from '@cluster/sim';
 import { failure } from '@cluster/sim/testing';
 import { describe } from 'vitest';
-import { recordsMachine } from '../../src/coordination/control-store-state-machine.ts';
+import { controlStoreStateMachine } from '../../src/coordination/control-store-state-machine.ts';
 
 const members = ['n1', 'n2', 'n3'];
 const timings = leaseTimings();
@@ -27,7 +27,7 @@ async function raftGroup(): Promise<StoreHarness> {
         channel: ports.messages('raft'),
         storage: storages.get(name) as MemoryLogStorage,
         snapshots: new SnapshotFiles({ disk: memoryDisk() }),
-        stateMachine: recordsMachine(replica),
+        stateMachine: controlStoreStateMachine(replica),
       },
     );
     raft.start(() => undefined);

@@ -1,11 +1,11 @@
 import { settle } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
-import { ClientTurns } from '../../src/messaging/fair-scheduler.ts';
+import { FairScheduler } from '../../src/messaging/fair-scheduler.ts';
 
 it('clients take turns when one of them has more messages than a turn of the event loop should handle', async () => {
   let nowMs = 0;
   const later: (() => void)[] = [];
-  const turns = new ClientTurns({ nowMs: () => nowMs }, (run) => void later.push(run));
+  const turns = new FairScheduler({ nowMs: () => nowMs }, (run) => void later.push(run));
   const handled: string[] = [];
   // Each message takes 4 ms.
   const receive = (client: string): void => {

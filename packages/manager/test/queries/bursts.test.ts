@@ -7,7 +7,7 @@ import { answerKinds, decodeSessionRequest } from '@cluster/sessions';
 import { SessionCalls } from '@cluster/sessions/internal';
 import { ClientSender } from '../../src/client/client-sender.ts';
 import type { Committed } from '../../src/replication/ports.ts';
-import { WaitingLine } from '../../src/base/semaphore.ts';
+import { WaitQueue } from '../../src/base/semaphore.ts';
 import { Deadline } from '../../src/deadline.ts';
 import { queryResultSchema } from '../../src/messaging/messages.ts';
 import { Proposer } from '../../src/replication/proposer.ts';
@@ -28,18 +28,18 @@ class Clock extends CountingClock {
   }
 }
 
-describe('a waiting line', () => {
+describe('a wait queue', () => {
   function setUp() {
     const clock = new Clock();
     const free: string[] = [];
-    const line = new WaitingLine(clock, () => free.shift() ?? null);
+    const queue = new WaitQueue(clock, () => free.shift() ?? null);
     const wait = (timeoutMs = 1000, signal?: AbortSignal) =>
-      line.wait(clock.within(timeoutMs, signal), 'MANAGER_OVERLOADED');
-    return { clock, free, line, wait };
+      queue.wait(clock.within(timeoutMs, signal), 'MANAGER_OVERLOADED');
+    return { clock, free, queue, wait };
   }
 
   it('passes over those who have given up, and leaves no timer', async () => {
-    const { clock, free, line, wait } = setUp();
+    const { clock, free, queue, wait } = setUp();
     const abort = new AbortController();
     const gone = [wait(10), wait(1000, abort.signal), wait(0), wait(1000, AbortSignal.abort())].map(
       rejection,
@@ -48,7 +48,7 @@ describe('a waiting line', () => {
     abort.abort();
     await clock.advance(10);
     free.push('a', 'b');
-    line.goOn();
+    queue.wake();
     expect(await last).toBe('a');
     expect((await Promise.all(gone)).map((error) => (error as ClusterError).code)).toEqual([
       'MANAGER_OVERLOADED',
@@ -56,15 +56,15 @@ describe('a waiting line', () => {
       'MANAGER_OVERLOADED',
       'MANAGER_ABORTED',
     ]);
-    expect([line.takeNow(), clock.waiting.size]).toEqual(['b', 0]);
+    expect([queue.takeNow(), clock.waiting.size]).toEqual(['b', 0]);
   });
 
   it('lets nobody overtake a caller that is woken and has not run yet', async () => {
-    const { free, line, wait } = setUp();
+    const { free, queue, wait } = setUp();
     const first = wait();
     free.push('a', 'b');
-    line.goOn();
-    expect(line.takeNow()).toBeNull();
+    queue.wake();
+    expect(queue.takeNow()).toBeNull();
     expect(await Promise.all([first, wait()])).toEqual(['a', 'b']);
   });
 });

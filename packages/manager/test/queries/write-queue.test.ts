@@ -1,7 +1,7 @@
 import { ManualClock, rejection } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
 import { Deadline } from '../../src/deadline.ts';
-import { WriteLine } from '../../src/queries/write-queue.ts';
+import { WriteQueue } from '../../src/queries/write-queue.ts';
 import { FakeLog } from '../fakes.ts';
 
 /** A log that agrees on each write at once, and a database that takes `applyMs` for it. */
@@ -9,7 +9,7 @@ function openLine(applyMs: number) {
   const clock = new ManualClock();
   const log = new FakeLog();
   log.state = { ...log.state, commitIndex: 0, appliedIndex: 0 };
-  const line = new WriteLine(clock, log);
+  const line = new WriteQueue(clock, log);
   const done: string[] = [];
   let freeMs = 0;
   const write = (client: string, timeoutMs = 60_000): Promise<void> =>

@@ -3,7 +3,7 @@ import type { WriteSharing } from '@cluster/transactions';
 import { expect, test } from 'vitest';
 import type { Committed } from '../../src/replication/ports.ts';
 import { Deadline } from '../../src/deadline.ts';
-import { SharedEntries } from '../../src/replication/batched-entries.ts';
+import { EntryBatcher } from '../../src/replication/batched-entries.ts';
 
 const sharing: WriteSharing = {
   mayShare: (command) => !decode(command).startsWith('alone'),
@@ -25,7 +25,7 @@ function setUp() {
         resolve({ index: entries.length, term: 1, result: encode(text.toUpperCase()) });
       entries.push({ text, done, fail: (code) => reject(failure(code, 'useless')) });
     });
-  const shared = new SharedEntries({
+  const shared = new EntryBatcher({
     clock,
     afterTurn: (run) => void clock.setTimer(0, run),
     sharing,
