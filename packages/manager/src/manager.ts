@@ -1,4 +1,4 @@
-/** The facade of the cluster. See README.md for what it guarantees. */
+/** The public API of a node. It validates arguments and delegates to the features that `runtime.ts` connects. */
 import { type Address, type CallOptions, type Clients, rules, throwIfAborted } from '@cluster/core';
 import type { NamedLeases } from '@cluster/leases';
 import type { Sessions } from '@cluster/sessions';
@@ -51,22 +51,22 @@ import { callSpan, type Span, type SpanAttributes, type Tracing } from './tracin
 import type { ClusterEvent, LifecycleState, NodeInfo, PathMatrix, RoutingStrategy } from './types.ts';
 
 const noEndpoint = (): never => {
-  throw managerError('MANAGER_NO_ENDPOINT', 'No node is alive and connected that could serve it.');
+  throw managerError('MANAGER_NO_ENDPOINT', 'No node that could serve the query is alive and connected.');
 };
 
-/** The part of a `ClusterNetworkManager` that runs everywhere; `@cluster/manager/node` adds sockets, files and `create()`. */
+/** The portable part of `ClusterNetworkManager`. `@cluster/manager/node` adds sockets, files and `create()`. */
 export class PortableManager implements AsyncDisposable {
-  /** Sessions: state that lives at one node at a time, with a copy at another. */
+  /** Stateful sessions: each has one owner node and a backup replica on another. */
   readonly sessions: Sessions;
-  /** Leases by name: one holder at a time in the whole cluster. */
+  /** Distributed locks with fencing tokens. */
   readonly leases: NamedLeases;
-  /** Transactions over several databases: all of one happens, or nothing. */
+  /** Atomic transactions across several databases. */
   readonly transactions: Transactions;
-  /** The leader of the replicated log, as this node knows it. Once a program asks, the log no longer rests (`raft.rests`). */
+  /** The Raft leader, as this node sees it. Using it permanently disables quiescence, unless `raft.rests` is set. */
   readonly leadership: Leadership;
-  /** A key-value map of every node, each written by its owner and held by all. */
+  /** One key-value map per node. Each node writes its own map, and gossip replicates it to all. */
   readonly metadata: ClusterMetadata;
-  /** The database that `create()` was given. */
+  /** The database passed to `create()`. */
   readonly database: Database | null;
   readonly #environment: Environment;
   readonly #lifecycle: Lifecycle;
@@ -120,17 +120,19 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Opens sockets and the log. After an error nothing stays open. With `join`, the node then looks for others, and this does not wait for that.
-   * @throws ClusterError of whatever could not be opened (its own code), `MANAGER_ALREADY_STARTED`, `MANAGER_STOPPED`.
+   * Opens the sockets and the Raft log. After an error nothing stays open. With the `join` setting, the node then joins
+   * its peers in the background.
+   * @throws ClusterError of the component that failed to open, `MANAGER_ALREADY_STARTED`, `MANAGER_STOPPED`.
    */
   start(): Promise<void> {
     return this.#runtime.start();
   }
 
   /**
-   * Joins the cluster through gossip addresses of its members, one `host:port` or several. Resolves to the number that answered, once
-   * a member has accepted this node's certificate. Tries for `joinTimeoutMs`.
-   * @throws ClusterError `MANAGER_JOIN_FAILED`, `MANAGER_JOIN_IN_PROGRESS`, `MANAGER_VOTERS_REQUIRED`, or what refused it.
+   * Joins a cluster through one or more seed nodes, given as gossip addresses (`host:port`). Resolves to the number of
+   * seeds that responded, once a member has accepted this node's certificate. Retries until `joinTimeoutMs`.
+   * @throws ClusterError `MANAGER_JOIN_FAILED`, `MANAGER_JOIN_IN_PROGRESS`, `MANAGER_VOTERS_REQUIRED`, or the error with
+   * which the node was rejected.
    */
   async joinCluster(
     seeds: string | readonly string[],
@@ -141,24 +143,27 @@ export class PortableManager implements AsyncDisposable {
     return this.#runtime.join({ seeds: typeof seeds === 'string' ? [seeds] : seeds, signal: options.signal });
   }
 
-  /** All known members, this node included. The dead and those that left are listed until they are forgotten. */
+  /** All known members, including this node. Members that are dead or have left are listed until they are reaped. */
   getClusterMembers(): readonly NodeInfo[] {
     return this.#runtime.running('getClusterMembers').members.nodes();
   }
 
-  /** The members that are not suspected, dead or gone, this node included. */
+  /** The members in state `Alive`, including this node. */
   getAliveMembers(): readonly NodeInfo[] {
     return this.getClusterMembers().filter(({ state }) => state === 'Alive');
   }
 
-  /** Everything that happens from now on, in one bounded stream; a slow reader gets `Overflow`. Ends when the signal aborts or this node stops. */
+  /**
+   * A bounded stream of all future events; a slow subscriber gets `Overflow`. It ends when the signal aborts or this
+   * node stops.
+   */
   events(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<ClusterEvent> {
     calls.check('events', {}, options);
     this.#runtime.disableQuiescence();
     return this.#runtime.events.hub.subscribe(options);
   }
 
-  /** Calls the listener with each event from now on, as it happens. @returns a function that ends it. */
+  /** Calls the listener synchronously with each future event. @returns a function that removes the listener. */
   onEvent(listener: (event: ClusterEvent) => void): () => void {
     calls.check('onEvent', { handler: listener });
     this.#runtime.disableQuiescence();
@@ -182,7 +187,8 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * The node that `routeQuery` would choose now, and why, in one line, e.g. `n3: 0 ms wait, 210 ms run, 12 ms spreading`.
+   * Explains in one line which node `routeQuery` would choose now, for example `n3: 0 ms wait, 210 ms run, 12 ms
+   * spreading`.
    * @throws ClusterError as `routeQuery`.
    */
   async explainRoute(sql: string, options: RouteOptions = {}): Promise<string> {
@@ -193,11 +199,12 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Runs one statement: a write through the log, exactly once; a read on any replica, tried elsewhere when that one fails. A read sees every
-   * write that this manager has finished; of the writes of others it may miss the last ones. `consistency: 'linearizable'` sees them all,
-   * `'stale'` is the quickest. Default deadline `queryTimeoutMs`.
-   * @throws ClusterError `MANAGER_DATABASE_REQUIRED`, `MANAGER_QUERY_TIMEOUT`, `MANAGER_NO_ENDPOINT`, `MANAGER_OVERLOADED`,
-   * `MANAGER_SESSION_EXPIRED`, or the database's own.
+   * Executes one statement. A write goes through Raft and is applied exactly once. A read runs on any replica, and is
+   * retried on another one after a failure. By default a read sees this manager's own writes, but may miss recent writes
+   * of others; `consistency: 'linearizable'` sees all acknowledged writes, and `'stale'` is the fastest. Default
+   * timeout: `queryTimeoutMs`.
+   * @throws ClusterError `MANAGER_DATABASE_REQUIRED`, `MANAGER_QUERY_TIMEOUT`, `MANAGER_NO_ENDPOINT`,
+   * `MANAGER_OVERLOADED`, `MANAGER_SESSION_EXPIRED`, or the database's own.
    */
   query<Row = Record<string, SqlValue>>(
     sql: string,
@@ -218,14 +225,14 @@ export class PortableManager implements AsyncDisposable {
     return withRowsAs(options, result);
   }
 
-  /** What each client may do, as `create()` was told; undefined: everything. */
+  /** The client permissions passed to `create()`; undefined if clients are unrestricted. */
   get clients(): Clients | undefined {
     return this.#environment.config.clients;
   }
 
   /**
-   * Runs work for a program outside the cluster that your own server answers. The calls of `query()` in it take the share of this client, so one with too
-   * many holds up nobody else. What it may do, your server has to check: see `clients`.
+   * Runs `work` on behalf of a client of your own server. Its `query()` calls are scheduled fairly against those of
+   * other clients. Your server must check the client's permissions itself: see `clients`.
    */
   forClient<T>(name: string, work: () => Promise<T>): Promise<T> {
     calls.check('forClient', { client: name, handler: work });
@@ -244,16 +251,18 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Sends a message to a node, which may be this one. Resolves to what the remote handler returned, once it has completed; with `{ack:
-   * 'received'}` on arrival. A `Query` runs at that node, if it holds the data, and a write in it happens once.
-   * @throws ClusterError `MANAGER_MESSAGE_INVALID`, or the transport's; an error of the remote handler carries its code.
+   * Sends a message to a node, which may be this one. Resolves to the return value of the remote handler, or on delivery
+   * with `{ ack: 'received' }`. A `Query` runs on that node if it has a replica, and a write in it is applied exactly
+   * once.
+   * @throws ClusterError `MANAGER_MESSAGE_INVALID`, or a transport error; an error of the remote handler carries its
+   * code.
    */
   sendMessage(
     nodeId: string,
     message: ClusterMessageInput,
     options: SendMessageOptions = noOptions,
   ): Promise<ClusterMessage | undefined> {
-    // The usual call has a quick check of its own.
+    // Fast path for the most common call.
     const isUsual =
       message?.kind === 'Custom' &&
       rules.name.accepts(nodeId) &&
@@ -285,9 +294,10 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Sends a message to all other members that may be alive. Resolves when each has completed or failed. `results` says for each node
-   * what its handler answered, why it failed, or that the node is believed to be dead. A frozen node delays the result by two seconds.
-   * @throws ClusterError `MANAGER_MESSAGE_INVALID`, and nothing was sent.
+   * Sends a message to all other members that may be alive, and resolves when every call has completed or failed.
+   * `results` has each node's response, its error, or the fact that it is considered dead. An unresponsive node delays
+   * the result by two seconds.
+   * @throws ClusterError `MANAGER_MESSAGE_INVALID`; nothing was sent.
    */
   async broadcastMessage(
     message: ClusterMessageInput,
@@ -307,8 +317,9 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Puts a command into the replicated log, and resolves to its result once it is applied: exactly once, also over changes of the leader.
-   * The next `query` sees it. So does the `stateMachine` of this node, if you gave one instead of a database. Default deadline `queryTimeoutMs`.
+   * Appends a command to the Raft log, and resolves to its result. The command is applied exactly once, also across
+   * leader changes. The next `query` sees it, as does this node's `stateMachine` if you passed one instead of a
+   * database. Default timeout: `queryTimeoutMs`.
    * @throws ClusterError `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`, `MANAGER_QUERY_TIMEOUT` (it may have been applied),
    * `MANAGER_SESSION_EXPIRED`.
    */
@@ -326,10 +337,10 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Change data capture: gives every command that is applied, in order and once, from `fromIndex` or from now on. It works at any
-   * node, and goes on when the node that it reads from dies. To resume later, give the index of the last change plus one. Ends when
-   * the signal aborts or this node leaves.
-   * @throws ClusterError `MANAGER_CHANGES_GONE` while reading, when the log begins later.
+   * Change data capture: yields every applied command once and in order, from `fromIndex` or from now. It works on any
+   * node, and fails over to another replica when its source fails. To resume later, pass the index of the last change
+   * plus one. It ends when the signal aborts or this node leaves.
+   * @throws ClusterError `MANAGER_CHANGES_GONE` during iteration, if log compaction has removed the entries.
    */
   changes(options: ChangeOptions = {}): AsyncIterableIterator<AppliedEntry> {
     calls.check('changes', {}, options);
@@ -337,8 +348,8 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Opens a session for writes that you number yourself, and may repeat. Resolves to its client id; the first sequence is 1. A session
-   * belongs to one log: `group` as for `propose`.
+   * Opens a client session, which makes retries idempotent for writes that you number yourself. Resolves to its client
+   * ID; the first sequence number is 1. A session belongs to one Raft group: `group` as for `propose`.
    */
   async openSession(options: CallOptions & { readonly group?: number } = {}): Promise<number> {
     calls.check('openSession', {}, options);
@@ -348,11 +359,11 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Reads on this node's own replica, and sees every write that any client has finished before the call. `consistency` asks for less:
-   * `lease` is the same without asking the others, where this node leads and has a lease (`raft.leaseReads`), as long as their clocks
-   * run at about one speed; `stale` reads what is applied here, at most `maxStalenessMs` old, and may miss your own last writes.
-   * @throws ClusterError `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`, `MANAGER_DATABASE_REQUIRED`, `MANAGER_REPLICA_BEHIND`,
-   * `MANAGER_QUERY_TIMEOUT`, or the database's own.
+   * Reads from the local replica, linearizably by default. With `consistency: 'lease'`, a leader that holds a lease
+   * (`raft.leaseReads`) skips the quorum round trip, which assumes bounded clock drift. `'stale'` reads the local state,
+   * at most `maxStalenessMs` old, and may miss your own recent writes.
+   * @throws ClusterError `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`, `MANAGER_DATABASE_REQUIRED`,
+   * `MANAGER_REPLICA_BEHIND`, `MANAGER_QUERY_TIMEOUT`, or the database's own.
    */
   async read(text: string, options: ReadOptions = {}): Promise<QueryRows> {
     calls.check('read', { sql: text }, options);
@@ -365,10 +376,10 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Yields the rows of one query, however many there are, as they were when the query began: with every write that was finished before. Reads this
-   * node's replica, or that of another node.
-   * @throws ClusterError `MANAGER_DATABASE_REQUIRED`, `MANAGER_NO_ENDPOINT`, `MANAGER_QUERY_FAILED` when the other node fails meanwhile, or the
-   * database's own.
+   * Streams a result of any size from a snapshot that includes every write acknowledged before the call. It reads the
+   * local replica, or a remote one on a gateway.
+   * @throws ClusterError `MANAGER_DATABASE_REQUIRED`, `MANAGER_NO_ENDPOINT`, `MANAGER_QUERY_FAILED` if the remote node
+   * fails during the read, or the database's own.
    */
   async *rows(text: string, options: RowsOptions = {}): AsyncGenerator<readonly SqlValue[]> {
     calls.check('rows', { sql: text }, options);
@@ -376,7 +387,7 @@ export class PortableManager implements AsyncDisposable {
     yield* this.#runtime.running('rows').queries.reads.rows(sql, params, options);
   }
 
-  /** Changes how reads are routed, from the next query on. */
+  /** Changes the load balancing strategy for subsequent reads. */
   setRoutingStrategy(strategy: RoutingStrategy): void {
     calls.check('setRoutingStrategy', { strategy });
     this.#runtime.running('setRoutingStrategy').components.balancer.setStrategy(strategy);
@@ -391,8 +402,8 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Shows what each node says about itself: whether it can do its work, its role and its position in the replicated log. Asks every live
-   * node; one that does not answer in time has no `health`. Default deadline 2 s.
+   * Returns the readiness, Raft role and log position of every live node. A node that does not respond in time has no
+   * `health`. Default timeout: 2 s.
    */
   async status(options: CallOptions = {}): Promise<ClusterStatus> {
     calls.check('status', {}, options);
@@ -401,14 +412,14 @@ export class PortableManager implements AsyncDisposable {
     return this.#runtime.health.status(node, options);
   }
 
-  /** Which losses the present voters survive, of nodes and of whole datacenters, and what would help. */
+  /** The fault tolerance of the current voters, for node and datacenter failures, with advice on improving it. */
   survives(): Survival {
     return this.#runtime.health.survives(this.#runtime.running('survives'));
   }
 
   /**
-   * Shows how good the path between each two nodes is: latency, loss, bandwidth, and whether the peer does its work. Names the pairs
-   * that do not reach each other, and the paths that work one way only. Asks every live node; default deadline 2 s.
+   * Returns the latency, packet loss, bandwidth and request failures between each pair of live nodes, and lists
+   * unreachable pairs and one-way paths. Default timeout: 2 s.
    */
   async paths(options: CallOptions = {}): Promise<PathMatrix> {
     calls.check('paths', {}, options);
@@ -418,18 +429,19 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Measures what the path to a node can carry, by sending about a megabyte at once. @returns Mbit/s.
-   * @throws ClusterError `HEALTH_TRAIN_IMPOSSIBLE` when the path is not measured: in a large cluster only those to nodes with data are.
+   * Measures the bandwidth to a node by sending a burst of about one megabyte. @returns Mbit/s.
+   * @throws ClusterError `HEALTH_TRAIN_IMPOSSIBLE` if the path is not monitored: a large cluster monitors only the paths
+   * to replicas.
    */
   async measureBandwidth(nodeId: string): Promise<number> {
     calls.check('measureBandwidth', { nodeId });
     const { paths } = this.#runtime.running('measureBandwidth').components;
     if (paths.measureBandwidth === undefined)
-      throw managerError('MANAGER_INTERNAL', 'This manager was composed without it.');
+      throw managerError('MANAGER_INTERNAL', 'The path monitor of this manager cannot measure bandwidth.');
     return paths.measureBandwidth(nodeId);
   }
 
-  /** The main metrics as numbers, by subject. `prometheus()` gives all of them. */
+  /** The main metrics as numbers, grouped by subsystem. `prometheus()` returns all metrics. */
   getAllMetrics(): AllMetrics {
     const { metrics, node, reportedLeadership } = this.#runtime;
     const all = allMetrics(metrics, node, reportedLeadership.isLeader);
@@ -437,23 +449,23 @@ export class PortableManager implements AsyncDisposable {
     return { ...all, failover: { ...all.failover, ...own } };
   }
 
-  /** All metrics as Prometheus text. */
+  /** All metrics in the Prometheus text format. */
   prometheus(): string {
     return this.#environment.metrics.prometheus();
   }
 
   /**
-   * The address at which the lab can watch the steps of this node: `pnpm lab --live URL`. Every user of this machine who knows it can
-   * watch, and it changes with each start. Null unless `inspect` is true and the node runs.
+   * The URL at which the lab can inspect this node: `cluster-lab --live URL`. Any local user who knows it can connect,
+   * and it changes at each start. Null unless `inspect` is true and the node is running.
    */
   get inspectUrl(): string | null {
     return this.#environment.stepServer?.url ?? null;
   }
 
   /**
-   * Writes the last steps of this node's protocols to a trace file, and returns its path. Without a path it returns the text. The data of the
-   * application is left out, unless `values` is true.
-   * @throws ClusterError `MANAGER_CONFIG_INVALID` when `trace.steps` is 0.
+   * Writes the most recent protocol steps of this node to a trace file, and returns its path. Without a path it returns
+   * the trace as a string. Application data is redacted unless `values` is true.
+   * @throws ClusterError `MANAGER_CONFIG_INVALID` if `trace.steps` is 0.
    */
   async dumpTrace(path?: string, options: { readonly values?: boolean } = {}): Promise<string> {
     calls.check('dumpTrace', path === undefined ? {} : { path }, options);
@@ -464,8 +476,8 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Writes a consistent copy of this node's replicated logs to a file, while the cluster works. It replaces an older file once it is
-   * complete. The command `restore` begins a new cluster from it. It has no deadline, only the signal.
+   * Writes a consistent online backup of this node's replicas to a file, replacing an existing file atomically. `cluster
+   * restore` bootstraps a new cluster from it. The call has no timeout; use `signal` to cancel it.
    * @throws ClusterError `MANAGER_BACKUP_FAILED`, `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`
    */
   async backup(path: string, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
@@ -474,17 +486,21 @@ export class PortableManager implements AsyncDisposable {
     const { log } = replicas.requireData('backup');
     const { writeBackup } = this.#environment;
     if (writeBackup === undefined)
-      throw managerError('MANAGER_BACKUP_FAILED', 'This manager was composed without a way to write files.');
+      throw managerError(
+        'MANAGER_BACKUP_FAILED',
+        'Backups need a file system, which the environment of this manager does not provide.',
+      );
     await writeBackup(path, backupOf({ log, shards: components.shards }, options.signal));
   }
 
-  /** Forgets an unfinished rolling restart. */
+  /** Abandons an unfinished rolling restart. */
   rollingRestart(options: CallOptions & { readonly abandon: true }): Promise<void>;
   /**
-   * Restarts all nodes with your function, one after another. A node goes down when the cluster can do without it, and after it has
-   * given away what it owns. The next one follows when it is back and well. This node is the last. After a failure, call it again, at
-   * any node: it goes on from there.
-   * @throws ClusterError `MANAGER_RESTART_HALTED` with the reason, `MANAGER_RESTART_RUNNING`, `MANAGER_COORDINATION_REQUIRED`.
+   * Restarts all nodes one at a time with your `restart` function, this node last. Each node is drained first, and
+   * stopped only if the cluster keeps its quorum. The next one follows when it is healthy again. After a failure, call
+   * this again on any node to resume.
+   * @throws ClusterError `MANAGER_RESTART_HALTED` with the reason, `MANAGER_RESTART_RUNNING`,
+   * `MANAGER_COORDINATION_REQUIRED`.
    */
   rollingRestart(options: RollingRestartOptions): Promise<void>;
   async rollingRestart(given: Partial<RollingRestartOptions>): Promise<void> {
@@ -521,9 +537,9 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Refuses a certificate at all nodes from now on, and closes its connections. It is refused until {@link PortableManager.readmit}.
-   * @param name `client/<name>` or `node/<name>`: every certificate of it; or the SHA-256 fingerprint of one certificate, as `openssl x509
-   * -fingerprint -sha256` prints it.
+   * Revokes a certificate on all nodes and closes its connections, until {@link PortableManager.readmit}.
+   * @param name `client/<name>` or `node/<name>` for all certificates with that name, or the SHA-256 fingerprint of one
+   * certificate, as `openssl x509 -fingerprint -sha256` prints it.
    * @throws ClusterError `MANAGER_COORDINATION_REQUIRED`, `MANAGER_QUERY_TIMEOUT`
    */
   async revoke(name: string, options: CallOptions = {}): Promise<void> {
@@ -535,7 +551,7 @@ export class PortableManager implements AsyncDisposable {
     );
   }
 
-  /** Accepts a certificate again that was revoked. */
+  /** Lifts the revocation of a certificate. */
   async readmit(name: string, options: CallOptions = {}): Promise<void> {
     calls.check('readmit', { certificate: name }, options);
     await this.#revocations('readmit').change(
@@ -545,12 +561,12 @@ export class PortableManager implements AsyncDisposable {
     );
   }
 
-  /** What is revoked, as far as this node knows. */
+  /** The revoked names and fingerprints, as far as this node knows. */
   revoked(): readonly string[] {
     return this.#revocations('revoked').names();
   }
 
-  /** Says whether this node may act for the cluster during a partition; null unless `quorum` is configured. */
+  /** Whether this node is on the side of a partition that holds quorum; null unless `quorum` is configured. */
   get quorum(): QuorumView | null {
     return this.#runtime.running('quorum').components.quorum?.view ?? null;
   }
@@ -573,7 +589,10 @@ export class PortableManager implements AsyncDisposable {
       : leave();
   }
 
-  /** Closes everything. You may call it in any state, and more than once. Without `leave()` the other nodes treat it as dead. */
+  /**
+   * Closes the node. It is idempotent and allowed in any state. Without a prior `leave()`, the other nodes treat this
+   * one as failed.
+   */
   stop(): Promise<void> {
     return this.#lifecycle.stop();
   }
@@ -591,7 +610,7 @@ export class PortableManager implements AsyncDisposable {
     this.#lifecycle.assertOpen(what);
   }
 
-  /** Runs what a caller asks for in a span of its own, where there is `tracing`. */
+  /** Runs a call in a client span, if `tracing` is configured. */
   #traced<T>(
     describe: (tracing: Tracing) => { readonly name: string; readonly attributes: SpanAttributes },
     work: (span?: Span) => Promise<T>,
@@ -609,7 +628,7 @@ export class PortableManager implements AsyncDisposable {
   }
 }
 
-/** Gives an exception as a rejection, as an `async` function does. That would make two more promises for each of many short calls. */
+/** Turns an exception into a rejection, without the two extra promises that an `async` function allocates. */
 function rejecting<T>(call: () => Promise<T>): Promise<T> {
   try {
     return call();
