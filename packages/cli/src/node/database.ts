@@ -26,7 +26,7 @@ export async function withDatabase(settings: CreateOptions): Promise<CreateOptio
 /** All pods of a StatefulSet have the same list. One that is not in it waits for `cluster add`, and is no gateway for ever. */
 async function votersOf(settings: CreateOptions): Promise<Pick<CreateOptions, 'voters'>> {
   const { voters } = settings;
-  if (voters === undefined) return {};
+  if (voters === undefined || 'expect' in voters) return {};
   const { ClusterNetworkManager } = await import('@cluster/manager/node');
   const { nodeId } = settings.nodeId === undefined ? await ClusterNetworkManager.create(settings) : settings;
   return { voters: voters.includes(nodeId as string) ? voters : [] };
