@@ -9,7 +9,7 @@ const callbacksOf = new WeakMap<object, CallbackList>();
 const nothing = (): void => undefined;
 
 /**
- * Calls `run` once when the signal aborts, or at once if it has aborted already. `run` must not throw.
+ * Calls `run` once when the signal aborts, or immediately if it has already aborted. `run` must not throw.
  * @returns a function that stops waiting.
  */
 export function onAbort(signal: AbortSignal | undefined, run: () => void): () => void {
@@ -36,7 +36,7 @@ function runAll({ target }: Event): void {
 }
 
 /**
- * Takes the place of `AbortSignal.any`: the signal that `work` gets aborts with the first of these, as long as the work
+ * Replaces `AbortSignal.any`: the signal that `work` gets aborts with the first of these, as long as the work
  * lasts. Those that are undefined do not count, and a single one is passed on as it is.
  */
 export async function withFirstAbort<T>(

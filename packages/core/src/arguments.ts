@@ -12,7 +12,7 @@ const advice = 'Correct the named argument; nothing has changed.';
 /**
  * Makes the error of a frequent call, which checks its arguments without a schema.
  * @param code the package's, e.g. `SWIM_ARGUMENT_INVALID`.
- * @param problem begins with the argument's name: `sendEvent(name) must be text`.
+ * @param problem begins with the argument's name: `sendEvent(name) must be a string`.
  * @param instead what to do about it, where that can be said.
  */
 export function argumentError(
@@ -47,7 +47,7 @@ export const isSignal = (value: unknown): boolean =>
   typeof (value as AbortSignal).aborted === 'boolean' &&
   typeof (value as AbortSignal).addEventListener === 'function';
 
-/** The time limit of a call, and a signal that ends it earlier. */
+/** The timeout and AbortSignal of a call. */
 export interface CallOptions {
   /** When it aborts, the call rejects with an error whose `name` is `AbortError`. */
   readonly signal?: AbortSignal | undefined;
@@ -56,7 +56,7 @@ export interface CallOptions {
 }
 
 /**
- * The options of every call that waits. A timeout of zero or less expires at once: callers pass what is left of their own time.
+ * The options of every call that waits. A timeout of zero or less expires immediately: callers pass what is left of their own time.
  */
 export const callOptionSchemas = {
   signal: z.custom<AbortSignal>(isSignal, 'must be an AbortSignal').optional(),

@@ -27,13 +27,13 @@ export function toBase64(bytes: Uint8Array): string {
 export function fromBase64(text: string): Uint8Array {
   const padded = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0;
   const digitCount = text.length - padded;
-  if (text.length % 4 !== 0) throw invalid(`its length ${text.length} is no multiple of four`);
+  if (text.length % 4 !== 0) throw invalid(`its length ${text.length} is not a multiple of four`);
   const bytes = new Uint8Array((text.length / 4) * 3 - padded);
   let word = 0;
   let at = 0;
   for (let i = 0; i < digitCount; i++) {
     const code = codes[text.charCodeAt(i)] ?? 255;
-    if (code === 255) throw invalid(`the character at ${i} is not of its alphabet`);
+    if (code === 255) throw invalid(`the character at index ${i} is invalid`);
     word = ((word << 6) | code) & 0xff_ffff;
     const bits = (i % 4) * 6 + 6;
     if (bits >= 8 && i % 4 > 0) bytes[at++] = (word >> (bits % 8)) & 255;
@@ -45,6 +45,6 @@ const invalid = (why: string): ClusterError =>
   new ClusterError({
     code: 'CORE_BASE64_INVALID',
     fault: 'caller',
-    message: `The text is not base64: ${why}.`,
-    advice: 'Give standard base64 (A-Z a-z 0-9 + /) with its padding.',
+    message: `The string is not valid base64: ${why}.`,
+    advice: 'Use standard base64 (A-Z a-z 0-9 + /) with padding.',
   });

@@ -1,9 +1,9 @@
-/** Which rule of a table a statement has broken, for programs that answer a person without reading English. */
+/** Identifies the SQL constraint that a statement violated, so that programs need not parse error messages. */
 
-/** A rule of a table. */
+/** A violated SQL constraint. */
 export interface BrokenConstraint {
   readonly kind: 'unique' | 'notNull' | 'foreignKey' | 'check' | 'type';
-  /** Null for a check, an index on expressions, and mostly for a foreign key: SQLite does not tell the table. */
+  /** Null for a check, an index on expressions, and mostly for a foreign key: SQLite does not report the table. */
   readonly table: string | null;
   readonly columns: readonly string[];
   /** The name of a `CHECK`, or its text; the name of an index on expressions. */
@@ -42,7 +42,7 @@ function constraintIn(message: string): BrokenConstraint | null {
   return null;
 }
 
-/** The constraint because of which a statement was refused, also for errors of `@libsql/client`; null for any other error. */
+/** The constraint that a statement violated, or null for any other error. Also accepts errors of `@libsql/client`. */
 export function brokenConstraint(error: unknown): BrokenConstraint | null {
   const { code, message } = (error ?? {}) as { readonly code?: unknown; readonly message?: unknown };
   const isRefusal = code === 'SQL_REJECTED' || code === 'SQLITE_CONSTRAINT';

@@ -20,8 +20,8 @@ const whole = (least: number, most: number): ValueRule => ({
   accepts: (value) => Number.isSafeInteger(value) && (value as number) >= least && (value as number) <= most,
   expected:
     most === Number.MAX_SAFE_INTEGER
-      ? `a whole number from ${least}`
-      : `a whole number from ${least} to ${most}`,
+      ? `an integer of at least ${least}`
+      : `an integer from ${least} to ${most}`,
 });
 
 /** Also accepts a Uint8Array of another realm, as test runners create them. */
@@ -33,18 +33,17 @@ const isBytes = (value: unknown): boolean =>
 export const rules = {
   /** For a value that is checked elsewhere. */
   any: { accepts: () => true, expected: 'anything' },
-  text: { accepts: (value: unknown) => typeof value === 'string', expected: 'text' },
-  /** Text with something in it. */
+  text: { accepts: (value: unknown) => typeof value === 'string', expected: 'a string' },
   name: {
     accepts: (value: unknown) => typeof value === 'string' && value !== '',
-    expected: 'text that is not empty',
+    expected: 'a non-empty string',
   },
   flag: { accepts: (value: unknown) => typeof value === 'boolean', expected: 'true or false' },
   bytes: { accepts: isBytes, expected: 'a Uint8Array' },
   callable: { accepts: (value: unknown) => typeof value === 'function', expected: 'a function' },
   list: { accepts: (value: unknown) => Array.isArray(value), expected: 'an array' },
   signal: { accepts: isSignal, expected: 'an AbortSignal' },
-  /** A timeout of zero or less expires at once: callers pass what is left of their own time. */
+  /** A timeout of zero or less expires immediately: callers pass what is left of their own time. */
   timeoutMs: {
     accepts: (value: unknown) => typeof value === 'number' && !Number.isNaN(value),
     expected: 'a number of milliseconds',

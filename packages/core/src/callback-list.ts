@@ -5,7 +5,7 @@ interface Link {
 }
 
 /**
- * Callbacks of calls under way, which come and go all the time. It is no Set: a busy Set leaves tables behind, which keep ended calls in memory
+ * Callbacks of calls in flight, which are added and removed constantly. It is not a Set: a busy Set leaves tables behind, which keep ended calls in memory
  * until the next full garbage collection.
  */
 export class CallbackList {

@@ -1,14 +1,14 @@
-/** What programs outside the cluster may do, by their name: that in a certificate, or that of a token. There are no further users or passwords. */
+/** Client permissions, by the name in a certificate or token. There are no separate users or passwords. */
 import * as z from 'zod';
 import type { ClusterError } from './errors.ts';
 import { type ErrorKind, errorMaker } from './shared-errors.ts';
 
-/** The rules for one name. */
+/** The permissions of one client. */
 export const clientRulesSchema = z.strictObject({
   may: z
     .enum(['write', 'read', 'nothing'])
     .default('write')
-    .describe('What it may do with the data of its databases.'),
+    .describe('The access that the client has to its databases.'),
   databases: z
     .array(z.string().min(1).max(32))
     .optional()
@@ -16,20 +16,17 @@ export const clientRulesSchema = z.strictObject({
       'The databases that it may use: `main`, and the names in `shards`. Without `main`, its queries use the first. Default: all.',
     ),
   sessions: z.boolean().default(false).describe('Whether it may call sessions.'),
-  changes: z.boolean().default(false).describe('Whether it may follow the changes of all data.'),
-  metadata: z
-    .boolean()
-    .default(false)
-    .describe('Whether it may read the state of the nodes and of the paths between them.'),
+  changes: z.boolean().default(false).describe('Whether it may read the change feed of all data.'),
+  metadata: z.boolean().default(false).describe('Whether it may read the status of nodes and network paths.'),
 });
 
-/** The rules by name; `*` is for all others. */
+/** Permissions by client name; `*` matches all other clients. */
 export const clientsSchema = z.record(z.string().regex(/^(\*|[A-Za-z0-9._-]{1,128})$/), clientRulesSchema);
 
-/** The rules by name, as {@link clientsSchema} gives them. */
+/** Permissions by client name, as parsed by {@link clientsSchema}. */
 export type Clients = z.output<typeof clientsSchema>;
 
-/** What a client wants to do. */
+/** An operation that a client requests. */
 export type ClientWish =
   | { readonly to: 'read' | 'write'; readonly database: string }
   | { readonly to: 'sessions' | 'changes' | 'metadata' };
@@ -38,20 +35,20 @@ const verbs = {
   read: 'read from',
   write: 'write to',
   sessions: 'call sessions',
-  changes: 'follow the changes',
-  metadata: 'read the state of the nodes',
+  changes: 'read the change feed',
+  metadata: 'read the status of nodes',
 };
 
 /**
  * Whether a client may do something.
- * @param clients undefined: there are no rules, and all may do everything but follow the changes.
- * @returns the right that is missing and where it is set, as a sentence; null: it may.
+ * @param clients if undefined, every client may do everything except read the change feed.
+ * @returns a sentence that names the missing permission and its setting; null if the operation is allowed.
  */
 export function missingRight(clients: Clients | undefined, name: string, wish: ClientWish): string | null {
   // Before there were rules, only nodes could follow the changes.
   if (clients === undefined)
     return wish.to === 'changes'
-      ? `The client ${name} may not ${verbs.changes}: \`clients\` gives it no such right.`
+      ? `The client ${name} may not ${verbs.changes}: \`clients\` does not grant that permission.`
       : null;
   const named = Object.hasOwn(clients, name) ? name : '*';
   const why = reasonAgainst(clients[named], `clients['${named}']`, wish);
@@ -66,11 +63,11 @@ export function usualDatabase(clients: Clients | undefined, name: string): strin
   return databases.includes('main') ? 'main' : (databases[0] ?? 'main');
 }
 
-/** The code of the error for a client that wants to do what it may not. */
+/** The error code for a denied operation. */
 export const rightErrors = {
   MANAGER_RIGHT_MISSING: {
     fault: 'caller',
-    advice: 'Change `clients` in the settings of every node, or use the name of another client.',
+    advice: 'Grant the permission in `clients` on every node, or connect as another client.',
     retry: 'useless',
   },
 } as const satisfies Readonly<Record<string, ErrorKind>>;
@@ -83,10 +80,10 @@ export function refusalFor(...asked: Parameters<typeof missingRight>): ClusterEr
 }
 
 function reasonAgainst(rules: Clients[string] | undefined, where: string, wish: ClientWish): string | null {
-  if (rules === undefined) return '`clients` has neither its name nor `*`';
+  if (rules === undefined) return '`clients` has no entry for its name or for `*`';
   if (!('database' in wish)) return rules[wish.to] ? null : `\`${where}.${wish.to}\` is not true`;
   const { may, databases } = rules;
   if (may === 'nothing' || (may === 'read' && wish.to === 'write')) return `\`${where}.may\` is '${may}'`;
   if (databases === undefined || databases.includes(wish.database)) return null;
-  return `\`${where}.databases\` has only ${databases.join(', ') || 'nothing'}`;
+  return `\`${where}.databases\` lists only ${databases.join(', ') || 'nothing'}`;
 }

@@ -1,8 +1,8 @@
 /**
  * Checks whether the monotonic clock has counted all the time that has passed. On most systems it stands still while
  * the machine is suspended, and a virtual machine may be stopped without noticing. Then only the time of day goes on,
- * and the two clocks differ; they also differ when the time of day is set back. The only consequence is that a lease,
- * or a node's life, is not used until it has been confirmed again.
+ * and the two clocks differ; they also differ when the time of day is set back. The only consequence is that a leader lease
+ * or node lease is not used until it has been confirmed again.
  */
 import type { Clock, WallClock } from './ports.ts';
 
@@ -17,7 +17,7 @@ export class ClockWatch {
   #sinceMs: number;
   #wallSinceMs: number;
 
-  /** @param spanMs how long what rests on the clock lasts, e.g. the shortest election timeout for a leader's lease. */
+  /** @param spanMs the duration that depends on the clock, e.g. the shortest election timeout for a leader's lease. */
   constructor(clock: Clock, wallClock: WallClock, spanMs: number) {
     this.#clock = clock;
     this.#wallClock = wallClock;

@@ -12,6 +12,6 @@ export async function complete<T>(work: () => Promise<T>, done: Done<T>): Promis
   done(outcome);
 }
 
-/** Whether a function that may work at once or later has given a promise. */
+/** Whether a value is a promise or another thenable. */
 export const isPromise = <T>(value: T | PromiseLike<T>): value is Promise<T> =>
   typeof (value as { then?: unknown } | null | undefined)?.then === 'function';

@@ -3,12 +3,12 @@ import * as z from 'zod';
 import { ClusterError } from './errors.ts';
 import { checkInput } from './input-problems.ts';
 
-/** Notes of a configuration key, read by the reference page: `z.number().default(5).meta({ unit: 'ms', advice: '…' })`. */
+/** Metadata of a setting, for the reference page: `z.number().default(5).meta({ unit: 'ms', advice: '…' })`. */
 export interface ConfigMeta {
   readonly unit?: string;
   /** When to change it, and what it costs. */
   readonly advice?: string;
-  /** What happens without the setting, where that is none of its values. */
+  /** The behaviour when the setting is omitted, if no value has the same effect. */
   readonly leftOut?: string;
 }
 
@@ -41,7 +41,7 @@ export function parseConfig<S extends z.ZodType>(schema: S, input: unknown, code
     code,
     fault: 'caller',
     message: `The configuration is not valid: ${checked.problems}`,
-    advice: 'Correct the named keys; the reference page lists each with its default and range.',
+    advice: 'Correct these settings. The settings reference lists their defaults and ranges.',
     cause: checked.cause,
   });
 }
@@ -55,7 +55,7 @@ export interface ConfigEntry {
   readonly range: string;
   readonly description: string;
   readonly advice: string;
-  /** What happens without the setting, where that is none of its values. */
+  /** The behaviour when the setting is omitted, if no value has the same effect. */
   readonly leftOut?: string;
 }
 

@@ -1,28 +1,28 @@
-/** A deadline on the clock port, and the caller's signal, as one. */
+/** Combines a deadline and the caller's AbortSignal. */
 import { onAbort, withFirstAbort } from './abort.ts';
 import type { ClusterError } from './errors.ts';
 import type { Clock } from './ports.ts';
 import { aborted, type ErrorDetails, type ErrorMaker } from './shared-errors.ts';
 
-/** Details for the error of a read that has run out of time. The general advice is for writes. */
+/** Error details for a read that timed out. The general advice is for writes. */
 const nothingChanged: ErrorDetails = {
-  advice: 'It was a read and changed nothing: repeat it, with more time if the nodes are busy.',
+  advice: 'The read changed nothing. Retry it, with a longer timeout if the nodes are busy.',
   retry: 'safe',
 };
 
-/** Details for a call whose time is up before it has begun. */
+/** Error details for a call that timed out before it started. */
 export const notBegun: ErrorDetails = {
-  advice: 'Nothing has happened yet: repeat it, with more time.',
+  advice: 'The call had not started. Retry it with a longer timeout.',
   retry: 'safe',
 };
 
-const timeIsUp = 'The time for the call is up.';
+const timeIsUp = 'The call timed out.';
 
-/** The time that is left for a call, and its signal. Its errors are those of the package that makes it. */
+/** The deadline and AbortSignal of a call. The creating package supplies its error codes. */
 export class Deadline<Code extends string> {
   readonly #fail: ErrorMaker<Code>;
   readonly #clock: Clock;
-  /** When the time is up, by the clock. */
+  /** The expiry time on the clock. */
   readonly dueMs: number;
   #signal: AbortSignal | (() => AbortSignal) | undefined;
   readonly #details: ErrorDetails;
@@ -62,7 +62,7 @@ export class Deadline<Code extends string> {
     );
   }
 
-  /** The same deadline for work that changes nothing, which its errors then say. */
+  /** This deadline for a read-only call: its errors report that no state changed. */
   ofRead(): Deadline<Code> {
     return this.with(nothingChanged);
   }
@@ -72,7 +72,7 @@ export class Deadline<Code extends string> {
     return new Deadline(this.#fail, this.#clock, this.dueMs - this.#clock.nowMs(), this.#signal, details);
   }
 
-  /** @throws ClusterError `MANAGER_ABORTED`, or `code` when the time is up. */
+  /** @throws ClusterError `MANAGER_ABORTED`, or `code` on timeout. */
   check(code: Code, cause?: unknown): void {
     if (this.#isOver) throw this.error(code, cause);
   }
@@ -81,7 +81,7 @@ export class Deadline<Code extends string> {
   error(code: Code, cause?: unknown): ClusterError {
     if (this.signal?.aborted === true) return aborted(this.signal, this.#details);
     const isNews = cause instanceof Error && cause.message !== timeIsUp;
-    const reason = isNews ? ` The last attempt said: ${cause.message}` : '';
+    const reason = isNews ? ` Last error: ${cause.message}` : '';
     const details = cause === undefined ? this.#details : { ...this.#details, cause };
     return this.#fail(code, `${timeIsUp}${reason}`, details);
   }

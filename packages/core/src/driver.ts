@@ -10,7 +10,7 @@ import type { CoreState, PackStep, TraceCheckpoint, TraceTimer, TraceView } from
 import type { Tracer } from './tracer.ts';
 import { ViewDifference } from './view-difference.ts';
 
-/** What a driver joins together. */
+/** The core that a driver runs, and its ports. */
 export interface DriverOptions<I extends Typed, E extends Typed> {
   /** Name of the node, for the trace. */
   readonly node: string;
@@ -18,21 +18,21 @@ export interface DriverOptions<I extends Typed, E extends Typed> {
   readonly name: string;
   readonly core: ProtocolCore<I, E>;
   readonly clock: Clock;
-  /** Carries an effect out. Completions come back through `dispatch`, at once or later. */
+  /** Executes an effect. Completions come back through `dispatch`, synchronously or later. */
   readonly execute: (effect: E) => void;
-  /** The core threw: a bug. The driver has stopped; the owner closes what it holds and says so. */
+  /** Called if the core throws, which is a bug. The driver has stopped; the owner must release its resources and report the error. */
   readonly onBug: (error: unknown) => void;
   readonly tracer?: Tracer | undefined;
   /**
-   * What a person wants to know of the core, for the trace: few plain values by name, e.g. its term. Asked only while somebody records.
+   * A few named plain values that the trace shows for the core, e.g. its term. Called only while tracing.
    *
-   * @param changed the machine steps of the input just handled: only what these may have changed need be in the answer, and what cannot
-   * be told from them. Null asks for everything.
+   * @param changed the machine steps of the input just handled: the result needs only the values that these may have changed, and those that cannot
+   * be derived from them. Null asks for all values.
    */
   readonly view?: ((changed: readonly MachineStep[] | null) => TraceView) | undefined;
   /** Packs steps that have many objects, for the ring of a live node. */
   readonly pack?: PackStep<I | TimerInput, E | TimerEffect>;
-  /** What a simulator needs to go on from this moment. Asked only while somebody watches the node. */
+  /** The state from which a simulator can continue. Called only while the node is inspected. */
   readonly saved?: () => Pick<CoreState, 'settings' | 'state'>;
 }
 
@@ -93,7 +93,7 @@ export class Driver<I extends Typed, E extends Typed> {
     return this.#options.core;
   }
 
-  /** The timers that are armed, in the order they were. */
+  /** The timers that are armed, in the order they were armed. */
   pendingTimers(): readonly TraceTimer[] {
     return [...this.#timers].map(([timer, { dueMs }]) => ({ timer, dueMs }));
   }
@@ -110,7 +110,7 @@ export class Driver<I extends Typed, E extends Typed> {
     this.#checkpoint(nowMs, true);
   }
 
-  /** Hands the core an input, after those already waiting. Ignored once stopped. */
+  /** Queues an input for the core. Ignored once stopped. */
   dispatch(input: I | TimerInput): void {
     if (this.#stopped) return;
     const { tracer } = this.#options;

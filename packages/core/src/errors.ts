@@ -1,15 +1,15 @@
 import { type BrokenConstraint, brokenConstraint } from './broken-constraint.ts';
 import { printable } from './printable.ts';
 
-/** Who has caused an error. It tells whether to correct the call, distrust the peer, repair the machine, or report a bug. */
+/** What caused an error: the peer, the caller, the host and network, or a bug. */
 export type Fault = 'peer' | 'caller' | 'environment' | 'bug';
 
-/** Whether repeating the failed call makes sense: `safe` = nothing happened, `unsafe` = it may have happened, `useless` = it will fail again. */
+/** Whether to retry the failed call: `safe` = it had no effect, `unsafe` = it may have taken effect, `useless` = it will fail again. */
 export type Retry = 'safe' | 'unsafe' | 'useless';
 
-/** What a {@link ClusterError} is made of. */
+/** The fields of a {@link ClusterError}. */
 export interface ClusterErrorOptions<Code extends string = string> {
-  /** Stable and documented, `PACKAGE_NOUN_PROBLEM`, e.g. `SWIM_PACKET_TOO_LARGE`; `…_ABORTED` of a call that its signal has ended. */
+  /** Stable and documented, `PACKAGE_NOUN_PROBLEM`, e.g. `SWIM_PACKET_TOO_LARGE`; `…_ABORTED` for an aborted call. */
   readonly code: Code;
   readonly fault: Fault;
   /** What happened, in one line. */
@@ -35,7 +35,7 @@ export class ClusterError<Code extends string = string> extends Error {
   readonly advice: string;
   /** Whether the failed call changed any state. */
   readonly stateChanged: boolean;
-  /** Whether repeating the call makes sense. */
+  /** Whether the call can be retried. */
   readonly retry: Retry;
 
   constructor(options: ClusterErrorOptions<Code>) {
@@ -56,7 +56,7 @@ export class ClusterError<Code extends string = string> extends Error {
     return typeof value === 'object' && value !== null && brand in value;
   }
 
-  /** The rule of a table that a statement has broken, e.g. a unique column; null for any other error. */
+  /** The SQL constraint that the statement violated, e.g. a unique column; null for any other error. */
   get constraint(): BrokenConstraint | null {
     return brokenConstraint(this);
   }
@@ -68,7 +68,7 @@ export class ClusterError<Code extends string = string> extends Error {
 }
 
 /**
- * {@link ClusterError} with the codes that a package throws: after `ClusterError.is(error)`, a code that is misspelt does not compile. Codes of
+ * {@link ClusterError} with the codes that a package throws: after `ClusterError.is(error)`, a misspelt code does not compile. Codes of
  * your own are named in the call: `ClusterError.is<'STOCK_EMPTY'>(error)`.
  */
 export interface ClusterErrorClass<Code extends string> {
@@ -78,13 +78,13 @@ export interface ClusterErrorClass<Code extends string> {
   is<Own extends string = never>(value: unknown): value is ClusterError<Code | Own>;
 }
 
-/** Sets the signal's reason as the cause of an error, if the signal has ended the call. @returns the same error. */
+/** Sets the signal's reason as the cause of an error, if the signal aborted the call. @returns the same error. */
 export function withReason<E extends Error>(error: E, signal: AbortSignal | undefined): E {
   if (signal?.aborted === true && error.name === 'AbortError') error.cause ??= signal.reason as unknown;
   return error;
 }
 
-/** States an invariant that only a bug can break; it stays on in production. */
+/** Asserts an invariant that only a bug can violate. It is also checked in production. */
 export function assert(claim: unknown, message: string): asserts claim {
   if (!claim) {
     throw new ClusterError({
@@ -111,12 +111,12 @@ const caseName = (value: unknown): string => {
   return typeof type === 'string' ? type : typeof value === 'string' ? value : typeof value;
 };
 
-/** Puts a message on one line. It may quote names that others have chosen: paths, hosts, rows. */
+/** Puts a message on one line. It may quote untrusted strings: paths, hosts, rows. */
 const oneLine = (text: string): string =>
   // No `\s*` before the line break: it would take quadratic time on a long run of spaces.
   printable(text.replaceAll(/\r?\n\s*/g, ' '));
 
-/** Turns anything thrown into one line for a person, in which a terminal finds nothing to obey. */
+/** Formats any thrown value as one line, with control characters escaped. */
 export function describeError(error: unknown): string {
   if (ClusterError.is(error)) return error.line;
   if (!(error instanceof Error)) return oneLine(String(error));

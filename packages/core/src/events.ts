@@ -1,5 +1,5 @@
 /**
- * A bounded stream of events for people: every subscriber is an AsyncIterable with a queue of its own.
+ * A bounded event stream: every subscriber is an AsyncIterable with a queue of its own.
  *
  * A slow reader never delays the protocol. Events that wait for it may be coalesced: a later event removes one that it
  * replaces. When the queue is full nevertheless, the oldest event is dropped and counted. The reader then gets one
@@ -10,11 +10,11 @@ import { CallChecks, rules } from './call-rules.ts';
 import type { Logger } from './ports.ts';
 import { callUser } from './user-callback.ts';
 
-/** Which waiting event a new one replaces, and which later event may replace it in turn. */
+/** How queued events are coalesced. */
 export interface Coalescing {
-  /** The name of a waiting event that this one replaces. */
+  /** The key of a queued event that this one replaces. */
   readonly replaces?: string | undefined;
-  /** The name of this event while it waits, by which a later event may replace it. */
+  /** The key by which a later event can replace this one while it is queued. */
   readonly as?: string | undefined;
 }
 
@@ -25,7 +25,7 @@ export interface EventsOverflow {
   readonly dropped: number;
 }
 
-/** How events wait for slow readers. */
+/** How events are queued for slow readers. */
 export interface EventHubOptions<T, O = T> {
   /** Events queued per subscriber. Default 1,024. */
   readonly capacity?: number;
@@ -33,7 +33,7 @@ export interface EventHubOptions<T, O = T> {
   readonly onOverflow: (dropped: number) => O;
   /** Receives the errors of listeners that throw or reject. */
   readonly logger?: Logger | undefined;
-  /** Which waiting events an event replaces. Default: none. */
+  /** Which queued events an event replaces. Default: none. */
   readonly coalesce?: (event: T) => Coalescing;
 }
 
@@ -55,7 +55,7 @@ const calls = new CallChecks('CORE_ARGUMENT_INVALID', {
 
 const ended = { done: true, value: undefined } as const;
 
-/** Tells events to listeners, and to readers at their own pace. */
+/** Publishes events to listeners, and to async iterators with bounded queues. */
 export class EventHub<T, O = T> {
   readonly #capacity: number;
   readonly #onOverflow: (dropped: number) => O;
@@ -154,7 +154,7 @@ export class EventHub<T, O = T> {
   /**
    * Calls the listener with each event from now on, as it happens.
    *
-   * @returns a function that ends it.
+   * @returns a function that removes the listener.
    * @throws ClusterError `CORE_ARGUMENT_INVALID`
    */
   listen(listener: (event: T) => unknown): () => void {

@@ -1,40 +1,9 @@
 /** @packageDocumentation What all packages share: ports, the stepper, the driver, the trace, errors, configuration, metrics. */
-export { abortable, onAbort, withFirstAbort } from './abort.ts';
-export {
-  argumentCheck,
-  argumentError,
-  type CallOptions,
-  callOptions,
-  callOptionSchemas,
-} from './arguments.ts';
-export {
-  CallChecks,
-  type CallRuleTables,
-  type OptionRules,
-  rules,
-  type ValueRule,
-  waitRules,
-} from './call-rules.ts';
-export { fromBase64, toBase64 } from './base64.ts';
-export {
-  type Clients,
-  clientRulesSchema,
-  clientsSchema,
-  type ClientWish,
-  missingRight,
-  refusalFor,
-  rightErrors,
-  usualDatabase,
-} from './client-rights.ts';
-export type { CheckpointOf } from './checkpoint.ts';
-export { ClockWatch } from './clock-watch.ts';
+export type { CallOptions } from './arguments.ts';
+export type { Clients } from './client-rights.ts';
 export { type ConfigEntry, type ConfigMeta, describeConfig, parseConfig } from './config.ts';
 export type { ProtocolCore, Sink, TimerEffect, TimerInput, Typed } from './core.ts';
-export { complete, isPromise } from './complete.ts';
 export { type BrokenConstraint, brokenConstraint } from './broken-constraint.ts';
-export { BlockCopier } from './block-copier.ts';
-export { CallbackList } from './callback-list.ts';
-export { Deadline, notBegun } from './deadline.ts';
 export { Driver, type DriverOptions } from './driver.ts';
 export {
   assert,
@@ -49,22 +18,13 @@ export {
 } from './errors.ts';
 export { type CoreErrorCode, coreErrors } from './error-codes.ts';
 export type { ClusterErrorCode } from './generated/error-codes.ts';
-export { failureOf, failureSchema } from './failure-wire.ts';
 export { type Coalescing, EventHub, type EventHubOptions, type EventsOverflow } from './events.ts';
-export { type Due, DueTimes } from './due-times.ts';
-export { NumberedTable } from './numbered-table.ts';
-export { FairQueue } from './fair-queue.ts';
-export { Fifo } from './fifo.ts';
 export { type InstanceCheckpoint, MachineInstance, type Perform } from './machine.ts';
 export { MachineCore, type MachineEffect } from './machine-core.ts';
 export { MachineTable, type PerformFor, type StateColumn, type TableCheckpoint } from './machine-table.ts';
 export type { PendingTimer } from './machine-timers.ts';
-export { checkInput } from './input-problems.ts';
-export { decodeJson, encodeJson } from './json-wire.ts';
 export { memoryDisk, normalizePath } from './memory-disk.ts';
 export { histogramBounds, MetricsRegistry, seriesMax } from './metrics.ts';
-export { decodeMsgpack } from './msgpack-decode.ts';
-export { scanMsgpack } from './msgpack-scan.ts';
 export { packPlain, parsePlain, plainDifference, plainEqual, stringifyPlain, unpackPlain } from './plain.ts';
 export {
   diskError,
@@ -116,23 +76,8 @@ export {
   type StepAction,
   Stepper,
 } from './stepper.ts';
-export {
-  aborted,
-  asClusterError,
-  type ErrorDetails,
-  type ErrorKind,
-  type ErrorMaker,
-  errorMaker,
-  sharedErrors,
-  throwIfAborted,
-} from './shared-errors.ts';
-export { type StartSignal, startWithSignal } from './start-signal.ts';
-export { askUser, callUser } from './user-callback.ts';
-export { StallMeter } from './stall-meter.ts';
-export { Shares } from './shares.ts';
-export { StatementTimes } from './statement-times.ts';
 export { runTask, type Task, toPromise, wait } from './task.ts';
-export { type RateLimit, TokenBuckets } from './token-buckets.ts';
+export type { RateLimit } from './token-buckets.ts';
 export {
   decodeTrace,
   decodeTraceHeader,
@@ -168,7 +113,6 @@ export {
   type Recording,
   type TraceOptions,
 } from './tracing/recording.ts';
-export { emptyView, OwnValues } from './view-difference.ts';
-export { closestName } from './suggestion.ts';
 export { Workers, type WorkersOptions } from './workers.ts';
-export { guardedLogger, rateLimitedLogger } from './loggers.ts';
+/** @internal */
+export * from './package-support.ts';

@@ -1,4 +1,4 @@
-/** Explains to a person what is wrong with an input: which part, what it must be, and what it was. */
+/** Describes why an input is invalid: which part, what it must be, and what it was. */
 import type * as z from 'zod';
 import { closestName } from './suggestion.ts';
 
@@ -27,9 +27,9 @@ export const either = (choices: readonly string[]): string =>
   choices.length < 2 ? choices.join() : `${choices.slice(0, -1).join(', ')} or ${choices.at(-1)}`;
 
 const typeNames: Readonly<Record<string, string>> = {
-  string: 'text',
+  string: 'a string',
   number: 'a number',
-  int: 'a whole number',
+  int: 'an integer',
   bigint: 'a bigint',
   boolean: 'true or false',
   array: 'an array',
@@ -128,7 +128,7 @@ function showInput({ code, path }: Issue, input: unknown): string {
 
 function describeIssue(issue: Issue, name: string): string {
   const reason = issue.code === 'invalid_key' ? issue.issues[0]?.message : undefined;
-  const text = reason === undefined ? issue.message : `no such name is allowed: ${reason}`;
+  const text = reason === undefined ? issue.message : `invalid key: ${reason}`;
   const path = [...(name === '' ? [] : [name]), ...issue.path.map(String)].join('.');
   return path === '' ? text : `${path}: ${text}`;
 }

@@ -6,7 +6,7 @@ import { sharedError } from './shared-errors.ts';
 export const encodeJson = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
 
 /**
- * @param expected completes the message "What came is no …".
+ * @param expected names the expected message in the error.
  * @throws ClusterError `MANAGER_MESSAGE_REFUSED`
  */
 export function decodeJson<S extends z.ZodType>(
@@ -21,5 +21,5 @@ export function decodeJson<S extends z.ZodType>(
   } catch {
     // The same error as for JSON that does not match the schema.
   }
-  throw sharedError('MANAGER_MESSAGE_REFUSED', `What came is no ${expected}.`);
+  throw sharedError('MANAGER_MESSAGE_REFUSED', `Received an invalid ${expected}.`);
 }

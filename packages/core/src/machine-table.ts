@@ -26,7 +26,7 @@ import {
 } from './stepper.ts';
 import { emptyView } from './view-difference.ts';
 
-/** Does what an action of one instance asks for. */
+/** Performs a named action of one instance. */
 export type PerformFor<M, E extends Typed> = (
   entity: string,
   action: ActionOf<M>,
@@ -34,7 +34,7 @@ export type PerformFor<M, E extends Typed> = (
   out: Sink<E>,
 ) => void;
 
-/** The states of all instances, to go on from. */
+/** A checkpoint of the states of all instances. */
 export interface TableCheckpoint {
   readonly states: readonly (readonly [entity: string, value: unknown])[];
   readonly timers: readonly PendingTimer[];
@@ -88,7 +88,7 @@ export class MachineTable<M extends AnyStateMachine, E extends Typed> {
     this.#codes = codes;
   }
 
-  /** Adds an entity in the initial state and performs its entry actions at once. */
+  /** Adds an entity in the initial state and performs its entry actions immediately. */
   add(entity: string, nowMs: number, out: Sink<E>): void {
     if (this.has(entity)) assert(false, `${this.id} ${entity} is not in the table yet`);
     const step = this.#stepper.start(undefined as InputFrom<M>);
@@ -165,7 +165,7 @@ export class MachineTable<M extends AnyStateMachine, E extends Typed> {
     if (!this.#busy) this.#drain(nowMs, out);
   }
 
-  /** Handles a fired timer of this table; false when it is another's, or was cancelled meanwhile. */
+  /** Handles a fired timer of this table; returns false if it belongs to another owner or was cancelled. */
   fire(timer: string, nowMs: number, out: Sink<E>): boolean {
     const pending = this.#timers.take(timer);
     if (pending === undefined) return false;

@@ -20,7 +20,7 @@ import {
   type Stepper,
 } from './stepper.ts';
 
-/** The state of a machine, to go on from. */
+/** A checkpoint of a machine. */
 export interface InstanceCheckpoint extends SnapshotData {
   readonly timers: readonly PendingTimer[];
 }
@@ -45,7 +45,7 @@ export class MachineInstance<M extends AnyStateMachine, E extends Typed> {
     this.#perform = perform;
   }
 
-  /** Enters the initial state. A machine that has run before is started anew, and its old timers are cancelled. */
+  /** Enters the initial state. A machine that has run before is restarted, and its old timers are cancelled. */
   start(input: InputFrom<M>, nowMs: number, out: Sink<E>): void {
     this.stop(out);
     const step = this.#stepper.start(input);
@@ -60,7 +60,7 @@ export class MachineInstance<M extends AnyStateMachine, E extends Typed> {
     if (!this.#busy) this.#drain(nowMs, out);
   }
 
-  /** Handles a fired timer of this machine; false when it is another's, or was cancelled meanwhile. */
+  /** Handles a fired timer of this machine; returns false if it belongs to another owner or was cancelled. */
   fire(timer: string, nowMs: number, out: Sink<E>): boolean {
     const pending = this.#timers.take(timer);
     if (pending === undefined) return false;

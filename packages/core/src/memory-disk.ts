@@ -1,5 +1,5 @@
 /**
- * A disk in memory, for browsers, examples and tests without faults. Every operation is durable at once, and completes
+ * A disk in memory, for browsers, examples and tests without faults. Every operation is immediately durable, and completes
  * before the call returns. The simulator has a disk that loses, tears and reorders writes.
  */
 import { type DiskErrorCode, diskError } from './port-errors.ts';
@@ -27,7 +27,7 @@ export function normalizePath(path: string): string | null {
 
 const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));
 
-/** A disk in memory, for tests and nodes without a folder. */
+/** A disk in memory, for tests and nodes without a data directory. */
 export function memoryDisk(): Disk {
   const files = new Map<string, Contents>();
   const folders = new Set<string>(['']);
@@ -35,7 +35,7 @@ export function memoryDisk(): Disk {
   /** Runs `body` with the normal form of a path inside the root. */
   const inside = (path: string, done: Done<never>, body: (normal: string) => void): void => {
     const normal = normalizePath(path);
-    if (normal === null) fail(done, 'DISK_PATH_OUTSIDE', `The path ${path} leaves the disk's root.`);
+    if (normal === null) fail(done, 'DISK_PATH_OUTSIDE', `The path ${path} is outside the root directory.`);
     else body(normal);
   };
 
@@ -45,7 +45,11 @@ export function memoryDisk(): Disk {
         const parts = folder.split('/');
         const chain = parts.map((_, i) => parts.slice(0, i + 1).join('/'));
         if (chain.some((name) => files.has(name))) {
-          return fail(done, 'DISK_WRONG_KIND', `There is a file in the way of the folder ${path}.`);
+          return fail(
+            done,
+            'DISK_WRONG_KIND',
+            `Cannot create the directory ${path}: part of the path is a file.`,
+          );
         }
         for (const name of chain) folders.add(name);
         succeed(done);
@@ -53,7 +57,8 @@ export function memoryDisk(): Disk {
 
     list: (path, done) =>
       inside(path, done, (folder) => {
-        if (!folders.has(folder)) return fail(done, 'DISK_NOT_FOUND', `There is no folder ${path}.`);
+        if (!folders.has(folder))
+          return fail(done, 'DISK_NOT_FOUND', `The directory ${path} does not exist.`);
         const names = [...files.keys(), ...folders].filter(
           (name) => name !== '' && parentOf(name) === folder,
         );
@@ -65,11 +70,11 @@ export function memoryDisk(): Disk {
 
     open: (path, { create }, done) =>
       inside(path, done, (name) => {
-        if (folders.has(name)) return fail(done, 'DISK_WRONG_KIND', `${path} is a folder.`);
+        if (folders.has(name)) return fail(done, 'DISK_WRONG_KIND', `${path} is a directory.`);
         let contents = files.get(name);
         if (contents === undefined) {
           if (!create || !folders.has(parentOf(name)))
-            return fail(done, 'DISK_NOT_FOUND', `There is no file ${path}.`);
+            return fail(done, 'DISK_NOT_FOUND', `The file ${path} does not exist.`);
           contents = { bytes: new Uint8Array(0), size: 0 };
           files.set(name, contents);
         }
@@ -81,9 +86,13 @@ export function memoryDisk(): Disk {
         inside(to, done, (target) => {
           const contents = files.get(source);
           if (contents === undefined || !folders.has(parentOf(target))) {
-            return fail(done, 'DISK_NOT_FOUND', `Cannot rename ${from} to ${to}: one of them is not there.`);
+            return fail(
+              done,
+              'DISK_NOT_FOUND',
+              `Cannot rename ${from} to ${to}: the file or the target directory does not exist.`,
+            );
           }
-          if (folders.has(target)) return fail(done, 'DISK_WRONG_KIND', `${to} is a folder.`);
+          if (folders.has(target)) return fail(done, 'DISK_WRONG_KIND', `${to} is a directory.`);
           files.delete(source);
           files.set(target, contents);
           succeed(done);
@@ -93,14 +102,14 @@ export function memoryDisk(): Disk {
     remove: (path, done) =>
       inside(path, done, (name) => {
         if (files.delete(name)) succeed(done);
-        else if (folders.has(name)) fail(done, 'DISK_WRONG_KIND', `${path} is a folder.`);
-        else fail(done, 'DISK_NOT_FOUND', `There is no file ${path}.`);
+        else if (folders.has(name)) fail(done, 'DISK_WRONG_KIND', `${path} is a directory.`);
+        else fail(done, 'DISK_NOT_FOUND', `The file ${path} does not exist.`);
       }),
 
     syncDirectory: (path, done) =>
       inside(path, done, (folder) => {
         if (folders.has(folder)) succeed(done);
-        else fail(done, 'DISK_NOT_FOUND', `There is no folder ${path}.`);
+        else fail(done, 'DISK_NOT_FOUND', `The directory ${path} does not exist.`);
       }),
   };
 }

@@ -24,11 +24,11 @@ export const histogramBounds: readonly number[] = [
   0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10_000,
 ];
 
-/** Series a metric may have; further label values share one series, in which every label reads `other`. */
+/** The cardinality limit of a metric; further label values share one series, in which every label reads `other`. */
 export const seriesMax = 1024;
 const otherLabel = 'other';
 
-/** Counts in memory, and writes the text that Prometheus reads. */
+/** Keeps metrics in memory, and exports them in the Prometheus text format. */
 export class MetricsRegistry implements Metrics {
   readonly #families = new Map<string, Family>();
   readonly #prefix: string;
@@ -87,7 +87,7 @@ export class MetricsRegistry implements Metrics {
 
   /**
    * Prometheus text.
-   * @param options with `baseUnits`, times are in seconds and rates in bytes per second, as Prometheus recommends it, and names end so.
+   * @param options with `baseUnits`, times are in seconds and rates in bytes per second, as Prometheus recommends, and names get the matching suffix.
    */
   prometheus({ baseUnits = false }: { readonly baseUnits?: boolean } = {}): string {
     const lines: string[] = [];
@@ -124,8 +124,8 @@ export class MetricsRegistry implements Metrics {
       throw new ClusterError({
         code: 'METRICS_NAME_INVALID',
         fault: 'caller',
-        message: `${JSON.stringify(wrong)} is no name of a metric or label.`,
-        advice: 'Use letters, digits and _, not beginning with a digit.',
+        message: `${JSON.stringify(wrong)} is not a valid metric or label name.`,
+        advice: 'Use letters, digits and _, and do not start with a digit.',
       });
     }
     let family = this.#families.get(name);

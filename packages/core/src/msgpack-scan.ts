@@ -47,7 +47,7 @@ export function scanMsgpack(
       continue;
     }
     pending[depth - 1] = left - 1;
-    if (at >= end) return 'it ends early';
+    if (at >= end) return 'it is truncated';
     const headerAt = at;
     const token = bytes[at++] as number;
     let skip = 0;
@@ -116,22 +116,22 @@ export function scanMsgpack(
           at += 4;
           break;
         case 0xc1:
-          return 'it holds the unused type';
+          return 'it contains the reserved type 0xc1';
         default:
           // 0xc7–0xc9 and 0xd4–0xd8; a structure defined in the stream is one of them.
-          return 'it holds an extension type';
+          return 'it contains an extension type';
       }
     }
-    if (at > end || skip > end - at) return 'it ends early';
+    if (at > end || skip > end - at) return 'it is truncated';
     if (skip >= 3 && isString(token) && startsWithMark(bytes, at))
       marked?.push({ headerAt, contentAt: at, length: skip });
     at += skip;
     if (children > 0) {
       // Each child takes a byte at least.
-      if (children > end - at) return 'it announces more values than it has bytes';
+      if (children > end - at) return 'it declares more values than it has bytes';
       if (depth >= depthMax) return 'it is nested too deeply';
       pending[depth++] = children;
     }
   }
-  return at === end ? null : 'bytes follow its end';
+  return at === end ? null : 'it has trailing bytes';
 }

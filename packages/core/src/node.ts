@@ -1,4 +1,4 @@
-/** @packageDocumentation The ports on Node: clocks, entropy, UDP, TCP, a disk folder, a line logger. */
+/** @packageDocumentation The ports on Node: clocks, entropy, UDP, TCP, files and loggers. */
 export { makeSystemClock, systemClock, type SystemClockOptions, systemWallClock } from './node/clock.ts';
 export { udpDatagrams } from './node/datagrams.ts';
 export { fileDisk } from './node/disk.ts';

@@ -13,12 +13,12 @@ interface Advice {
 const disk = {
   DISK_NOT_FOUND: {
     fault: 'environment',
-    advice: 'Check the path; the folder must exist before a file in it.',
+    advice: 'Check the path, and that its parent directory exists.',
   },
-  DISK_EXISTS: { fault: 'environment', advice: 'Choose another path, or remove what is there.' },
+  DISK_EXISTS: { fault: 'environment', advice: 'Choose another path, or remove the existing file.' },
   DISK_WRONG_KIND: {
     fault: 'environment',
-    advice: 'A file stands where a folder is needed, or the other way round: check the path.',
+    advice: 'Check the path: it is a file where a directory is expected, or the reverse.',
   },
   DISK_FULL: {
     fault: 'environment',
@@ -32,17 +32,17 @@ const disk = {
     fault: 'environment',
     advice: 'Raise the limit of open files (ulimit -n) of this process.',
   },
-  DISK_PATH_OUTSIDE: { fault: 'caller', advice: 'Give a path inside the data folder, relative to it.' },
+  DISK_PATH_OUTSIDE: { fault: 'caller', advice: 'Use a relative path inside the data directory.' },
   DISK_LOCKED: {
     fault: 'environment',
-    advice: 'Stop the process that holds it, or give this one a folder of its own.',
+    advice: 'Stop the other process, or give this one its own directory.',
     retry: 'safe',
   },
   DISK_CLOSED: { fault: 'caller', advice: 'Open the file again before using it.' },
   DISK_IO: {
     fault: 'environment',
     advice:
-      'Check the health of the volume; what was being written may be lost, so restart the node from its log.',
+      'Check the health of the volume; the write in flight may be lost, so restart the node to recover from its log.',
     retry: 'unsafe',
   },
 } as const satisfies Record<string, Advice>;
@@ -50,7 +50,7 @@ const disk = {
 const network = {
   NET_ADDRESS_IN_USE: {
     fault: 'environment',
-    advice: 'Stop what uses the port, or choose another (0 asks for a free one).',
+    advice: 'Stop the process that uses the port, or choose another port (0 picks a free one).',
   },
   NET_ADDRESS_NOT_AVAILABLE: {
     fault: 'environment',
@@ -58,7 +58,7 @@ const network = {
   },
   NET_ADDRESS_INVALID: {
     fault: 'caller',
-    advice: 'Give an IPv4 or IPv6 address and a port of 0 to 65535; resolve host names first.',
+    advice: 'Use an IPv4 or IPv6 address and a port from 0 to 65535; resolve host names first.',
   },
   NET_FAMILY_MISMATCH: {
     fault: 'caller',
@@ -71,12 +71,12 @@ const network = {
   NET_REFUSED: { fault: 'environment', advice: 'Check that the peer runs and listens on that port.' },
   NET_RESET: {
     fault: 'environment',
-    advice: 'The peer has gone or closed the connection: connect again.',
+    advice: 'The peer exited or closed the connection. Reconnect.',
     retry: 'unsafe',
   },
   NET_TIMEOUT: {
     fault: 'environment',
-    advice: 'Check that the peer is reachable, or allow more time.',
+    advice: 'Check that the peer is reachable, or raise the timeout.',
     retry: 'unsafe',
   },
   NET_UNREACHABLE: {
@@ -85,11 +85,11 @@ const network = {
   },
   NET_NAME_NOT_FOUND: {
     fault: 'environment',
-    advice: 'Check the spelling of the host name and the name server.',
+    advice: 'Check the host name and the DNS configuration.',
   },
   NET_DATAGRAM_TOO_LARGE: {
     fault: 'caller',
-    advice: 'Send less than the path allows (65,507 bytes over IPv4 at the very most).',
+    advice: 'Send smaller datagrams. The IPv4 maximum is 65,507 bytes.',
   },
   NET_TOO_MANY_FILES: {
     fault: 'environment',
@@ -99,9 +99,9 @@ const network = {
   NET_IO: { fault: 'environment', advice: 'Check the network of this machine.', retry: 'unsafe' },
 } as const satisfies Record<string, Advice>;
 
-/** A code of the disk's port. */
+/** An error code of the disk port. */
 export type DiskErrorCode = keyof typeof disk;
-/** A code of the network's port. */
+/** An error code of the network ports. */
 export type NetworkErrorCode = keyof typeof network;
 
 const make = (

@@ -4,7 +4,7 @@
  */
 import type { ClusterError } from './errors.ts';
 
-/** How a call has ended. */
+/** The result of a call: a value or an error. */
 export type Outcome<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: ClusterError };
@@ -17,13 +17,13 @@ export interface TimerHandle {
   cancel(): void;
 }
 
-/** Monotonic time in milliseconds from an arbitrary origin; never set back, the only time a decision may use. */
+/** Monotonic time in milliseconds from an arbitrary origin; never set back. Protocols use no other time. */
 export interface Clock {
   nowMs(): number;
   setTimer(delayMs: number, fire: () => void): TimerHandle;
 }
 
-/** Time of day in milliseconds since the Unix epoch, for display and certificates. Never decide anything by it. */
+/** Time of day in milliseconds since the Unix epoch, for display and certificates. Protocols must not depend on it. */
 export interface WallClock {
   nowMs(): number;
 }
@@ -41,7 +41,7 @@ export interface Address {
   readonly port: number;
 }
 
-/** Gets the datagrams and errors of a socket. */
+/** Receives the datagrams and errors of a socket. */
 export interface DatagramHandlers {
   onMessage(bytes: Uint8Array, from: Address): void;
   /** A send or receive failed; the socket stays open unless `closed`. */
@@ -61,14 +61,14 @@ export interface DatagramPort {
   bind(local: Address, handlers: DatagramHandlers, done: Done<DatagramSocket>): void;
 }
 
-/** Gets the bytes of a stream, and how it ends. */
+/** Receives the data and the end of a stream. */
 export interface DuplexHandlers {
   onData(bytes: Uint8Array): void;
   /** The peer has sent its last byte. */
   onEnd(): void;
   /** The stream is gone; nothing follows. `error` is null after an orderly close. */
   onClose(error: ClusterError | null): void;
-  /** The write buffer has emptied after `write` said false. */
+  /** The write buffer has emptied after `write` returned false. */
   onDrain?(): void;
 }
 
@@ -105,9 +105,9 @@ export interface DiskFile {
   /** Fewer bytes than asked for only at the end of the file. */
   read(offset: number, length: number, done: Done<Uint8Array>): void;
   write(offset: number, bytes: Uint8Array, done: Done<void>): void;
-  /** fdatasync: everything written (and the length) before this call is on the medium when it completes. */
+  /** fdatasync: everything written (and the length) before this call is durable when it completes. */
   sync(done: Done<void>): void;
-  /** A write that is on the medium when it completes: `write` and `sync` in one operation. Absent where the system has none. */
+  /** A write that is durable when it completes: `write` and `sync` in one operation. Absent where the system has none. */
   writeDurably?(offset: number, bytes: Uint8Array, done: Done<void>): void;
   /** Extends the file with zeros to at least `length` bytes. */
   allocate(length: number, done: Done<void>): void;
@@ -115,13 +115,13 @@ export interface DiskFile {
   close(done: Done<void>): void;
 }
 
-/** A folder tree; paths are relative, with `/`, and the root is ''. Errors carry the codes of `diskError`. A created, renamed or removed name is durable only after `syncDirectory` of its folder. */
+/** A directory tree; paths are relative, with `/`, and the root is ''. Errors carry the codes of `diskError`. A created, renamed or removed name is durable only after `syncDirectory` of its directory. */
 export interface Disk {
-  /** Makes a folder and its parents. An existing folder is no error. */
+  /** Creates a directory and its parents. An existing directory is not an error. */
   makeDirectory(path: string, done: Done<void>): void;
-  /** The names (not paths) in a folder, sorted. An absent folder is an error. */
+  /** The names (not paths) in a directory, sorted. A missing directory is an error. */
   list(path: string, done: Done<readonly string[]>): void;
-  /** Opens a file, whose folder must exist. Without `create` an absent file is an error. */
+  /** Opens a file, whose directory must exist. Without `create`, a missing file is an error. */
   open(path: string, options: { readonly create: boolean }, done: Done<DiskFile>): void;
   /** Renames a file atomically, and replaces a file that has the new name. */
   rename(from: string, to: string, done: Done<void>): void;
@@ -130,10 +130,10 @@ export interface Disk {
   syncDirectory(path: string, done: Done<void>): void;
 }
 
-/** How important a line of the log is. */
+/** The severity of a log line. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
-/** Writes a log for people: messages with fields. */
+/** A structured logger: messages with fields. */
 export interface Logger {
   /** Writes one message. */
   log(level: LogLevel, message: string, fields?: Readonly<Record<string, unknown>>): void;
@@ -142,19 +142,19 @@ export interface Logger {
 /** A logger that writes nothing. */
 export const silentLogger: Logger = { log: () => undefined };
 
-/** A number that only rises. */
+/** A counter, which only increases. */
 export interface Counter {
   add(amount?: number): void;
 }
-/** A number that rises and falls. */
+/** A gauge, which can increase and decrease. */
 export interface Gauge {
   set(value: number): void;
 }
-/** Sorts observations into ranges. */
+/** A histogram, which counts observations in buckets. */
 export interface Histogram {
   observe(value: number): void;
 }
-/** What a metric is called and means. */
+/** The help text and labels of a metric. */
 export interface MetricOptions {
   readonly help: string;
   /** Label values, e.g. `{ reason: 'crc' }`; each combination is a series of its own, so keep them few. */
@@ -163,13 +163,13 @@ export interface MetricOptions {
 
 /** Creates metrics. The name of a metric contains its unit (`ping_duration_ms`, `bytes_sent`). */
 export interface Metrics {
-  /** A number that only rises. */
+  /** A counter, which only increases. */
   counter(name: string, options: MetricOptions): Counter;
-  /** A number that rises and falls. */
+  /** A gauge, which can increase and decrease. */
   gauge(name: string, options: MetricOptions): Gauge;
-  /** How many values fell into each range. */
+  /** A histogram, which counts observations in buckets. */
   histogram(name: string, options: MetricOptions): Histogram;
 }
 
-/** Keeps a program from emptying this memory by a transfer to a thread. */
+/** Marks this memory as untransferable to other threads. */
 export type MarkShared = (memory: ArrayBufferLike) => void;

@@ -1,5 +1,5 @@
 /**
- * Makes foreign text safe to show. A terminal obeys control characters: a name could clear the screen, set a title or
+ * Makes untrusted text safe to print. A terminal interprets control characters: a name could clear the screen, set a title or
  * forge a line of a log. Direction marks make a reader see another text than there is. All of these characters are
  * shown escaped.
  */

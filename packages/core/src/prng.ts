@@ -9,7 +9,7 @@ import { assert } from './errors.ts';
 /** The state of a `Prng`, from which it can continue. */
 export type PrngState = readonly [number, number, number, number];
 
-/** Random numbers that follow from a seed. Not for secrets. */
+/** A seeded pseudo-random number generator. Not for secrets. */
 export class Prng {
   #a: number;
   #b: number;

@@ -37,22 +37,22 @@ export const errorMaker =
 export const sharedErrors = {
   MANAGER_CONFIG_INVALID: {
     fault: 'caller',
-    advice: 'Correct the named keys; the reference page lists each.',
+    advice: 'Correct these settings. The settings reference lists them all.',
   },
   MANAGER_ARGUMENT_INVALID: {
     fault: 'caller',
     advice: 'Correct the named argument; nothing has changed.',
   },
   MANAGER_STOPPED: { fault: 'caller', advice: 'This manager has stopped: create() a new one.' },
-  MANAGER_ABORTED: { fault: 'caller', advice: 'The signal given to the call was aborted.' },
+  MANAGER_ABORTED: { fault: 'caller', advice: 'The AbortSignal of the call fired.' },
   MANAGER_MESSAGE_REFUSED: {
     fault: 'peer',
-    advice: 'The peer sent bytes that are no message of this version.',
+    advice: 'The peer sent a message that this version cannot decode.',
     retry: 'useless',
   },
   MANAGER_OVERLOADED: {
     fault: 'environment',
-    advice: 'Too many calls wait already: slow down and retry later.',
+    advice: 'Too many calls are queued. Back off and retry.',
   },
   MANAGER_INTERNAL: { fault: 'bug', advice: 'This is a bug: please report it with the trace.' },
 } as const satisfies Readonly<Record<string, ErrorKind>>;
@@ -66,7 +66,7 @@ export const asClusterError = (error: unknown): ClusterError =>
     ? error
     : sharedError('MANAGER_INTERNAL', `${describeError(error)}.`, { cause: error });
 
-/** The error of a call that its signal has ended. */
+/** The error for an aborted call. */
 export const aborted = (signal: AbortSignal, details: ErrorDetails = {}): ClusterError =>
   sharedError('MANAGER_ABORTED', 'The call was aborted.', {
     cause: signal.reason as unknown,

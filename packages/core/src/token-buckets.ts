@@ -1,7 +1,7 @@
-/** A limit by a token bucket (the idea of RFC 2697): an average rate, and how many may come at once. */
+/** A token bucket rate limit: an average rate and a burst size. */
 export interface RateLimit {
   readonly perSecond: number;
-  /** How many may come at once. Default: those of one second. */
+  /** The burst size. Default: `perSecond`. */
   readonly burst?: number | undefined;
 }
 
@@ -11,8 +11,8 @@ interface Bucket {
 }
 
 /**
- * Limits how often each of many may do something. When there are too many names, full buckets are dropped, which changes
- * nothing, and then the one that was used longest ago.
+ * Rate limits by name. When there are too many names, full buckets are dropped, which changes
+ * nothing, and then the least recently used one.
  */
 export class TokenBuckets {
   readonly #perMs: number;

@@ -1,13 +1,13 @@
-/** Runs statements on a few workers, so that light ones do not wait behind heavy ones. For the database of a cluster that is not `@cluster/sql`. */
+/** Runs statements on a few workers, so that light ones do not wait behind heavy ones. For custom databases; `@cluster/sql` has its own. */
 import { onAbort } from './abort.ts';
 import { argumentError } from './arguments.ts';
 import type { Clock } from './ports.ts';
 import { aborted } from './shared-errors.ts';
 import { StatementTimes } from './statement-times.ts';
 
-/** The workers, and how they are shared. */
+/** The size and scheduling policy of a worker pool. */
 export interface WorkersOptions {
-  /** Statements that run at the same time. */
+  /** The number of statements that run concurrently. */
   readonly count: number;
   /** Measures how long each statement takes. */
   readonly clock: Pick<Clock, 'nowMs'>;
@@ -24,7 +24,7 @@ interface Waiting {
   readonly start: () => void;
 }
 
-/** A line in front of the workers of a database. */
+/** A queue in front of a database's worker pool. */
 export class Workers {
   readonly #count: number;
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -40,7 +40,7 @@ export class Workers {
   /** @throws ClusterError `CORE_ARGUMENT_INVALID` */
   constructor({ count, clock, lightFirst = true }: WorkersOptions) {
     if (!(Number.isInteger(count) && count > 0))
-      throw argumentError('CORE_ARGUMENT_INVALID', 'Workers({count}) must be a whole number above 0', count);
+      throw argumentError('CORE_ARGUMENT_INVALID', 'Workers({count}) must be an integer above 0', count);
     this.#count = count;
     this.#clock = clock;
     this.#heavyMax = lightFirst ? Math.max(1, count - 1) : count;
@@ -48,7 +48,7 @@ export class Workers {
 
   /**
    * Runs the work as soon as a worker is free for it.
-   * @param statement its text without values: what took long before counts as heavy.
+   * @param statement the SQL without its values. A statement that was slow before counts as heavy.
    * @throws ClusterError `MANAGER_ABORTED` when the signal aborts before the work begins.
    */
   async run<T>(statement: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {

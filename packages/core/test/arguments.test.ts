@@ -33,14 +33,14 @@ describe('an argument', () => {
     );
     expect(wrong(strategies, 'random')).toBe(`${list} (it is "random").`);
     expect(wrong(strategies, 3)).toBe(`${list} (it is 3).`);
-    expect(wrong(z.string(), undefined)).toBe('f(x): is required: text.');
+    expect(wrong(z.string(), undefined)).toBe('f(x): is required: a string.');
     expect(wrong(z.int().min(1).max(5), 7)).toBe('f(x): must be at most 5 (it is 7).');
     expect(wrong(z.number().gt(1), 1)).toBe('f(x): must be above 1 (it is 1).');
     expect(wrong(z.object({ a: z.array(z.int()) }), { a: [1, 'b'] })).toBe(
       'f(x).a.1: must be a number (it is "b").',
     );
     expect(wrong(z.record(z.string().max(2, 'two letters at most'), z.int()), { abc: 1 })).toBe(
-      'f(x).abc: no such name is allowed: two letters at most.',
+      'f(x).abc: invalid key: two letters at most.',
     );
   });
 
@@ -57,7 +57,7 @@ describe('an argument', () => {
     const wrong = (value: unknown): string => messageOf(() => check(address, value, 'f(x)'));
     expect(wrong('a')).toBe('f(x): write host:port (it is "a").');
     expect(wrong({ host: 'a', port: 'b' })).toBe('f(x).port: must be a number (it is "b").');
-    expect(wrong(7)).toBe('f(x): must be text or an object (it is 7).');
+    expect(wrong(7)).toBe('f(x): must be a string or an object (it is 7).');
     expect(messageOf(() => check(z.union([z.literal('all'), z.int()]), 'x', 'f(x)'))).toBe(
       'f(x): must be "all" or a number (it is "x").',
     );
@@ -158,7 +158,7 @@ describe('a frequent call', () => {
       'send(options.timeoutMs) must be a number of milliseconds (it is "5").',
     );
     expect(told({ signal: 1 })).toContain('must be an AbortSignal');
-    expect(told({ group: -1 })).toContain('a whole number from 0 (it is -1)');
+    expect(told({ group: -1 })).toContain('an integer of at least 0 (it is -1)');
     expect(told(null)).toBe('send(options) must be an object (it is null).');
     expect(told('fast')).toContain('must be an object');
     // Values where the options belong would be ignored. An empty list has none.
@@ -184,9 +184,9 @@ describe('a frequent call', () => {
       calls.mistake('f', values)?.message;
     expect(mistake({ bytes: new Uint8Array(0), name: 'a' })).toBe(undefined);
     expect(mistake({ name: 'a', bytes: 'text' })).toBe('f(bytes) must be a Uint8Array (it is "text").');
-    expect(mistake({ name: '' })).toBe('f(name) must be text that is not empty (it is "").');
-    expect(mistake({ text: undefined })).toBe('f(text) must be text.');
-    expect(mistake({ few: 9.5 })).toBe('f(few) must be a whole number from 1 to 9 (it is 9.5).');
+    expect(mistake({ name: '' })).toBe('f(name) must be a non-empty string (it is "").');
+    expect(mistake({ text: undefined })).toBe('f(text) must be a string.');
+    expect(mistake({ few: 9.5 })).toBe('f(few) must be an integer from 1 to 9 (it is 9.5).');
     expect([mistake({ flag: 7 }), mistake({ handler: 7 }), mistake({ list: 7 })]).toEqual([
       'f(flag) must be true or false (it is 7).',
       'f(handler) must be a function (it is 7).',

@@ -20,7 +20,7 @@ it.each<[string, ClientWish]>([
 it.each<[string, ClientWish, string]>([
   ['report', { to: 'write', ...inMain }, "`clients['report'].may` is 'read'"],
   ['report', { to: 'sessions' }, "`clients['report'].sessions` is not true"],
-  ['shop', { to: 'read', ...inMain }, "`clients['shop'].databases` has only orders"],
+  ['shop', { to: 'read', ...inMain }, "`clients['shop'].databases` lists only orders"],
   ['constructor', { to: 'read', ...inMain }, "`clients['*'].may` is 'nothing'"],
 ])('%s, who wants to %j, is told what is missing and where: %s', (name, wish, missing) => {
   expect(missingRight(clients, name, wish)).toContain(missing);
@@ -28,6 +28,6 @@ it.each<[string, ClientWish, string]>([
 
 it('without rules everybody may do everything, and with rules only those whom they name', () => {
   expect(missingRight(undefined, 'any', { to: 'write', ...inMain })).toBeNull();
-  expect(missingRight(undefined, 'any', { to: 'changes' })).toContain('no such right');
-  expect(missingRight({}, 'any', { to: 'read', ...inMain })).toContain('neither its name nor `*`');
+  expect(missingRight(undefined, 'any', { to: 'changes' })).toContain('does not grant that permission');
+  expect(missingRight({}, 'any', { to: 'read', ...inMain })).toContain('no entry for its name or for `*`');
 });

@@ -82,7 +82,7 @@ describe('a locked folder', () => {
     child.kill('SIGSTOP');
     await expect(take('me')).rejects.toMatchObject({
       code: 'DISK_LOCKED',
-      message: expect.stringContaining('a process that does not answer'),
+      message: expect.stringContaining('a process that does not respond'),
     });
     await kill(child);
     await take('me');

@@ -35,7 +35,7 @@ it('heavy statements leave a worker to light ones, which then wait far less', as
 
 it('without a worker there is no line', () => {
   const clock = new VirtualClock();
-  expect(() => new Workers({ count: 0, clock })).toThrow('must be a whole number above 0 (it is 0)');
+  expect(() => new Workers({ count: 0, clock })).toThrow('must be an integer above 0 (it is 0)');
 });
 
 it('a statement that nobody waits for any more is not run, and others take its turn', async () => {

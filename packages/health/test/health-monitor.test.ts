@@ -328,7 +328,7 @@ describe('an argument that is wrong', () => {
     expect(() => monitor.watch(undefined as never)).toThrow(
       expect.objectContaining({
         code: 'HEALTH_ARGUMENT_INVALID',
-        message: 'watch(peer) must be text that is not empty.',
+        message: 'watch(peer) must be a non-empty string.',
       }),
     );
     expect(monitor.paths()).toEqual([]);

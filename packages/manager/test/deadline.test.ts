@@ -33,16 +33,16 @@ test('a call without time says that nothing has happened, and one that had time 
     return 'nothing';
   };
   expect(told(() => new Deadline(clock, 0, undefined).checkFirst('MANAGER_QUERY_TIMEOUT'))).toMatchObject({
-    advice: 'Nothing has happened yet: repeat it, with more time.',
+    advice: 'The call had not started. Retry it with a longer timeout.',
     retry: 'safe',
   });
   const late = new Deadline(clock, 0, undefined);
   const timeout = told(() => late.check('MANAGER_QUERY_TIMEOUT'));
   expect(told(() => late.check('MANAGER_QUERY_TIMEOUT', timeout))).toMatchObject({
-    message: 'The time for the call is up.',
+    message: 'The call timed out.',
   });
   expect(told(() => late.check('MANAGER_QUERY_TIMEOUT', new Error('no leader')))).toMatchObject({
-    message: 'The time for the call is up. The last attempt said: no leader',
+    message: 'The call timed out. Last error: no leader',
   });
 });
 

@@ -59,7 +59,7 @@ describe('the service', () => {
     };
     await wrong(raft.propose('x' as never), 'propose(command) must be a Uint8Array (it is "x")');
     await wrong(raft.propose(text('x'), null as never), 'propose(options) must be an object');
-    await wrong(raft.openSession({ owner: 7 as never }), 'openSession(options.owner) must be text');
+    await wrong(raft.openSession({ owner: 7 as never }), 'openSession(options.owner) must be a string');
     await wrong(raft.barrier({ timeoutMS: 5 } as never), 'did you mean "timeoutMs"?');
     await wrong(raft.read({ consistency: 'Lease' as never }), 'did you mean "lease"?');
     await wrong(raft.snapshot({ signal: 1 as never }), 'must be an AbortSignal');

@@ -62,7 +62,7 @@ it('a client does what it may, and is told at once which right is missing', asyn
     expect(change.index).toBeGreaterThan(0);
     break;
   }
-  await expect(stranger.query('SELECT 1', options)).rejects.toMatchObject(missing('neither its name'));
+  await expect(stranger.query('SELECT 1', options)).rejects.toMatchObject(missing('no entry for its name'));
 });
 
 it('short queries and calls of sessions make no signal, which would cost more than the rest', async () => {

@@ -132,7 +132,7 @@ it('lets each named token do what `clients` says of its name', async () => {
   expect(await ask('s', write)).toEqual(['ok']);
   expect(await ask('r', 'SELECT 1', write)).toEqual(['ok', expect.stringMatching(isReader)]);
   expect(await ask('r', 'BEGIN', write, 'COMMIT')).toEqual(['ok', expect.stringMatching(isReader), 'ok']);
-  expect(await ask('o', 'SELECT 1')).toEqual([expect.stringContaining('has only orders')]);
+  expect(await ask('o', 'SELECT 1')).toEqual([expect.stringContaining('lists only orders')]);
   expect(await ask('x', 'SELECT 1')).toEqual([]);
   await named.close();
 });

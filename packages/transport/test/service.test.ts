@@ -270,8 +270,8 @@ describe('an argument that is wrong', () => {
         message: expect.stringContaining(message),
       });
     };
-    await wrong(() => a.request('', 64, bytes(1)), 'request(to) must be text that is not empty');
-    await wrong(() => a.request('b', 0, bytes(1)), 'request(typeId) must be a whole number from 1 to 65535');
+    await wrong(() => a.request('', 64, bytes(1)), 'request(to) must be a non-empty string');
+    await wrong(() => a.request('b', 0, bytes(1)), 'request(typeId) must be an integer from 1 to 65535');
     await wrong(() => a.send('b', 64, 'x' as never), 'send(bytes) must be a Uint8Array (it is "x")');
     await wrong(
       () => a.post('b', 64, bytes(1), { priority: 'Urgent' as never }),

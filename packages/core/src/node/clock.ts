@@ -11,8 +11,8 @@ export interface SystemClockOptions {
 // setTimeout's range: a longer delay would fire at once.
 const delayMsMax = 2 ** 31 - 1;
 
-// A timer that is later than this was delayed by the process itself: by a long callback, a suspension, or a lack of
-// processor time.
+// A timer that is later than this was delayed by the process itself: by a long callback, a suspension, or CPU
+// starvation.
 const lateMs = 50;
 
 /**

@@ -15,7 +15,7 @@ const finish =
   (error: NodeJS.ErrnoException | null): void =>
     done(error ? { ok: false, error: fromDiskFailure(error, what) } : { ok: true, value: undefined });
 
-/** A folder as a disk; what it makes is readable by this user alone. Paths are relative to `root` and cannot leave it (a symbolic link placed inside can). */
+/** A directory as a {@link Disk}. New files are readable only by this user. Paths are relative to `root` and cannot leave it (a symbolic link placed inside can). */
 export function fileDisk(root: string): Disk {
   const base = resolve(root);
   const inside = (path: string, done: Done<never>, body: (full: string) => void): void => {
@@ -23,19 +23,22 @@ export function fileDisk(root: string): Disk {
     if (normal === null)
       done({
         ok: false,
-        error: diskError('DISK_PATH_OUTSIDE', `The path ${JSON.stringify(path)} leaves the folder ${base}.`),
+        error: diskError(
+          'DISK_PATH_OUTSIDE',
+          `The path ${JSON.stringify(path)} is outside the directory ${base}.`,
+        ),
       });
     else body(join(base, normal));
   };
 
   return {
     makeDirectory: (path, done) =>
-      inside(path, done, (full) => makeFolder(full, finish(done, `Cannot make the folder ${full}`))),
+      inside(path, done, (full) => makeFolder(full, finish(done, `Cannot create the directory ${full}`))),
 
     list: (path, done) =>
       inside(path, done, (full) =>
         fs.readdir(full, (error, names) => {
-          if (error) done({ ok: false, error: fromDiskFailure(error, `Cannot list the folder ${full}`) });
+          if (error) done({ ok: false, error: fromDiskFailure(error, `Cannot list the directory ${full}`) });
           else done({ ok: true, value: names.sort() });
         }),
       ),
@@ -60,7 +63,7 @@ export function fileDisk(root: string): Disk {
       inside(path, done, (full) => fs.unlink(full, finish(done, `Cannot remove the file ${full}`))),
 
     syncDirectory: (path, done) =>
-      inside(path, done, (full) => syncFolder(full, finish(done, `Cannot sync the folder ${full}`))),
+      inside(path, done, (full) => syncFolder(full, finish(done, `Cannot sync the directory ${full}`))),
   };
 }
 
@@ -89,7 +92,7 @@ class OpenFile implements DiskFile {
     this.#whileOpen(done, () =>
       fs.fstat(this.#descriptor, (error, stat) => {
         if (error)
-          done({ ok: false, error: fromDiskFailure(error, `Cannot measure the file ${this.#full}`) });
+          done({ ok: false, error: fromDiskFailure(error, `Cannot get the size of the file ${this.#full}`) });
         else done({ ok: true, value: stat.size });
       }),
     );
@@ -138,7 +141,10 @@ class OpenFile implements DiskFile {
         if (error) done({ ok: false, error: fromDiskFailure(error, `Cannot write the file ${this.#full}`) });
         else if (at + count === bytes.length) done({ ok: true, value: undefined });
         else if (count === 0)
-          done({ ok: false, error: diskError('DISK_IO', `The file ${this.#full} takes no more bytes.`) });
+          done({
+            ok: false,
+            error: diskError('DISK_IO', `Cannot write the file ${this.#full}: no bytes were written.`),
+          });
         else more(at + count);
       });
     };

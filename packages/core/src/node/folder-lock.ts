@@ -26,17 +26,17 @@ import { diskError } from '../port-errors.ts';
 import { makeFolder } from './make-folder.ts';
 import { fromDiskFailure } from './system-error.ts';
 
-/** A folder that this process holds alone. */
+/** An exclusive lock on a directory. */
 export interface FolderLock {
-  /** Gives the folder back. Idempotent. */
+  /** Releases the lock. Idempotent. */
   release(): Promise<void>;
 }
 
-/** Who holds the folder, as others are told. */
+/** The name and owner of a directory lock. */
 export interface FolderLockOptions {
-  /** Names the lock: locks of different names in one folder are independent. */
+  /** Names the lock: locks with different names in one directory are independent. */
   readonly name: string;
-  /** Who holds the lock, e.g. `node a`: others are told this when they try to take it. */
+  /** Who holds the lock, e.g. `node a`: the `DISK_LOCKED` error of another process includes it. */
   readonly owner: string;
 }
 
@@ -50,8 +50,8 @@ const answerCharsMax = 512;
 const socketPathBytesMax = 100;
 
 /**
- * Makes the folder if need be, private to this user, and takes it.
- * @throws ClusterError `DISK_LOCKED` naming the holder, or what the disk says.
+ * Creates the directory if necessary, makes it private to this user, and locks it.
+ * @throws ClusterError `DISK_LOCKED` with the owner's name, or another `DISK_*` code.
  */
 export async function lockFolder(folder: string, options: FolderLockOptions): Promise<FolderLock> {
   const path = resolve(folder);
@@ -67,7 +67,7 @@ export async function lockFolder(folder: string, options: FolderLockOptions): Pr
     return await acquire({ path, short, prefix: `${options.name}.lock.`, owner: options.owner });
   } catch (error) {
     if ((error as { code?: unknown }).code === 'DISK_LOCKED') throw error;
-    throw fromDiskFailure(error, `Cannot lock the folder ${path}`);
+    throw fromDiskFailure(error, `Cannot lock the directory ${path}`);
   } finally {
     await directory?.close();
   }
@@ -112,7 +112,7 @@ async function acquire(target: LockTarget): Promise<FolderLock> {
       let released: Promise<void> | undefined;
       return { release: () => (released ??= release(target, mine, server)) };
     }
-    throw locked(path, 'processes that take it from one another');
+    throw locked(path, 'processes that are competing for it');
   } finally {
     if (!held) await close(server);
     await removeIfThere(join(path, temporary));
@@ -160,7 +160,7 @@ function holderAt(path: string): Promise<string | null> {
   return new Promise((done) => {
     let introduction = '';
     const socket = createConnection(path);
-    const timer = setTimeout(() => finish('a process that does not answer'), answerMs);
+    const timer = setTimeout(() => finish('a process that does not respond'), answerMs);
     const finish = (holder: string | null): void => {
       clearTimeout(timer);
       socket.destroy();
@@ -169,11 +169,11 @@ function holderAt(path: string): Promise<string | null> {
     socket.setEncoding('utf8');
     socket.on('data', (text: string) => {
       introduction += text;
-      if (introduction.length > answerCharsMax) finish('a process that says too much');
+      if (introduction.length > answerCharsMax) finish('an unidentified process');
     });
-    socket.on('end', () => finish(introduction === '' ? 'a process that says nothing' : introduction));
+    socket.on('end', () => finish(introduction === '' ? 'an unidentified process' : introduction));
     socket.on('error', ({ code }: NodeJS.ErrnoException) =>
-      finish(deadCodes.has(code) ? null : `a process out of reach (${code ?? '?'})`),
+      finish(deadCodes.has(code) ? null : `an unreachable process (${code ?? '?'})`),
     );
   });
 }
@@ -213,4 +213,4 @@ function close(server: Server): Promise<void> {
 }
 
 const locked = (path: string, holder: string): ClusterError =>
-  diskError('DISK_LOCKED', `The folder ${path} is in use by ${holder}.`);
+  diskError('DISK_LOCKED', `The directory ${path} is in use by ${holder}.`);

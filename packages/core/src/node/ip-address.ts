@@ -24,7 +24,7 @@ export function addressProblem(what: string, address: Address): ClusterError | n
       ? 'the host is not an IP address'
       : Number.isInteger(port) && port >= 0 && port <= 65_535
         ? null
-        : 'there is no such port';
+        : 'the port must be an integer from 0 to 65535';
   return why === null
     ? null
     : networkError('NET_ADDRESS_INVALID', `Cannot ${what} ${formatAddress(address)}: ${why}.`);

@@ -3,7 +3,7 @@ import { stringifyPlain } from '../plain.ts';
 import { printable } from '../printable.ts';
 import { systemWallClock } from './clock.ts';
 
-/** How a line of the log looks. */
+/** Options of the line and JSON loggers. */
 export interface LineLoggerOptions {
   readonly wallClock?: WallClock;
 }

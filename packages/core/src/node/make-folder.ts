@@ -1,11 +1,11 @@
-/** Names that survive a power cut: the name of a file or folder is on the disk only after its parent folder has been synced. */
+/** Durable directory entries: a new name survives a power failure only after its parent directory has been synced. */
 import * as fs from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 
 type Callback = (error: NodeJS.ErrnoException | null) => void;
 
-/** Makes a folder and its parents, readable by this user alone, and syncs each new name. An existing folder is no error. */
+/** Durably creates a directory and its parents, readable only by this user. An existing directory is not an error. */
 export function makeFolder(path: string, done: Callback): void {
   const full = resolve(path);
   fs.mkdir(full, { recursive: true, mode: 0o700 }, (error, first) => {
@@ -22,7 +22,7 @@ export function makeFolder(path: string, done: Callback): void {
   });
 }
 
-/** Gives a complete file or folder its final name. Both names are in one folder. */
+/** Renames a file or directory within one directory, and syncs that directory. */
 export async function renameDurably(from: string, to: string): Promise<void> {
   await rename(from, to);
   await new Promise<void>((done, failed) =>

@@ -5,7 +5,7 @@ import type { Random } from '../ports.ts';
 const drawn = new Uint32Array(256);
 let used = drawn.length;
 
-/** Random numbers of this machine. */
+/** Cryptographically secure random numbers. */
 export const systemRandom: Random = {
   u32: () => {
     if (used === drawn.length) {

@@ -5,7 +5,7 @@ import type { Address, Done, Duplex, DuplexHandlers, DuplexListener, DuplexPort 
 import { addressProblem, plainHost } from './ip-address.ts';
 import { fromNetworkFailure } from './system-error.ts';
 
-/** TCP over IPv4 and IPv6. Either side may end its half first; Nagle's delay is off. Callers resolve host names themselves. */
+/** TCP over IPv4 and IPv6. Half-close is supported, and Nagle's algorithm is off. Callers resolve host names themselves. */
 export function tcpStreams(): DuplexPort {
   return { listen, dial };
 }

@@ -5,14 +5,13 @@ import { readFile } from 'node:fs/promises';
 export const readTextFile = async (path: string): Promise<string> => decodeText(await readFile(path));
 
 /**
- * Reads a JSON file. Unlike PEM, JSON may have letters of any language, which a wrong encoding would silently change:
- * so it is strict.
+ * Reads a JSON file. Unlike PEM, JSON may contain any character, so an invalid encoding is an error.
  */
 export const readJsonFile = async (path: string): Promise<unknown> =>
   JSON.parse(decodeText(await readFile(path), true));
 
 /**
- * UTF-8 or UTF-16, known by the byte-order mark or else by the zeros of ASCII. The mark is removed.
+ * UTF-8 or UTF-16, detected by the byte order mark or by the zero bytes of ASCII. The mark is removed.
  * @param isStrict other encodings are refused. @throws Error naming the encoding.
  */
 export function decodeText(bytes: Uint8Array, isStrict = false): string {
@@ -28,7 +27,7 @@ export function decodeText(bytes: Uint8Array, isStrict = false): string {
     return new TextDecoder(encoding, { fatal: isStrict }).decode(bytes);
   } catch {
     throw new Error(
-      `it is not encoded as ${encoding.toUpperCase()}, as it seemed, but maybe as Windows-1252 (ANSI): save it as UTF-8`,
+      `it is not valid ${encoding.toUpperCase()} and may be Windows-1252 (ANSI): save it as UTF-8`,
     );
   }
 }

@@ -243,15 +243,15 @@ describe('bytes of a hostile peer', () => {
   });
 
   it.each([
-    ['nothing', [], 'ends early'],
+    ['nothing', [], 'truncated'],
     ['an unknown structure', [0x40 + 40, 0], 'unknown structure'],
-    ['the unused type', [0xc1], 'unused type'],
+    ['the unused type', [0xc1], 'reserved type'],
     ['an array of four thousand million', [0xdd, 255, 255, 255, 255], 'more values than it has bytes'],
     ['a map of four thousand million', [0xdf, 255, 255, 255, 255], 'more values than it has bytes'],
-    ['a string longer than the bytes', [0xdb, 127, 255, 255, 255, 0x61], 'ends early'],
-    ['a length cut short', [0xda, 1], 'ends early'],
+    ['a string longer than the bytes', [0xdb, 127, 255, 255, 255, 0x61], 'truncated'],
+    ['a length cut short', [0xda, 1], 'truncated'],
     ['depth', [...Array<number>(1000).fill(0x91), 0], 'nested too deeply'],
-    ['something after the end', [0xc0, 0xc0], 'follow its end'],
+    ['something after the end', [0xc0, 0xc0], 'trailing bytes'],
   ])('holding %s are refused', (_name, bytes, problem) => {
     expect(refuse(Uint8Array.from(bytes))).toContain(problem);
   });

@@ -97,11 +97,11 @@ class Modules {
     const module = this.#module(file);
     const found = new Map<string, Found>();
     for (const statement of module.program.body) {
+      if (isHidden(commentBefore(module, statement.start))) continue;
       if (statement.type === 'ExportAllDeclaration' && statement.source.value.startsWith('.'))
         for (const [name, one] of this.exportsOf(join(dirname(file), statement.source.value)))
           found.set(name, one);
       if (statement.type !== 'ExportNamedDeclaration') continue;
-      if (isHidden(commentBefore(module, statement.start))) continue;
       for (const name of namesOf(statement.declaration)) {
         // A value and a type may share a name: the value comes first.
         if (found.has(name)) continue;

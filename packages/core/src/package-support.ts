@@ -1,0 +1,55 @@
+/** Helpers for the other @cluster packages. The main entry exports them, but the users' reference omits them. */
+export { abortable, onAbort, withFirstAbort } from './abort.ts';
+export { argumentCheck, argumentError, callOptions, callOptionSchemas } from './arguments.ts';
+export { fromBase64, toBase64 } from './base64.ts';
+export { BlockCopier } from './block-copier.ts';
+export {
+  CallChecks,
+  type CallRuleTables,
+  type OptionRules,
+  rules,
+  type ValueRule,
+  waitRules,
+} from './call-rules.ts';
+export { CallbackList } from './callback-list.ts';
+export type { CheckpointOf } from './checkpoint.ts';
+export {
+  clientRulesSchema,
+  clientsSchema,
+  type ClientWish,
+  missingRight,
+  refusalFor,
+  rightErrors,
+  usualDatabase,
+} from './client-rights.ts';
+export { ClockWatch } from './clock-watch.ts';
+export { complete, isPromise } from './complete.ts';
+export { Deadline, notBegun } from './deadline.ts';
+export { type Due, DueTimes } from './due-times.ts';
+export { failureOf, failureSchema } from './failure-wire.ts';
+export { FairQueue } from './fair-queue.ts';
+export { Fifo } from './fifo.ts';
+export { checkInput } from './input-problems.ts';
+export { decodeJson, encodeJson } from './json-wire.ts';
+export { guardedLogger, rateLimitedLogger } from './loggers.ts';
+export { decodeMsgpack } from './msgpack-decode.ts';
+export { scanMsgpack } from './msgpack-scan.ts';
+export { NumberedTable } from './numbered-table.ts';
+export {
+  aborted,
+  asClusterError,
+  type ErrorDetails,
+  type ErrorKind,
+  type ErrorMaker,
+  errorMaker,
+  sharedErrors,
+  throwIfAborted,
+} from './shared-errors.ts';
+export { Shares } from './shares.ts';
+export { StallMeter } from './stall-meter.ts';
+export { type StartSignal, startWithSignal } from './start-signal.ts';
+export { StatementTimes } from './statement-times.ts';
+export { closestName } from './suggestion.ts';
+export { TokenBuckets } from './token-buckets.ts';
+export { askUser, callUser } from './user-callback.ts';
+export { emptyView, OwnValues } from './view-difference.ts';
