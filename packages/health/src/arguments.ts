@@ -1,12 +1,28 @@
-/** The arguments of the monitor's calls, checked before anything happens. */
-import { CallChecks, rules } from '@cluster/core';
+/** Validates the arguments of the monitor's calls before they have any effect. */
+import { CallChecks, rules, type ValueRule } from '@cluster/core';
+
+const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null && !Array.isArray(value);
+const object: ValueRule = { accepts: isObject, expected: 'an object' };
+
+/** A report comes from another node, and a malformed one must not stop this monitor. */
+const report: ValueRule = {
+  accepts(value) {
+    const { links, doubted } = (value ?? {}) as Readonly<Record<string, unknown>>;
+    return Array.isArray(links) && links.every(isObject) && Array.isArray(doubted);
+  },
+  expected: 'the report() of another monitor',
+};
 
 export const calls = new CallChecks('HEALTH_ARGUMENT_INVALID', {
   arguments: {
     clock: rules.supplied('nowMs', 'setTimer'),
+    hosts: rules.list,
+    options: object,
     peer: rules.name,
+    ports: object,
     prober: rules.supplied('probe'),
-    seed: { accepts: Number.isSafeInteger, expected: 'a whole number' },
+    report,
+    seed: { accepts: Number.isSafeInteger, expected: 'an integer' },
   },
-  options: {},
+  options: { measureBandwidth: { signal: rules.signal }, settled: { signal: rules.signal } },
 });

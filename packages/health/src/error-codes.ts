@@ -2,12 +2,13 @@ import { ClusterError as AnyClusterError, type ClusterErrorClass, type CoreError
 
 /** Every code of an error of this package, and what it means. */
 export const healthErrors = {
-  HEALTH_ARGUMENT_INVALID: 'An argument of the call is wrong, and nothing has changed.',
-  HEALTH_BROKEN: 'The monitor has stopped after a bug in it.',
-  HEALTH_CONFIG_INVALID: 'A setting is wrong.',
-  HEALTH_HOST_INVALID: 'The text is no host and port.',
+  HEALTH_ABORTED: 'The call was aborted by its signal.',
+  HEALTH_ARGUMENT_INVALID: 'An argument is invalid. Nothing has changed.',
+  HEALTH_BROKEN: 'The monitor stopped because of an internal error.',
+  HEALTH_CONFIG_INVALID: 'A setting is invalid.',
+  HEALTH_HOST_INVALID: 'The string is not a valid `host:port`.',
   HEALTH_TRAIN_IMPOSSIBLE: 'The bandwidth of this path cannot be measured.',
-  HEALTH_UNREACHABLE: 'The host accepts no connection.',
+  HEALTH_UNREACHABLE: 'A probe could not resolve or connect to its host.',
 } as const;
 
 /** A code of healthErrors. */

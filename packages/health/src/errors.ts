@@ -4,15 +4,24 @@ export const healthBroken = (cause: unknown): ClusterError =>
   new ClusterError({
     code: 'HEALTH_BROKEN',
     fault: 'bug',
-    message: 'The health monitor has stopped after a bug in it.',
-    advice: 'Please report it with the trace and the cause of this error; a new monitor may be made.',
+    message: 'The health monitor stopped because of an internal error.',
+    advice: 'Create a new monitor, and report the bug with the trace and the cause of this error.',
     cause,
   });
 
-export const trainImpossible = (peer: string): ClusterError =>
+export const trainImpossible = (peer: string, reason: string): ClusterError =>
   new ClusterError({
     code: 'HEALTH_TRAIN_IMPOSSIBLE',
     fault: 'caller',
-    message: `The bandwidth to ${JSON.stringify(peer)} cannot be measured, because the path to it is not watched here.`,
-    advice: 'Name a node that is watched. A monitor of your own also needs the port `sendTrain`.',
+    message: `Cannot measure the bandwidth to ${JSON.stringify(peer)}: ${reason}.`,
+    advice: 'Name a peer that is watched. A standalone monitor also needs the port `sendTrain`.',
+  });
+
+export const aborted = (signal: AbortSignal): ClusterError =>
+  new ClusterError({
+    code: 'HEALTH_ABORTED',
+    fault: 'caller',
+    message: 'The call was aborted.',
+    advice: 'The monitor keeps running.',
+    cause: signal.reason as unknown,
   });

@@ -1,17 +1,24 @@
 /** The public health monitor: the core behind a driver, probes through a port, live traffic, events to listeners, numbers to metrics. */
 import {
+  abortable,
+  askUser,
+  type CallOptions,
+  callUser,
   type Clock,
   type ClusterError,
   describeError,
   Driver,
+  type DumpTraceOptions,
   EventHub,
   type EventsOverflow,
+  guardedLogger,
   type Logger,
+  noRecording,
   type Outcome,
-  silentLogger,
   StallMeter,
+  rateLimitedLogger,
+  type Recording,
   type TimerHandle,
-  toPromise,
   type Tracer,
 } from '@cluster/core';
 import { calls } from './arguments.ts';
@@ -22,14 +29,14 @@ import type { HealthEffect, HealthEvent, HealthInput } from './core/messages.ts'
 import type { PathQuality } from './core/path.ts';
 import { mayGain } from './core/routes.ts';
 import type { Distribution } from './core/rolling-histogram.ts';
-import { healthBroken, trainImpossible } from './errors.ts';
+import { aborted, healthBroken, trainImpossible } from './errors.ts';
 import { LiveTraffic } from './live-traffic.ts';
 import { HealthMetrics } from './metrics.ts';
 import type { HealthPorts, HealthReport, ProbeAnswer } from './ports.ts';
 
 /** The quality of a path, with figures from live traffic. */
 export interface PathHealth extends PathQuality {
-  /** How long calls to the peer took within the last minute, its own work included; absent: there were none. */
+  /** Latency of the calls to the peer in the last minute, including its processing time. Absent if there were none. */
   readonly calls?: Distribution;
 }
 
@@ -48,6 +55,11 @@ export class HealthMonitor {
   readonly #traffic: LiveTraffic;
   readonly #metrics: HealthMetrics | null;
   readonly #logger: Logger;
+  /** For conditions that can recur with every probe. */
+  readonly #limitedLogger: Logger;
+  readonly #recording: Recording;
+  /** Why the latest probe of a peer failed, if the prober said so. */
+  readonly #probeErrors = new Map<string, unknown>();
   readonly #tracer: Tracer | undefined;
   readonly #events: EventHub<HealthEvent, EventsOverflow>;
   readonly #awaitingSettled = new Set<() => void>();
@@ -76,7 +88,9 @@ export class HealthMonitor {
       onDoubts: () => this.#reportWithin(),
     });
     this.#metrics = ports.metrics ? new HealthMetrics(ports.metrics, this.config.pathsMax) : null;
-    this.#logger = ports.logger ?? silentLogger;
+    this.#logger = guardedLogger(ports.logger);
+    this.#limitedLogger = rateLimitedLogger(this.#logger, ports.clock);
+    this.#recording = ports.recording ?? noRecording;
     this.#events = new EventHub({
       logger: this.#logger,
       onOverflow: (dropped) => ({ type: 'Overflow', dropped }),
@@ -97,15 +111,15 @@ export class HealthMonitor {
     });
   }
 
-  /** The bug that has stopped the monitor, and that every later call throws; null while the monitor works. */
+  /** The internal error that stopped the monitor, or null. Later calls throw it. */
   get failure(): ClusterError | null {
     return this.#bug;
   }
 
   /**
-   * Probes the path to a peer from now on. No effect if the peer is watched already.
-   * @returns false when `pathsMax` paths are watched already (counted in `paths_refused`).
-   * @throws ClusterError `HEALTH_ARGUMENT_INVALID`, or `HEALTH_BROKEN` after a bug in the monitor.
+   * Starts probing a peer. No effect if it is already watched.
+   * @returns false, with a warning in the log, if `pathsMax` peers are already watched.
+   * @throws ClusterError `HEALTH_ARGUMENT_INVALID`, or `HEALTH_BROKEN` after an internal error.
    */
   watch(peer: string): boolean {
     calls.check('watch', { peer });
@@ -117,32 +131,35 @@ export class HealthMonitor {
     return this.#core.has(peer);
   }
 
-  /** Stops probing a path and forgets what is known of it. */
+  /** Stops probing a peer and discards its measurements. */
   unwatch(peer: string): void {
     calls.check('unwatch', { peer });
     this.#dispatch({ type: 'UNWATCH', peer });
     this.#measuring.get(peer)?.();
+    this.#probeErrors.delete(peer);
     this.#traffic.forget(peer);
     this.#metrics?.forget(peer);
   }
 
-  /** Probes a path at once, because something suggests that it is down. */
+  /** Probes a peer immediately, unless a probe is in flight. Call it if you suspect that the peer is down. */
   probeNow(peer: string): void {
     calls.check('probeNow', { peer });
     this.#dispatch({ type: 'PROBE_NOW', peer });
   }
 
   /**
-   * Notes that a call to a peer begins. Call the returned function when it has ended. Live traffic shows how long answers take, and finds a peer that answers
-   * probes and fails its work. Calls to peers that are not watched are not counted.
-   * @returns a function that takes whether the peer did what it was asked for: false also when it gave no answer, null when the caller gave up.
+   * Passive health checking: records the start of one of your calls to a watched peer. It measures call latency, and detects gray failures,
+   * where a peer passes probes but fails calls.
+   * @returns a function to call at the end: true for success, false for an error or timeout, null if the caller cancelled.
    */
   beginCall(peer: string): (ok: boolean | null) => void {
     return this.#core.has(peer) && !this.#stopped ? this.#traffic.begin(peer) : ignored;
   }
 
-  /** Takes the report of another node's monitor. */
-  receiveReport(from: string, { links, doubted }: HealthReport): void {
+  /** Processes the report of another node's monitor. @throws ClusterError `HEALTH_ARGUMENT_INVALID` if it is malformed. */
+  receiveReport(from: string, report: HealthReport): void {
+    calls.check('receiveReport', { report });
+    const { links, doubted } = report;
     if (!this.#core.has(from) || this.#stopped) return;
     this.#dispatch({ type: 'REPORTED', from, links });
     this.#traffic.receiveReport(from, doubted.slice(0, this.config.pathsMax));
@@ -159,22 +176,29 @@ export class HealthMonitor {
   }
 
   /**
-   * Measures the capacity of the path to a peer, by filling it with about a megabyte.
+   * Measures the capacity of the path to a peer, by sending about a megabyte.
    * @returns in Mbit/s.
-   * @throws ClusterError `HEALTH_TRAIN_IMPOSSIBLE` where the port `sendTrain` is missing or the peer is not watched, or the error of the transfer.
+   * @throws ClusterError `HEALTH_TRAIN_IMPOSSIBLE` if the port `sendTrain` is missing or the peer is not watched; `HEALTH_ABORTED`; or the error
+   * of the transfer.
    */
-  async measureBandwidth(peer: string): Promise<number> {
+  async measureBandwidth(peer: string, options: Pick<CallOptions, 'signal'> = {}): Promise<number> {
+    calls.check('measureBandwidth', {}, options);
     const { sendTrain, clock } = this.#ports;
-    if (sendTrain === undefined || !this.#core.has(peer)) throw trainImpossible(peer);
+    if (sendTrain === undefined) throw trainImpossible(peer, 'the port sendTrain is missing');
+    if (!this.#core.has(peer)) throw trainImpossible(peer, 'it is not watched');
     const tookMs: number[] = [];
     for (const bytes of trainBytes) {
       const startedMs = clock.nowMs();
-      await toPromise<void>((done) =>
-        sendTrain(peer, bytes, (outcome) => {
-          tookMs.push(Math.max(0.01, clock.nowMs() - startedMs));
-          done(outcome);
-        }),
-      );
+      const send = (): Promise<void> =>
+        new Promise((resolve, reject) => {
+          const sending: unknown = sendTrain(peer, bytes, (outcome) => {
+            tookMs.push(Math.max(0.01, clock.nowMs() - startedMs));
+            if (outcome.ok) resolve();
+            else reject(outcome.error);
+          });
+          Promise.resolve(sending).catch(reject);
+        });
+      await abortable(options.signal, aborted, send);
     }
     const [firstMs = 0, lastMs = 0] = tookMs;
     // Both trains include one round trip, so that their difference is the time of the additional bytes. If the second took no longer, the
@@ -186,7 +210,7 @@ export class HealthMonitor {
     return mbps;
   }
 
-  /** Probes sent, those without an answer, and changes to a relay or back, over all paths that there were. */
+  /** Counters since the start: probes sent, probes lost, and switches to or from a relay. */
   get totals(): {
     readonly checks: number;
     readonly failedChecks: number;
@@ -210,12 +234,15 @@ export class HealthMonitor {
     return calls === null ? quality : { ...quality, calls };
   }
 
-  /** Resolves when every watched path is known to be up, degraded or down, or when the monitor stops. */
-  settled(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#awaitingSettled.add(resolve);
-      this.#resolveSettled();
-    });
+  /** Resolves when no watched path is `unknown`, or when the monitor stops. @throws ClusterError `HEALTH_ABORTED`. */
+  settled(options: Pick<CallOptions, 'signal'> = {}): Promise<void> {
+    calls.check('settled', {}, options);
+    const wait = (): Promise<void> =>
+      new Promise((resolve) => {
+        this.#awaitingSettled.add(resolve);
+        this.#resolveSettled();
+      });
+    return abortable(options.signal, aborted, wait);
   }
 
   #resolveSettled(): void {
@@ -226,19 +253,29 @@ export class HealthMonitor {
     this.#awaitingSettled.clear();
   }
 
-  /** From now on: changes of paths and peers. A reader that is more than 1,024 events behind gets one `Overflow` instead of those it missed. */
+  /** Streams events from now on. A consumer that falls more than 1,024 events behind gets one `Overflow` in place of those it missed. */
   events(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncIterableIterator<HealthEvent | EventsOverflow> {
     return this.#events.subscribe(options);
   }
 
-  /** Calls the listener with each event from now on, after the step that made it. @returns a function that ends it. */
-  onEvent(listener: (event: HealthEvent) => void): () => void {
+  /** Calls the listener with each event from now on. Its errors are logged. @returns a function that unsubscribes. */
+  onEvent(listener: (event: HealthEvent) => unknown): () => void {
     return this.#events.listen(listener);
   }
 
-  /** Sends no more probes. What was measured stays readable. Idempotent. */
+  /** Writes the recent steps to a file for `cluster-lab`, or returns them without a path. Needs `trace: true` in `startHealth`. */
+  dumpTrace(path?: string, options?: DumpTraceOptions): Promise<string> {
+    return this.#recording.dump(path, options);
+  }
+
+  /** The URL for `cluster-lab --live`; null unless started with `inspect: true`. */
+  get inspectUrl(): string | null {
+    return this.#recording.inspectUrl;
+  }
+
+  /** Stops probing. The measurements stay readable. Idempotent. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#driver.stop();
@@ -248,6 +285,7 @@ export class HealthMonitor {
     this.#reportTimer?.cancel();
     this.#events.close();
     this.#resolveSettled();
+    await this.#recording.close();
   }
 
   [Symbol.dispose](): void {
@@ -302,8 +340,9 @@ export class HealthMonitor {
           this.#totals.routeOptimizations++;
         this.#unpublished.push(effect.event);
         return;
-      case 'ignored':
       case 'refused':
+        return this.#limitedLogger.log('warn', 'not watching peer: pathsMax reached', { peer: effect.peer });
+      case 'ignored':
         return;
     }
   }
@@ -312,7 +351,9 @@ export class HealthMonitor {
     const tracer = this.#tracer;
     const cause = tracer?.cause ?? null;
     const end = this.#measure(peer);
+    this.#probeErrors.delete(peer);
     const complete = (outcome: Outcome<number | ProbeAnswer> | null): void => {
+      if (outcome?.ok === false && this.#core.has(peer)) this.#probeErrors.set(peer, outcome.error);
       const withoutStall = end();
       const answer = outcome?.ok === true ? asAnswer(outcome.value) : null;
       const roundTripMs = answer === null ? null : withoutStall(answer.roundTripMs);
@@ -323,17 +364,20 @@ export class HealthMonitor {
       // In the trace, the answer is a consequence of the probe, however much later it comes.
       this.#run(tracer ? () => tracer.within(cause, step) : step);
     };
-    try {
-      this.#ports.prober.probe(peer, complete, count);
-    } catch (error) {
-      // This is a bug of the prober. The probe counts as lost, and the monitor goes on.
-      this.#logger.log('error', 'the prober failed', { peer, error: describeError(error) });
+    const threw = (error: unknown): void => {
+      this.#limitedLogger.log('error', 'prober threw', { peer, error: describeError(error) });
       complete(null);
+    };
+    try {
+      const probing: unknown = this.#ports.prober.probe(peer, complete, count);
+      if (probing !== undefined) Promise.resolve(probing).catch(threw);
+    } catch (error) {
+      threw(error);
     }
   }
 
   /**
-   * Measures how long this process stalls while a probe is under way.
+   * Measures how long this process stalls while a probe is in flight.
    * @returns a function that ends the measurement. It returns a function that takes the stall out of a round trip.
    */
   #measure(peer: string): () => (roundTripMs: number) => number {
@@ -368,7 +412,7 @@ export class HealthMonitor {
       this.#bandwidthTimer = null;
       if (this.#core.size === 0 || this.#bug !== null) return;
       for (const { peer } of this.#core.links()) {
-        const bytes = acknowledgedBytes(peer);
+        const bytes = askUser(this.#limitedLogger, 'acknowledgedBytes callback', acknowledgedBytes, peer) ?? null;
         if (bytes !== null && isCount(bytes)) this.#step({ type: 'ACKNOWLEDGED', peer, bytes });
         this.#metrics?.setPath(peer, this.#core.quality(peer));
       }
@@ -390,7 +434,7 @@ export class HealthMonitor {
       this.#reportAtMs = Infinity;
       this.#reportTimer = null;
       if (this.#core.size === 0 || this.#bug !== null) return;
-      if (this.#isReportUseful()) tell(this.report());
+      if (this.#isReportUseful()) callUser(this.#limitedLogger, 'tell callback', tell, this.report());
       this.#reportWithin(this.config.routesIntervalMs);
     });
   }
@@ -411,7 +455,11 @@ export class HealthMonitor {
 
   #publish(): void {
     for (let event = this.#unpublished.shift(); event !== undefined; event = this.#unpublished.shift()) {
-      if (event.type === 'Down') this.#reportWithin(changesTogetherMs);
+      if (event.type === 'Down') {
+        this.#reportWithin(changesTogetherMs);
+        const error = describeError(this.#probeErrors.get(event.peer) ?? 'no valid response in time');
+        this.#logger.log('info', 'health check failed', { peer: event.peer, error });
+      }
       this.#events.publish(event);
     }
   }

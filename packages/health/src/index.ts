@@ -1,4 +1,4 @@
-/** @packageDocumentation How good each path is: latency, loss, bandwidth, quality, who fails its work, and over whom a peer is better reached. */
+/** @packageDocumentation Health checks and path monitoring: latency, packet loss, bandwidth, gray failures and relays. */
 export { ClusterError, type HealthErrorCode, healthErrors } from './error-codes.ts';
 export { type HealthConfig, healthConfigSchema, parseHealthConfig } from './config.ts';
 export type { HealthConfigInput } from './generated/options.ts';

@@ -1,4 +1,4 @@
-/** @packageDocumentation What this package is made of, for tests and tools. It may change with every release. */
+/** @packageDocumentation Internals, for tests and tools. They may change in any release. */
 export { HealthCore } from './core/health-core.ts';
 export type { HealthEffect, HealthInput } from './core/messages.ts';
 export { RollingHistogram } from './core/rolling-histogram.ts';

@@ -2,7 +2,7 @@
 import type { Clock, StallMeter, TimerHandle } from '@cluster/core';
 import { Observers } from './core/observers.ts';
 import type { Distribution } from './core/rolling-histogram.ts';
-import { WorkWatch } from './core/work-watch.ts';
+import { CallTracker } from './core/call-tracker.ts';
 
 const judgeEveryMs = 1000;
 
@@ -17,7 +17,7 @@ export class LiveTraffic {
   readonly #clock: Clock;
   readonly #steady: StallMeter;
   readonly #listener: TrafficListener;
-  readonly #work = new WorkWatch();
+  readonly #work = new CallTracker();
   readonly #observers = new Observers();
   #doubted: ReadonlyMap<string, number> = new Map();
   /** Peers that any node doubted at the last judgement. */

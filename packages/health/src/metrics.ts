@@ -30,10 +30,10 @@ export class HealthMetrics {
     this.#metrics = metrics;
     this.#peersMax = peersMax;
     const failures = (cause: LossCause): Counter =>
-      metrics.counter('probe_failures', { help: 'Probes that got no answer', labels: { cause } });
+      metrics.counter('probe_failures', { help: 'Failed probes, by cause', labels: { cause } });
     const changes = (to: HealthEvent['type']): Counter =>
       metrics.counter('path_changes', {
-        help: 'Paths that changed their state, route, or how their peer works',
+        help: 'Path events, by type',
         labels: { to },
       });
     this.#failures = { timeout: failures('timeout'), error: failures('error'), invalid: failures('invalid') };
@@ -47,13 +47,13 @@ export class HealthMetrics {
       Direct: changes('Direct'),
     };
     this.#ignored = metrics.counter('probe_completions_ignored', {
-      help: 'Answers to probes that were over',
+      help: 'Late or duplicate probe responses',
     });
-    this.#refused = metrics.counter('paths_refused', { help: 'Paths not watched because the table is full' });
+    this.#refused = metrics.counter('paths_refused', { help: 'Paths not watched because of pathsMax' });
     this.#average = metrics.gauge('average_latency_ms', {
-      help: 'Mean over the paths of their average round trips',
+      help: 'Mean round-trip time over all paths',
     });
-    this.#paths = metrics.gauge('paths_watched', { help: 'Paths that are probed' });
+    this.#paths = metrics.gauge('paths_watched', { help: 'Watched paths' });
   }
 
   count(effect: HealthEffect): void {
@@ -92,7 +92,7 @@ export class HealthMetrics {
     if (path.bandwidthMbps !== null) {
       series.bandwidth ??= this.#metrics.gauge(
         'bandwidth_mbps',
-        of('What the peer acknowledged in the last 10 s'),
+        of('Throughput acknowledged by the peer in the last 10 s, in Mbit/s'),
       );
       series.bandwidth.set(path.bandwidthMbps);
     }
@@ -116,9 +116,9 @@ export class HealthMetrics {
       const metrics = this.#metrics;
       series = {
         checks: metrics.counter('health_checks', of('Probes sent')),
-        failedChecks: metrics.counter('failed_health_checks', of('Probes without an answer')),
-        optimizations: metrics.counter('route_optimizations', of('Changes to a relay, or back')),
-        latency: metrics.histogram('peer_latency_ms', of('Round trips of probes')),
+        failedChecks: metrics.counter('failed_health_checks', of('Failed probes')),
+        optimizations: metrics.counter('route_optimizations', of('Switches to or from a relay')),
+        latency: metrics.histogram('peer_latency_ms', of('Round-trip time of probes')),
         score: metrics.gauge('peer_quality_score', of('Quality of the path, 0 to 1')),
         loss: null,
         bandwidth: null,

@@ -1,67 +1,63 @@
-/** @packageDocumentation Path health on Node: probes that connect over TCP, and a monitor of hosts in one call. */
-import { createConnection } from 'node:net';
-import { performance } from 'node:perf_hooks';
-import { ClusterError, describeError } from '@cluster/core';
-import { systemClock, systemRandom } from '@cluster/core/node';
+/** @packageDocumentation Health monitoring on Node, with TCP probes, the system's clock and a random seed. */
+import { argumentError, startWithSignal, type TraceOptions } from '@cluster/core';
+import { systemClock, systemRandom, withRecording } from '@cluster/core/node';
+import { calls } from './arguments.ts';
+import { parseHealthConfig } from './config.ts';
 import type { HealthConfigInput } from './generated/options.ts';
 import { HealthMonitor } from './health-monitor.ts';
-import type { HealthPorts, Prober } from './ports.ts';
+import { parseHost, tcpProber } from './node/tcp-prober.ts';
+import type { HealthPorts } from './ports.ts';
 
-/** Peers are `host:port`, `[address]:port` for IPv6. Their round trip is the time in which they accept a connection, which is closed at once. */
-export function tcpProber({ timeoutMs = 2000 }: { readonly timeoutMs?: number } = {}): Prober {
-  return {
-    probe(peer, done) {
-      const [host, port] = split(peer);
-      const startedMs = performance.now();
-      const socket = createConnection({ host, port, noDelay: true });
-      socket.setTimeout(timeoutMs, () => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)));
-      socket.once('connect', () => {
-        done({ ok: true, value: performance.now() - startedMs });
-        socket.destroy();
-      });
-      socket.once('error', (error) => done({ ok: false, error: unreachable(peer, error) }));
-    },
-  };
+export { tcpProber } from './node/tcp-prober.ts';
+
+/** The settings of a health monitor, and how to start it. */
+export interface StartHealthOptions extends HealthConfigInput, TraceOptions {
+  /** The initial peers: each a `host:port` that accepts TCP connections, or any name that your own prober understands. Default: none. */
+  readonly hosts?: readonly string[] | undefined;
+  /** Aborts the start, or stops the monitor if it fires later. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Watches hosts from now on, each a `host:port` that accepts TCP connections; more with `watch()`.
- * @param ports others than the system's clock and {@link tcpProber}, and metrics, a logger or a tracer.
- * @throws ClusterError `HEALTH_CONFIG_INVALID`, `HEALTH_HOST_INVALID`.
+ * Starts a monitor. It resolves before the first probes complete; `settled()` waits for them.
+ * @param ports a logger, metrics, or a prober other than {@link tcpProber}.
+ * @throws ClusterError `HEALTH_CONFIG_INVALID`, `HEALTH_ARGUMENT_INVALID`, `HEALTH_HOST_INVALID` or `HEALTH_ABORTED`.
+ */
+export async function startHealth(
+  options: StartHealthOptions = {},
+  ports: Partial<Omit<HealthPorts, 'recording'>> = {},
+): Promise<HealthMonitor> {
+  calls.check('startHealth', { options, ports });
+  const { hosts = [], signal, trace, inspect, ...config } = options;
+  calls.check('startHealth', { hosts });
+  const { nodeId, pathsMax } = parseHealthConfig(config);
+  if (new Set(hosts).size > pathsMax)
+    throw argumentError('HEALTH_CONFIG_INVALID', `The list of ${hosts.length} hosts exceeds pathsMax (${pathsMax})`);
+  const { logger, tracer } = ports;
+  return startWithSignal({ signal, abortedCode: 'HEALTH_ABORTED', invalidCode: 'HEALTH_ARGUMENT_INVALID', logger }, () =>
+    withRecording({ trace, inspect }, { nodeId, code: 'HEALTH_CONFIG_INVALID', logger, tracer }, (recording) =>
+      watchHosts(hosts, config, { ...ports, tracer: recording.tracer, recording }),
+    ),
+  );
+}
+
+/**
+ * The synchronous form of {@link startHealth}, without `signal`, `trace` and `inspect`.
+ * @throws ClusterError `HEALTH_CONFIG_INVALID`, `HEALTH_ARGUMENT_INVALID` or `HEALTH_HOST_INVALID`.
  */
 export function watchHosts(
   hosts: readonly string[],
   config: HealthConfigInput = {},
   ports: Partial<HealthPorts> = {},
 ): HealthMonitor {
-  for (const host of hosts) split(host);
-  const monitor = new HealthMonitor(config, {
-    clock: systemClock,
-    prober: tcpProber(config.timeoutMs === undefined ? {} : { timeoutMs: config.timeoutMs }),
-    seed: systemRandom.u32(),
-    ...ports,
-  });
+  const { timeoutMs } = parseHealthConfig(config);
+  const { clock = systemClock, prober = tcpProber({ timeoutMs }), seed = systemRandom.u32() } = ports;
+  // Validated before the first timer is set, so that a failed start leaves nothing running.
+  for (const peer of hosts) {
+    if (ports.prober === undefined) parseHost(peer);
+    else calls.check('watch', { peer });
+  }
+  const monitor = new HealthMonitor(config, { ...ports, clock, prober, seed });
   for (const host of hosts) monitor.watch(host);
   return monitor;
 }
-
-function split(peer: string): readonly [host: string, port: number] {
-  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(peer);
-  const [host, port] = [match?.[1] ?? match?.[2], Number(match?.[3])];
-  if (host !== undefined && port > 0 && port < 65_536) return [host, port];
-  throw new ClusterError({
-    code: 'HEALTH_HOST_INVALID',
-    fault: 'caller',
-    message: `${JSON.stringify(peer)} is no host and port.`,
-    advice: 'Write "db.internal:5432", "10.0.0.1:5432" or "[fd00::1]:5432".',
-  });
-}
-
-const unreachable = (peer: string, error: Error): ClusterError =>
-  new ClusterError({
-    code: 'HEALTH_UNREACHABLE',
-    fault: 'environment',
-    message: `${peer} accepts no connection: ${describeError(error)}.`,
-    advice: 'Check that it runs, and that nothing is in the way.',
-    cause: error,
-  });

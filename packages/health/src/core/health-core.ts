@@ -24,7 +24,7 @@ import type { HealthEffect, HealthEvent, HealthInput, LossCause } from './messag
 import { pathMachine } from './path.machine.ts';
 import type { PathState, ReportedLink } from './link.ts';
 import { Path, type PathQuality, type WorkState } from './path.ts';
-import { judgeRoute } from './route-judge.ts';
+import { evaluateRoute } from './route-evaluation.ts';
 import { routeMachine } from './route.machine.ts';
 import { nearestOther, PeerReports } from './routes.ts';
 import { workMachine } from './work.machine.ts';
@@ -178,7 +178,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     for (const machines of [this.#machines, this.#work, this.#routes]) machines.add(peer, nowMs, out);
     // The first probe comes soon, but not at the same time for many paths that are watched together.
     this.#probeLater(path, this.#prng.float() * this.#config.jitter * this.#config.intervalMs, nowMs, out);
-    if (isFirst) this.#judgeRoutesLater(out);
+    if (isFirst) this.#evaluateRoutesLater(out);
   }
 
   #unwatch(peer: string, out: Out): void {
@@ -191,7 +191,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
   }
 
   #timerFired(timer: string, nowMs: number, out: Out): void {
-    if (timer === routesTimer) return this.#judgeRoutes(nowMs, out);
+    if (timer === routesTimer) return this.#evaluateRoutes(nowMs, out);
     if (this.#work.fire(timer, nowMs, out)) return;
     const isProbe = timer.startsWith(probeTimer);
     const path = this.#paths.get(timer.slice((isProbe ? probeTimer : timeoutTimer).length));
@@ -263,7 +263,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     if (path === undefined) return;
     // Datagrams that were lost in the outage say nothing about the loss of the working path.
     if (type === 'Down') path.loss.clear();
-    this.#judgeRoute(path, type === 'Down' ? 'down' : 'up', this.links(), nowMs, out);
+    this.#evaluateRoute(path, type === 'Down' ? 'down' : 'up', this.links(), nowMs, out);
   }
 
   #notify(event: HealthEvent, out: Out): void {
@@ -285,26 +285,26 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     // The reporting node may be a new relay for a path that is down, or may have lost the peer itself.
     for (const path of this.#paths.values()) {
       const state = this.#machines.state(path.peer) as PathState;
-      if (state === 'down') this.#judgeRoute(path, state, this.links(), nowMs, out);
+      if (state === 'down') this.#evaluateRoute(path, state, this.links(), nowMs, out);
     }
   }
 
-  #judgeRoutesLater(out: Out): void {
+  #evaluateRoutesLater(out: Out): void {
     out.emit({ type: 'setTimer', timer: routesTimer, delayMs: this.#config.routesIntervalMs });
   }
 
-  #judgeRoutes(nowMs: number, out: Out): void {
-    this.#judgeRoutesLater(out);
+  #evaluateRoutes(nowMs: number, out: Out): void {
+    this.#evaluateRoutesLater(out);
     const links = this.links();
     for (const path of this.#paths.values())
-      this.#judgeRoute(path, this.#machines.state(path.peer) as PathState, links, nowMs, out);
+      this.#evaluateRoute(path, this.#machines.state(path.peer) as PathState, links, nowMs, out);
   }
 
   /** @param state the new state of the path: its machine may still be in transition. */
-  #judgeRoute(path: Path, state: PathState, links: readonly ReportedLink[], nowMs: number, out: Out): void {
+  #evaluateRoute(path: Path, state: PathState, links: readonly ReportedLink[], nowMs: number, out: Out): void {
     const { peer, route } = path;
     const best = this.#reports.bestRelay(peer, links, route.relay, nowMs);
-    const event = judgeRoute(route, path.link(state), best, this.#config);
+    const event = evaluateRoute(route, path.link(state), best, this.#config);
     this.#routes.send(peer, event, nowMs, out);
   }
 

@@ -34,11 +34,11 @@ export type HealthInput =
 /** Why a probe counts as lost. */
 export type LossCause = 'timeout' | 'error' | 'invalid';
 
-/** Something about a path or its peer has changed. */
+/** A change in the state of a path or its peer. */
 export interface HealthEvent {
   /**
-   * `Up`, `Degraded`, `Down`: the state of the path. `Failing`: several nodes see the peer fail its work, though it answers probes; `Working`: it
-   * is to be given work again. `Relayed`: the peer is better reached over `relay`; `Direct`: it is not any more.
+   * `Up`, `Degraded`, `Down`: the state of the path. `Failing`: several nodes see calls to the peer fail (a gray failure). `Working`: the
+   * peer may get calls again. `Relayed`: `relay` is better than the direct path. `Direct`: the direct path is best again.
    */
   readonly type: 'Up' | 'Degraded' | 'Down' | 'Failing' | 'Working' | 'Relayed' | 'Direct';
   readonly peer: string;

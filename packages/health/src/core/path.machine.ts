@@ -56,14 +56,14 @@ export const pathMachine = setup({
   initial: 'unknown',
   states: {
     unknown: {
-      description: 'No probe has been answered yet, and too few were lost to call it down.',
+      description: 'No probe has succeeded yet, and fewer than `fall` have failed.',
       on: {
         PROBE_ANSWERED: [{ guard: 'pathIsPoor', target: 'degraded' }, { target: 'up' }],
         PROBE_LOST: { guard: 'fallIsReached', target: 'down' },
       },
     },
     up: {
-      description: 'Probes are answered, fast enough and with little loss.',
+      description: 'Probes succeed, with latency and loss within their thresholds.',
       entry: 'reportUp',
       on: {
         PROBE_ANSWERED: { guard: 'pathIsPoor', target: 'degraded' },
@@ -74,7 +74,7 @@ export const pathMachine = setup({
       },
     },
     degraded: {
-      description: 'Probes are answered, but slowly or with much loss: use it where there is no better.',
+      description: 'Probes succeed, but latency or loss is high. Use the path only as a fallback.',
       entry: 'reportDegraded',
       on: {
         PROBE_ANSWERED: { guard: 'riseIsReachedAndPathIsGood', target: 'up' },
@@ -82,7 +82,7 @@ export const pathMachine = setup({
       },
     },
     down: {
-      description: 'Probes go unanswered.',
+      description: '`fall` consecutive probes have failed.',
       entry: 'reportDown',
       on: {
         // PROBE_LOST: it is down already.

@@ -9,14 +9,14 @@ import { newRoute, type RouteFigures } from './routes.ts';
 import { SampleWindow } from './sample-window.ts';
 import { scoreOf, type ScoreComponents } from './score.ts';
 
-/** Whether a peer does its work, as judged by several nodes. */
+/** Whether a peer serves calls, as observed by several nodes. */
 export type WorkState = 'working' | 'doubted' | 'failing';
 
 /** The quality of a path, over its last 100 probes. Figures are null while nothing was measured. */
 export interface PathQuality {
   readonly peer: string;
   readonly state: PathState;
-  /** Probes in the window that were answered: how much the figures are worth. */
+  /** Successful probes in the window: the sample size of the latency figures. */
   readonly samples: number;
   /** Probes in the window. */
   readonly probes: number;
@@ -29,19 +29,19 @@ export interface PathQuality {
   readonly minMs: number | null;
   readonly maxMs: number | null;
   readonly lastMs: number | null;
-  /** Exponentially smoothed round trip: what the state is decided on. */
+  /** Exponentially smoothed round trip: the state is based on it. */
   readonly smoothedMs: number | null;
   /** Smoothed difference between one round trip and the next (RFC 3550, 6.4.1). */
   readonly jitterMs: number | null;
   /** Lost probes in the window; a probe every 5 s sees loss coarsely. */
   readonly lossRatio: number | null;
-  /** Datagrams lost in one direction, 0 … 1; null where the prober does not number them, and for the first 15 s. */
+  /** Datagrams lost in one direction, 0 … 1; null if the prober does not count them, and for the first 15 s. */
   readonly packetLoss: number | null;
-  /** What the peer acknowledged in the last 10 s, in Mbit/s; null where it is not counted. */
+  /** Throughput acknowledged by the peer in the last 10 s, in Mbit/s; null if it is not counted. */
   readonly bandwidthMbps: number | null;
-  /** What the path could carry, in Mbit/s, as a train has shown; null: it was not measured. */
+  /** Capacity in Mbit/s, from `measureBandwidth()`; null until then. */
   readonly capacityMbps: number | null;
-  /** `failing`: several nodes see the peer fail its work, whether or not it answers probes. `doubted`: too few do. */
+  /** `failing`: enough nodes see calls to the peer fail, even if probes succeed. `doubted`: some do, but too few. */
   readonly work: WorkState;
   /** The relay that reaches the peer better than the direct path; null: there is none. */
   readonly relay: string | null;
@@ -56,7 +56,7 @@ export interface PathQuality {
 // RFC 3550 smooths jitter by a sixteenth.
 const jitterAlpha = 1 / 16;
 
-/** 1 kB/s. The heartbeats of logs that rest stay below it. */
+/** 1 kB/s. The heartbeats of quiesced Raft groups stay below it. */
 const idleMbps = 0.008;
 
 /** The states of the machines of a path. */
@@ -69,7 +69,7 @@ export interface PathStates {
 export class Path {
   readonly peer: string;
   readonly window: SampleWindow;
-  /** The probe under way; 0 = none. */
+  /** The probe in flight; 0 = none. */
   probe = 0;
   nextProbeMs = 0;
   /** The average of the window, stored for the mean over all paths. */

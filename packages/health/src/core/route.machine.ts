@@ -15,7 +15,7 @@ export interface RouteEvent {
   readonly isPointless: boolean;
 }
 
-/** Whether a peer is better reached over another node. */
+/** Whether a peer is reached directly or through a relay. */
 export const routeMachine = setup({
   types: { events: {} as RouteEvent },
   guards: {
@@ -31,7 +31,7 @@ export const routeMachine = setup({
   initial: 'direct',
   states: {
     direct: {
-      description: 'Messages go straight to the peer.',
+      description: 'Messages take the direct path.',
       on: {
         ROUTE_JUDGED: [
           { guard: 'pathIsDead', target: 'relayed' },
@@ -40,7 +40,7 @@ export const routeMachine = setup({
       },
     },
     relayed: {
-      description: 'Another node passes them on: the direct path is down, or much worse.',
+      description: 'A relay forwards messages, because the direct path is down or much slower.',
       entry: 'reportRelayed',
       on: {
         ROUTE_JUDGED: [

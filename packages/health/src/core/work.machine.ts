@@ -15,7 +15,7 @@ export interface WorkEvent {
   readonly retryMs: number;
 }
 
-/** Whether a peer does its work, though it answers probes. */
+/** Gray failure detection: whether a peer that passes probes also serves calls. */
 export const workMachine = setup({
   types: { events: {} as WorkEvent },
   guards: {
@@ -30,7 +30,7 @@ export const workMachine = setup({
   initial: 'working',
   states: {
     working: {
-      description: 'Nobody sees more of its calls fail than of others.',
+      description: 'No node observes an elevated error rate for this peer.',
       on: {
         WORK_JUDGED: [
           { guard: 'enoughSeeItFail', target: 'failing' },
@@ -39,7 +39,7 @@ export const workMachine = setup({
       },
     },
     doubted: {
-      description: 'Some see its calls fail, and too few: it may be their own fault, or that of their path.',
+      description: 'Too few nodes observe failures to confirm them: the observer or its path may be at fault.',
       on: {
         WORK_JUDGED: [
           { guard: 'enoughSeeItFail', target: 'failing' },
@@ -49,7 +49,7 @@ export const workMachine = setup({
     },
     failing: {
       description:
-        'Several observers agree that it fails its work. Without calls nobody can see it recover: after a while it is given some.',
+        'A gray failure, confirmed by enough observers. The peer is retried after `workRetryMs`, because only calls can show recovery.',
       entry: 'reportFailing',
       after: { retry: { target: 'working', actions: 'reportWorking' } },
       // WORK_JUDGED: it has its time.

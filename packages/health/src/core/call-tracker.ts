@@ -1,11 +1,11 @@
 /**
- * Finds peers that fail the calls that they are sent, by live traffic.
+ * Passive health checking: tracks the outcomes of live calls to detect gray failures.
  *
- * Calls are counted by the second in which they began. A call has failed when it ended with a failure, or when it has had no answer for
- * `overdueMs`. A peer is doubted when it fails at least a fifth of its calls and at least five, and far more than other peers do: a cause
- * that makes all calls fail, e.g. a bad request, is no fault of one peer.
+ * Calls are bucketed by the second in which they started. A call fails if it ends with an error, or has no response after `overdueMs`.
+ * A peer is doubted if at least five calls and a fifth of its calls fail, and its error rate is far above that of the other peers. A cause
+ * that fails all calls, such as a bad request, is not held against one peer.
  *
- * These counts change with every call. So they are kept in plain tables outside the recorded core, which only gets the verdicts.
+ * The counts change with every call, so they live outside the traced core, which receives only the verdicts.
  */
 import { type Distribution, RollingHistogram } from './rolling-histogram.ts';
 
@@ -84,7 +84,7 @@ class PeerCalls {
   }
 }
 
-export class WorkWatch {
+export class CallTracker {
   readonly #peers = new Map<string, PeerCalls>();
 
   /** The calls to a peer, which is added if it is new. */

@@ -1,11 +1,11 @@
-/** Judges whether a relay is worth it, and has been for long enough. The result is the input of the machine of a route. */
+/** Compares the best relay with the direct path, with hysteresis. The result is the event for the route machine. */
 import type { HealthConfig } from '../config.ts';
 import type { RouteEvent } from './route.machine.ts';
 import type { ReportedLink } from './link.ts';
 import { costMs, type Relay, type RouteFigures } from './routes.ts';
 
 /** @param route is updated with the new figures. */
-export function judgeRoute(
+export function evaluateRoute(
   route: RouteFigures,
   direct: ReportedLink,
   best: Relay | null,
