@@ -103,7 +103,6 @@ const givenBalancer = `
 /** What an example takes from its reader, by its page and its place there. */
 const given: Readonly<Record<string, string>> = {
   'balancer-1': givenBalancer,
-  'balancer-2': givenBalancer,
   'transport-0': `
     import { createAuthority, issueNodeCertificate } from '@cluster/manager/certificates';
     const authority = await createAuthority();
