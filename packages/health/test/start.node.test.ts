@@ -64,7 +64,7 @@ describe('startHealth', () => {
 
 describe('TCP probes of host names', () => {
   /** Replaces DNS. The test ends each lookup, with an address or with a failure. */
-  function manualDns(): { readonly pending: () => string[]; finish(name: string, address: string | null): void } {
+  function manualDns(): { readonly pending: () => string[]; readonly finish: (name: string, address: string | null) => void } {
     type Callback = (error: Error | null, addresses?: dns.LookupAddress[]) => void;
     const lookups: { readonly name: string; readonly callback: Callback }[] = [];
     const lookup = (name: string, _options: unknown, callback: Callback): void => void lookups.push({ name, callback });
