@@ -24,7 +24,13 @@ const backends = [blue.address, green.address];
 const shutdown = new AbortController();
 const { signal } = shutdown;
 const balancer = await startBalancer({ endpoints: backends, strategy: 'round-robin', signal });
-const monitor = await startHealth({ hosts: backends, intervalMs: 1000, timeoutMs: 800, retryMs: 100, signal });
+const monitor = await startHealth({
+  hosts: backends,
+  intervalMs: 1000,
+  timeoutMs: 800,
+  retryMs: 100,
+  signal,
+});
 monitor.onEvent(({ type, peer }) => {
   if (type === 'Down') balancer.drain(peer);
   if (type === 'Up' || type === 'Degraded') balancer.resume(peer);

@@ -1,7 +1,8 @@
 /** Validates the arguments of the monitor's calls before they have any effect. */
 import { CallChecks, rules, type ValueRule } from '@cluster/core';
 
-const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null && !Array.isArray(value);
+const isObject = (value: unknown): boolean =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
 const object: ValueRule = { accepts: isObject, expected: 'an object' };
 
 /** A report comes from another node, and a malformed one must not stop this monitor. */

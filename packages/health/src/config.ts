@@ -30,23 +30,14 @@ export const healthConfigSchema = z
       'Delay of the next probe after a failed one, until the path is down.',
       'With timeoutMs and fall, it determines the detection time.',
     ),
-    timeoutMs: ms(
-      2000,
-      'Probe timeout.',
-      'Use several times the slowest normal round trip.',
-    ),
+    timeoutMs: ms(2000, 'Probe timeout.', 'Use several times the slowest normal round trip.'),
     windowSize: count(
       100,
       10_000,
       'Number of recent probes that the statistics cover.',
       '100 is enough to compare paths.',
     ),
-    fall: count(
-      3,
-      1000,
-      'Consecutive failed probes that mark a path down.',
-      'Raise it if paths flap.',
-    ),
+    fall: count(3, 1000, 'Consecutive failed probes that mark a path down.', 'Raise it if paths flap.'),
     rise: count(2, 1000, 'Consecutive successful probes that end an outage.', 'Raise it if paths flap.'),
     degradedLatencyMs: ms(
       250,
@@ -81,7 +72,11 @@ export const healthConfigSchema = z
       advice: 'Fewer cost less traffic, but detect loss later.',
     }),
     lossIntervalMs: ms(15_000, 'Interval at which packet loss is updated.', 'Use several probe intervals.'),
-    bandwidthIntervalMs: ms(10_000, 'Interval at which throughput is updated.', 'A shorter interval shows peaks.'),
+    bandwidthIntervalMs: ms(
+      10_000,
+      'Interval at which throughput is updated.',
+      'A shorter interval shows peaks.',
+    ),
     observers: count(
       2,
       100,

@@ -412,7 +412,8 @@ export class HealthMonitor {
       this.#bandwidthTimer = null;
       if (this.#core.size === 0 || this.#bug !== null) return;
       for (const { peer } of this.#core.links()) {
-        const bytes = askUser(this.#limitedLogger, 'acknowledgedBytes callback', acknowledgedBytes, peer) ?? null;
+        const bytes =
+          askUser(this.#limitedLogger, 'acknowledgedBytes callback', acknowledgedBytes, peer) ?? null;
         if (bytes !== null && isCount(bytes)) this.#step({ type: 'ACKNOWLEDGED', peer, bytes });
         this.#metrics?.setPath(peer, this.#core.quality(peer));
       }

@@ -32,12 +32,19 @@ export async function startHealth(
   calls.check('startHealth', { hosts });
   const { nodeId, pathsMax } = parseHealthConfig(config);
   if (new Set(hosts).size > pathsMax)
-    throw argumentError('HEALTH_CONFIG_INVALID', `The list of ${hosts.length} hosts exceeds pathsMax (${pathsMax})`);
+    throw argumentError(
+      'HEALTH_CONFIG_INVALID',
+      `The list of ${hosts.length} hosts exceeds pathsMax (${pathsMax})`,
+    );
   const { logger, tracer } = ports;
-  return startWithSignal({ signal, abortedCode: 'HEALTH_ABORTED', invalidCode: 'HEALTH_ARGUMENT_INVALID', logger }, () =>
-    withRecording({ trace, inspect }, { nodeId, code: 'HEALTH_CONFIG_INVALID', logger, tracer }, (recording) =>
-      watchHosts(hosts, config, { ...ports, tracer: recording.tracer, recording }),
-    ),
+  return startWithSignal(
+    { signal, abortedCode: 'HEALTH_ABORTED', invalidCode: 'HEALTH_ARGUMENT_INVALID', logger },
+    () =>
+      withRecording(
+        { trace, inspect },
+        { nodeId, code: 'HEALTH_CONFIG_INVALID', logger, tracer },
+        (recording) => watchHosts(hosts, config, { ...ports, tracer: recording.tracer, recording }),
+      ),
   );
 }
 

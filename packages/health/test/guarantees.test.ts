@@ -48,12 +48,15 @@ describe.each<[string, () => never]>([
 it.each([
   [3, 8],
   [200, 21],
-])('after %i failed probes, a path is degraded with the second success and up with success %i', (failed, upAt) => {
-  const { probe, quality } = workbench();
-  for (let i = 0; i < failed; i++) probe('error');
-  const states = Array.from({ length: upAt }, () => (probe(1), quality().state));
-  expect(states).toEqual(['down', ...Array<string>(upAt - 2).fill('degraded'), 'up']);
-});
+])(
+  'after %i failed probes, a path is degraded with the second success and up with success %i',
+  (failed, upAt) => {
+    const { probe, quality } = workbench();
+    for (let i = 0; i < failed; i++) probe('error');
+    const states = Array.from({ length: upAt }, () => (probe(1), quality().state));
+    expect(states).toEqual(['down', ...Array<string>(upAt - 2).fill('degraded'), 'up']);
+  },
+);
 
 it('a peer that is watched again starts as unknown, and a response to an earlier probe does not count', () => {
   const { monitor, clock, probe, quality, sent } = workbench();
@@ -84,7 +87,9 @@ it.each([null, { links: 5, doubted: [] }, { links: [null], doubted: [] }, { link
   'the malformed report %j is refused, and the monitor continues',
   (report) => {
     const { monitor, probe, quality } = workbench();
-    expect(() => monitor.receiveReport('p', report as unknown as HealthReport)).toThrow(/receiveReport\(report\)/);
+    expect(() => monitor.receiveReport('p', report as unknown as HealthReport)).toThrow(
+      /receiveReport\(report\)/,
+    );
     probe(1);
     expect(quality().state).toBe('up');
   },

@@ -36,7 +36,10 @@ describe('startHealth', () => {
   it('stops when its signal fires; the signal of a call ends only that call', async () => {
     const [start, call] = [new AbortController(), new AbortController()];
     const options = { hosts: ['any name'], intervalMs: 600_000, timeoutMs: 300_000, signal: start.signal };
-    const monitor = await startHealth({ ...options, inspect: true }, { prober: silent, sendTrain: () => undefined });
+    const monitor = await startHealth(
+      { ...options, inspect: true },
+      { prober: silent, sendTrain: () => undefined },
+    );
     const calls = [monitor.settled(call), monitor.measureBandwidth('any name', call)].map(rejection);
     call.abort();
     expect(await Promise.all(calls)).toMatchObject([{ code: 'HEALTH_ABORTED' }, { code: 'HEALTH_ABORTED' }]);
@@ -64,14 +67,22 @@ describe('startHealth', () => {
 
 describe('TCP probes of host names', () => {
   /** Replaces DNS. The test ends each lookup, with an address or with a failure. */
-  function manualDns(): { readonly pending: () => string[]; readonly finish: (name: string, address: string | null) => void } {
+  function manualDns(): {
+    readonly pending: () => string[];
+    readonly finish: (name: string, address: string | null) => void;
+  } {
     type Callback = (error: Error | null, addresses?: dns.LookupAddress[]) => void;
     const lookups: { readonly name: string; readonly callback: Callback }[] = [];
-    const lookup = (name: string, _options: unknown, callback: Callback): void => void lookups.push({ name, callback });
+    const lookup = (name: string, _options: unknown, callback: Callback): void =>
+      void lookups.push({ name, callback });
     const spy = vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
     const finish = (name: string, address: string | null): void => {
-      const [{ callback }] = lookups.splice(lookups.findIndex((one) => one.name === name), 1) as [(typeof lookups)[0]];
-      if (address === null) callback(Object.assign(new Error('getaddrinfo EAI_AGAIN'), { code: 'EAI_AGAIN' }));
+      const [{ callback }] = lookups.splice(
+        lookups.findIndex((one) => one.name === name),
+        1,
+      ) as [(typeof lookups)[0]];
+      if (address === null)
+        callback(Object.assign(new Error('getaddrinfo EAI_AGAIN'), { code: 'EAI_AGAIN' }));
       else callback(null, [{ address, family: 4 }]);
     };
     onTestFinished(() => {

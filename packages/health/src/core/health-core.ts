@@ -301,7 +301,13 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
   }
 
   /** @param state the new state of the path: its machine may still be in transition. */
-  #evaluateRoute(path: Path, state: PathState, links: readonly ReportedLink[], nowMs: number, out: Out): void {
+  #evaluateRoute(
+    path: Path,
+    state: PathState,
+    links: readonly ReportedLink[],
+    nowMs: number,
+    out: Out,
+  ): void {
     const { peer, route } = path;
     const best = this.#reports.bestRelay(peer, links, route.relay, nowMs);
     const event = evaluateRoute(route, path.link(state), best, this.#config);

@@ -39,7 +39,8 @@ export const workMachine = setup({
       },
     },
     doubted: {
-      description: 'Too few nodes observe failures to confirm them: the observer or its path may be at fault.',
+      description:
+        'Too few nodes observe failures to confirm them: the observer or its path may be at fault.',
       on: {
         WORK_JUDGED: [
           { guard: 'enoughSeeItFail', target: 'failing' },

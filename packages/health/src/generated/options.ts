@@ -5,52 +5,52 @@ import type { healthConfigSchema } from '../config.ts';
 type HealthConfigInputValues = z.input<typeof healthConfigSchema>;
 
 export type HealthConfigInput = {
-  /** Name of this node in traces. Set it where traces of several nodes meet. */
+  /** Name of this node in traces. Set it if you merge the traces of several nodes. */
   nodeId?: HealthConfigInputValues['nodeId'];
-  /** Time between two probes of a path. Shorter notices sooner and costs one message per path each time. Default `5000` ms, 1 to 86400000. */
+  /** Probe interval per path. A shorter interval detects failures sooner, and costs more traffic. Default `5000` ms, 1 to 86400000. */
   intervalMs?: HealthConfigInputValues['intervalMs'];
-  /** Each interval is longer or shorter by up to this share, so that nodes do not probe in step. Leave it. Default `0.1`, 0 to 0.5. */
+  /** Random variation of the interval, as a share of it, so that nodes do not probe in lockstep. Rarely needs tuning. Default `0.1`, 0 to 0.5. */
   jitter?: HealthConfigInputValues['jitter'];
-  /** After a lost probe, the next one comes after this time, until the path is down. With timeoutMs and fall, the time to notice that a path is down. Default `1000` ms, 1 to 86400000. */
+  /** Delay of the next probe after a failed one, until the path is down. With timeoutMs and fall, it determines the detection time. Default `1000` ms, 1 to 86400000. */
   retryMs?: HealthConfigInputValues['retryMs'];
-  /** A probe not answered by then is lost. Several times the slowest good round trip. Default `2000` ms, 1 to 86400000. */
+  /** Probe timeout. Use several times the slowest normal round trip. Default `2000` ms, 1 to 86400000. */
   timeoutMs?: HealthConfigInputValues['timeoutMs'];
-  /** The figures are those of so many probes. 100 are good for comparing paths. Default `100`, 1 to 10000. */
+  /** Number of recent probes that the statistics cover. 100 is enough to compare paths. Default `100`, 1 to 10000. */
   windowSize?: HealthConfigInputValues['windowSize'];
-  /** Probes lost in a row that take a path down. With intervalMs, the time to notice. Default `3`, 1 to 1000. */
+  /** Consecutive failed probes that mark a path down. Raise it if paths flap. Default `3`, 1 to 1000. */
   fall?: HealthConfigInputValues['fall'];
-  /** Probes answered in a row that bring a path back. Raise it where paths flap. Default `2`, 1 to 1000. */
+  /** Consecutive successful probes that end an outage. Raise it if paths flap. Default `2`, 1 to 1000. */
   rise?: HealthConfigInputValues['rise'];
-  /** A smoothed round trip above this degrades a path. What your queries can bear. Default `250` ms, 1 to 86400000. */
+  /** A smoothed round trip above this degrades a path. Use the latency that your queries tolerate. Default `250` ms, 1 to 86400000. */
   degradedLatencyMs?: HealthConfigInputValues['degradedLatencyMs'];
-  /** A smoothed loss above this degrades a path. One lost probe counts 0.1, and fades. Default `0.15`, 0 to 1. */
+  /** A smoothed loss above this degrades a path. One failed probe adds 0.1, which then decays. Default `0.15`, 0 to 1. */
   degradedLossRatio?: HealthConfigInputValues['degradedLossRatio'];
-  /** A degraded path is good again below this share of both thresholds. Lower it where paths waver at a threshold. Default `0.8`, 0 to 1. */
+  /** Hysteresis: a degraded path recovers below this share of both thresholds. Lower it if paths flap around a threshold. Default `0.8`, 0 to 1. */
   recoverRatio?: HealthConfigInputValues['recoverRatio'];
-  /** Datagrams in a probe, for a prober that numbers them. More find a small loss sooner. Default `6`, 1 to 1000. */
+  /** Datagrams per probe, for a prober that counts them. More detect a low loss rate sooner. Default `6`, 1 to 1000. */
   datagrams?: HealthConfigInputValues['datagrams'];
-  /** Datagrams in a probe while some are lost, to measure the loss better. More tell the loss more exactly. Default `60`, 1 to 1000. */
+  /** Datagrams per probe while the path loses packets. More measure the loss more precisely. Default `60`, 1 to 1000. */
   lossyDatagrams?: HealthConfigInputValues['lossyDatagrams'];
-  /** Datagrams in a probe while the path carries less than 1 kB/s and loses nothing. Default: as `datagrams`. Fewer cost less, and notice later that loss begins. 1 to 1000. */
+  /** Datagrams per probe while the path carries less than 1 kB/s without loss. Default: as `datagrams`. Fewer cost less traffic, but detect loss later. 1 to 1000. */
   idleDatagrams?: HealthConfigInputValues['idleDatagrams'];
-  /** Time between two figures of packet loss. Several probes long. Default `15000` ms, 1 to 86400000. */
+  /** Interval at which packet loss is updated. Use several probe intervals. Default `15000` ms, 1 to 86400000. */
   lossIntervalMs?: HealthConfigInputValues['lossIntervalMs'];
-  /** Time between two figures of bandwidth. Shorter shows peaks. Default `10000` ms, 1 to 86400000. */
+  /** Interval at which throughput is updated. A shorter interval shows peaks. Default `10000` ms, 1 to 86400000. */
   bandwidthIntervalMs?: HealthConfigInputValues['bandwidthIntervalMs'];
-  /** How many nodes must see a peer fail its work, before it counts as failing. In a cluster of two, one. More where the paths of single nodes often fail. Default `2`, 1 to 100. */
+  /** Number of nodes that must see calls to a peer fail before it is `failing`. Capped at the number of watched peers. Raise it if individual nodes often have bad paths. Default `2`, 1 to 100. */
   observers?: HealthConfigInputValues['observers'];
-  /** How long a peer that fails its work gets none. Then it is tried again. As long as a repair takes at least. Default `30000` ms, 1 to 86400000. */
+  /** How long a peer stays `failing` before it is retried. Use the shortest time that a recovery takes. Default `30000` ms, 1 to 86400000. */
   workRetryMs?: HealthConfigInputValues['workRetryMs'];
-  /** Time between two choices of relays. When a path goes down, its relay is chosen at once. This node reports its paths to the others as often. Default `60000` ms, 1 to 86400000. */
+  /** Interval of relay selection. A path that goes down gets a relay immediately. It is also the interval of path reports to other nodes. Default `60000` ms, 1 to 86400000. */
   routesIntervalMs?: HealthConfigInputValues['routesIntervalMs'];
-  /** Share of the round trip that a relay must save. Lower it where every millisecond counts. Default `0.15`, 0 to 1. */
+  /** Share of the round trip that a relay must save. Lower it if every millisecond counts. Default `0.15`, 0 to 1. */
   relayGainRatio?: HealthConfigInputValues['relayGainRatio'];
-  /** Time that a relay must save, too. Above what the work of a relay costs. Default `2` ms, 0 to 10000. */
+  /** Time that a relay must save per round trip. Set it above the forwarding overhead of a relay. Default `2` ms, 0 to 10000. */
   relayGainMs?: HealthConfigInputValues['relayGainMs'];
-  /** How many choices in a row must find the relay better, or no longer better. Raise it where routes flap. Default `3`, 1 to 100. */
+  /** Consecutive evaluations needed to switch to or from a relay. Raise it if routes flap. Default `3`, 1 to 100. */
   relayRounds?: HealthConfigInputValues['relayRounds'];
-  /** Share of the newest probe in the smoothed figures. Raise it to react sooner. Default `0.1`. */
+  /** EWMA smoothing factor for latency and loss. Raise it to react sooner. Default `0.1`. */
   smoothing?: HealthConfigInputValues['smoothing'];
-  /** Paths watched, and peer labels in metrics; more are refused and counted. Each costs its window. Default `1024`, 1 to 100000. */
+  /** Maximum number of watched paths, and of peer labels in metrics. Each path keeps `windowSize` samples in memory. Default `1024`, 1 to 100000. */
   pathsMax?: HealthConfigInputValues['pathsMax'];
 };

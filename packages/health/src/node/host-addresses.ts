@@ -50,7 +50,13 @@ export class HostAddresses {
       if (usedAtMs - old.usedAtMs < unusedMs) break;
       this.#names.delete(old.host);
     }
-    const name = this.#names.get(host) ?? { host, last: null, isResolving: false, usedAtMs, waiting: new Set() };
+    const name = this.#names.get(host) ?? {
+      host,
+      last: null,
+      isResolving: false,
+      usedAtMs,
+      waiting: new Set(),
+    };
     name.usedAtMs = usedAtMs;
     this.#names.delete(host);
     this.#names.set(host, name);

@@ -34,7 +34,9 @@ export function tcpProber({ timeoutMs = 2000 }: { readonly timeoutMs?: number } 
         const step = socket === undefined ? 'DNS lookup' : 'connection';
         fail(new Error(`${step} timed out after ${timeoutMs} ms`));
       });
-      stopResolving = names.resolve(host, (outcome) => (outcome.ok ? connect(outcome.value) : fail(outcome.error)));
+      stopResolving = names.resolve(host, (outcome) =>
+        outcome.ok ? connect(outcome.value) : fail(outcome.error),
+      );
     },
   };
 }
@@ -44,7 +46,9 @@ const lookupOf =
   (addresses: readonly string[]): LookupFunction =>
   (_host, { all }, callback) => {
     const found = addresses.map((address) => ({ address, family: isIP(address) }));
-    process.nextTick(() => (all ? callback(null, found) : callback(null, addresses[0] as string, found[0]?.family)));
+    process.nextTick(() =>
+      all ? callback(null, found) : callback(null, addresses[0] as string, found[0]?.family),
+    );
   };
 
 /** @throws ClusterError `HEALTH_HOST_INVALID`. */

@@ -5,44 +5,44 @@ import type { managerConfigSchema } from '../config.ts';
 type ManagerConfigInputValues = z.input<typeof managerConfigSchema>;
 
 export type ManagerConfigInput = {
-  /** Name of this node, unique in the cluster for ever. Default: the id in its certificate, else the one that its dataDir was first used with, else generated. */
+  /** Node name. It must be unique in the cluster and never reused for another node. Default: the ID in its certificate, then the ID stored in dataDir, otherwise a generated one. */
   nodeId?: ManagerConfigInputValues['nodeId'];
-  /** Name of the cluster, the same on every node; nodes of different names refuse one another. Default `"cluster"`. */
+  /** Cluster name, the same on every node. Nodes with different cluster names reject each other. Default `"cluster"`. */
   clusterName?: ManagerConfigInputValues['clusterName'];
-  /** Gossip address, UDP and TCP; port 0 = a free one. A seed needs a fixed port. Default: a free port of 127.0.0.1. */
+  /** Gossip address, UDP and TCP. Port 0 selects a free port. A seed node needs a fixed port. Default: a free port on 127.0.0.1. */
   bind?: Exclude<ManagerConfigInputValues['bind'], object> | {
     /** Host name or IP address. */
     host: Extract<ManagerConfigInputValues['bind'], object>['host'];
-    /** 0 takes a free one. 0 to 65535. */
+    /** Port; 0 selects a free port. 0 to 65535. */
     port: Extract<ManagerConfigInputValues['bind'], object>['port'];
   };
-  /** What other nodes dial instead of `bind`; required with a wildcard bind. */
+  /** The gossip address that other nodes connect to, if it differs from `bind`. Required with a wildcard bind. */
   advertise?: Exclude<ManagerConfigInputValues['advertise'], object> | {
     /** Host name or IP address. */
     host: Extract<ManagerConfigInputValues['advertise'], object>['host'];
-    /** 0 takes a free one. 0 to 65535. */
+    /** Port; 0 selects a free port. 0 to 65535. */
     port: Extract<ManagerConfigInputValues['advertise'], object>['port'];
   };
-  /** Address of the message transport; default: bind's host, a free port. */
+  /** Transport address. Default: a free port on the host of `bind`. */
   transport?: {
-    /** Address of the message transport; default: bind's host, a free port. */
+    /** Transport address. Default: a free port on the host of `bind`. */
     bind?: Exclude<NonNullable<ManagerConfigInputValues['transport']>['bind'], object> | {
       /** Host name or IP address. */
       host: Extract<NonNullable<ManagerConfigInputValues['transport']>['bind'], object>['host'];
-      /** 0 takes a free one. 0 to 65535. */
+      /** Port; 0 selects a free port. 0 to 65535. */
       port: Extract<NonNullable<ManagerConfigInputValues['transport']>['bind'], object>['port'];
     };
-    /** What others dial instead of it. */
+    /** The transport address that other nodes connect to, if it differs from `transport.bind`. */
     advertise?: Exclude<NonNullable<ManagerConfigInputValues['transport']>['advertise'], object> | {
       /** Host name or IP address. */
       host: Extract<NonNullable<ManagerConfigInputValues['transport']>['advertise'], object>['host'];
-      /** 0 takes a free one. 0 to 65535. */
+      /** Port; 0 selects a free port. 0 to 65535. */
       port: Extract<NonNullable<ManagerConfigInputValues['transport']>['advertise'], object>['port'];
     };
   } | undefined;
-  /** Authority, certificate and key: PEM text or paths of PEM files. Required beyond loopback. */
+  /** CA, certificate and key for mTLS, as PEM text or paths of PEM files. Required on non-loopback addresses. */
   tls?: {
-    /** Authorities that other nodes may be certified by. Default: one that is made for this user, and works on loopback only. */
+    /** The certificate authorities (CAs) that this node trusts. Default: a per-user development CA, allowed on loopback only. */
     ca: NonNullable<ManagerConfigInputValues['tls']>['ca'];
     /** Certificate of this node. */
     cert: NonNullable<ManagerConfigInputValues['tls']>['cert'];
@@ -51,7 +51,7 @@ export type ManagerConfigInput = {
   } | undefined;
   /** Keys of 16, 24 or 32 bytes, base64; the first encrypts, all decrypt. The same on every node. Default: gossip is not encrypted. */
   gossipKeys?: ManagerConfigInputValues['gossipKeys'];
-  /** Folder of all that the node keeps over a restart. A node that comes back without it gets everything from the others. Default: `log` in the folder of `sqlite()`, and without that memory only. */
+  /** Data directory for all durable state of the node. A node that restarts with an empty one receives a snapshot from the leader. Default: `log` in the directory of `sqlite()`. Without either, state is kept in memory only. */
   dataDir?: ManagerConfigInputValues['dataDir'];
   /** The Raft voters: `{ expect: 3 }` bootstraps once three nodes have met and then keeps three voters; a list names the initial voters. The same on every node. Three voters tolerate one failure, five tolerate two. `{ expect, replaceAfterMs }` replaces a voter that has been down for that long (default 60000). An empty list: a replica that waits for addNode(). Default: this node alone, until it joins a cluster. The stored Raft configuration takes precedence over a list. */
   voters?: Exclude<ManagerConfigInputValues['voters'], Exclude<ManagerConfigInputValues['voters'], readonly unknown[] | undefined>> | {
@@ -62,97 +62,97 @@ export type ManagerConfigInput = {
   };
   /** Whether a node with an empty data directory may bootstrap a new cluster. `auto` (default): as `voters` says, unless a cluster answers at `join`. `never`: it only joins an existing cluster. `alone`: with `voters.expect`, it starts as a single voter and grows when enough nodes have joined. Set `never` on every node once the cluster exists, so that a lost disk cannot cause a split brain. */
   bootstrap?: ManagerConfigInputValues['bootstrap'];
-  /** Gossip addresses of other nodes. After its start, the node tries them until it knows another one. `host:port` stands for every address of that name, also as `dns:host:port`; `dns+srv:_gossip._tcp.db` for the names and ports that DNS lists there. */
+  /** Gossip addresses of other nodes. After it starts, the node retries them until it has found a peer. `host:port` or `dns:host:port` resolves to all addresses of the host. `dns+srv:_gossip._tcp.db` uses DNS SRV records. */
   join?: ManagerConfigInputValues['join'];
-  /** Transport addresses known beforehand, by node id; gossip supplies the others. */
+  /** Static transport addresses by node ID. Other addresses are learned through gossip. */
   peers?: ManagerConfigInputValues['peers'];
-  /** Reaches a node over a third one when there is no direct path. The third cannot read anything. Default: false. The same on every node: each is a relay for others, too. */
+  /** Connects through a relay node when there is no direct path. TLS is end to end, so the relay cannot read the traffic. Default: false. Use the same value on every node: each one also acts as a relay. */
   relay?: ManagerConfigInputValues['relay'];
-  /** Datacentre of this node, for locality. Default `""`. */
+  /** Datacenter of this node, for locality-aware routing. Default `""`. */
   datacenter?: ManagerConfigInputValues['datacenter'];
-  /** Which node leads. Default: whoever is elected. */
+  /** Leader placement. Default: no preference. */
   leadership?: {
-    /** Datacentre whose voters lead the logs. Whoever leads elsewhere hands over when one of them can. The one where most writes come from, and the same on every node. */
+    /** The preferred datacenter for Raft leaders. A leader elsewhere transfers leadership to a voter there when one is available. Choose the datacenter where most writes originate, and use the same value on every node. */
     prefer?: NonNullable<ManagerConfigInputValues['leadership']>['prefer'];
   } | undefined;
-  /** Rack of this node, for locality. Default `""`. */
+  /** Rack of this node, for locality-aware routing. Default `""`. */
   rack?: ManagerConfigInputValues['rack'];
-  /** Relative weight in routing. Default `1`, 0.01 to 1000. */
+  /** Relative weight for load balancing. Default `1`, 0.01 to 1000. */
   capacity?: ManagerConfigInputValues['capacity'];
-  /** Version of the application, shown to others. Default `""`. */
+  /** Application version, gossiped to the other nodes. Default `""`. */
   version?: ManagerConfigInputValues['version'];
-  /** Free tags of this node, gossiped; about 300 bytes in all. Default `{}`. */
+  /** Application-defined tags of this node. They are gossiped, and limited to about 300 bytes in total. Default `{}`. */
   metadata?: ManagerConfigInputValues['metadata'];
-  /** How reads are routed. Default `"adaptive"`. */
+  /** Load balancing strategy for reads. Default `"adaptive"`. */
   strategy?: ManagerConfigInputValues['strategy'];
-  /** How long joinCluster tries. On a machine that is too busy, up to four times as long. Default `10000` ms, 100 to 600000. */
+  /** Timeout of joinCluster(). It is extended up to fourfold while the process is starved of CPU. Default `10000` ms, 100 to 600000. */
   joinTimeoutMs?: ManagerConfigInputValues['joinTimeoutMs'];
-  /** Pause between two rounds of seeds. Default `250` ms, 10 to 60000. */
+  /** Delay between attempts to contact the seed nodes. Default `250` ms, 10 to 60000. */
   joinRetryMs?: ManagerConfigInputValues['joinRetryMs'];
-  /** How long leave() may take to give the sessions of this node to others, and to tell them that it goes. It takes as long only while something would be lost. Below the time after which the process is ended, in Kubernetes terminationGracePeriodSeconds. Default `60000` ms, 0 to 3600000. */
+  /** Timeout of leave(), which migrates the sessions of this node and announces that it leaves. leave() takes this long only while data would otherwise be lost. Keep it below the grace period of the supervisor (terminationGracePeriodSeconds in Kubernetes). Default `60000` ms, 0 to 3600000. */
   leaveTimeoutMs?: ManagerConfigInputValues['leaveTimeoutMs'];
-  /** How long leave() of a voter may wait until the other voters can do without it. Default: 0. For nodes that an orchestrator updates: it may stop one while another is down. Below the time after which the process is ended, together with `leaveTimeoutMs`. 0 to 3600000 ms. */
+  /** How long leave() on a voter may wait until the other voters have a quorum without it. Default: 0. For nodes under an orchestrator, which may stop one node while another is down. Keep its sum with `leaveTimeoutMs` below the grace period. 0 to 3600000 ms. */
   spareMs?: ManagerConfigInputValues['spareMs'];
-  /** How long stop() waits until everything is closed. Default `5000` ms, 100 to 60000. */
+  /** Timeout of stop(). Default `5000` ms, 100 to 60000. */
   stopTimeoutMs?: ManagerConfigInputValues['stopTimeoutMs'];
-  /** Default deadline of query, propose and read. Default `10000` ms, 1 to 3600000. */
+  /** Default timeout of query(), propose() and read(). Default `10000` ms, 1 to 3600000. */
   queryTimeoutMs?: ManagerConfigInputValues['queryTimeoutMs'];
-  /** Default deadline of addNode and removeNode. A new node first copies all data. Default `60000` ms, 100 to 3600000. */
+  /** Default timeout of addNode() and removeNode(). Allow time for a new node to receive all data. Default `60000` ms, 100 to 3600000. */
   rosterTimeoutMs?: ManagerConfigInputValues['rosterTimeoutMs'];
-  /** How long one node may take. Then another is asked. Above the slowest expected query. Default `2000` ms, 10 to 600000. */
+  /** Timeout of one attempt, after which the request is retried on another node. Keep it above the duration of the slowest expected query. Default `2000` ms, 10 to 600000. */
   attemptTimeoutMs?: ManagerConfigInputValues['attemptTimeoutMs'];
-  /** Greatest age of the data that a stale read sees; 0 = any age. A replica that is behind for longer gets no reads. With 0, reads go on without a majority. Default `10000` ms, 0 to 3600000. */
+  /** Maximum staleness of a stale read; 0 = unlimited. A replica with more replication lag serves no reads. With 0, stale reads continue without a quorum. Default `10000` ms, 0 to 3600000. */
   maxStalenessMs?: ManagerConfigInputValues['maxStalenessMs'];
-  /** Retries allowed per first try, over ten seconds. Default `0.2`, 0 to 1. */
+  /** Retry budget: retries allowed per first attempt, over a ten-second window. Default `0.2`, 0 to 1. */
   retryRatio?: ManagerConfigInputValues['retryRatio'];
-  /** Retries allowed in addition. Default `10` 1/s, 0 to 10000. */
+  /** Retries allowed in addition to `retryRatio`. Default `10` 1/s, 0 to 10000. */
   retriesPerSecond?: ManagerConfigInputValues['retriesPerSecond'];
-  /** Queries that may be under way; more are refused. Default `4096`, 1 to 1000000. */
+  /** Maximum number of queries in flight; further ones are rejected. Default `4096`, 1 to 1000000. */
   maxPendingQueries?: ManagerConfigInputValues['maxPendingQueries'];
-  /** What each client may do, by the name in its certificate; `*`: all others. Left out: every client may do everything. The same on every node. A client that neither has its name nor `*` here may do nothing. */
+  /** Permissions of each client, by the name in its certificate; `*` matches all others. Default: every client has all permissions. Use the same value on every node. A client that matches no entry has no permissions. */
   clients?: ManagerConfigInputValues['clients'];
-  /** How many sessions a client may open with `openSession()`. */
+  /** Rate limit of `openSession()` for each client. */
   sessionOpens?: {
-    /** Sessions one client may open at this node, sustained. Default `2` 1/s, 0.01 to 10000. */
+    /** Sustained rate at which one client may open sessions on this node. Default `2` 1/s, 0.01 to 10000. */
     perSecond?: NonNullable<ManagerConfigInputValues['sessionOpens']>['perSecond'];
-    /** Sessions it may open at once. Default `20`, 1 to 10000. */
+    /** Sessions that one client may open in a burst. Default `20`, 1 to 10000. */
     burst?: NonNullable<ManagerConfigInputValues['sessionOpens']>['burst'];
-    /** Clients whose rate is remembered. Beyond it, the one that was quiet the longest is forgotten. At least the number of client certificates in use. Default `4096`, 1 to 1000000. */
+    /** Maximum number of clients whose rate is tracked. The least recently active one is evicted. At least the number of client certificates in use. Default `4096`, 1 to 1000000. */
     clientsMax?: NonNullable<ManagerConfigInputValues['sessionOpens']>['clientsMax'];
   } | undefined;
-  /** Events kept for a slow subscriber. Default `1024`, 16 to 1000000. */
+  /** Events buffered for a slow subscriber. Default `1024`, 16 to 1000000. */
   eventQueue?: ManagerConfigInputValues['eventQueue'];
-  /** What `dumpTrace()` can write. */
+  /** Recording for `dumpTrace()`. */
   trace?: {
-    /** Steps of its cores a node remembers for dumpTrace(); 0 = none. Costs about 12 MB, with large writes up to 28 MB, and, under full load, a third more processor time for each write. Default `4096`, 0 to 1000000. */
+    /** Number of protocol steps kept in memory for dumpTrace(); 0 disables recording. Uses about 12 MB, or up to 28 MB with large writes. Under full load it adds a third to the CPU time of a write. Default `4096`, 0 to 1000000. */
     steps?: NonNullable<ManagerConfigInputValues['trace']>['steps'];
   } | undefined;
-  /** `/livez`, `/startupz`, `/readyz` and `/metrics` by HTTP. Default: no port, only the socket in `dataDir`. */
+  /** HTTP endpoints `/livez`, `/startupz`, `/readyz` and `/metrics`. Default: no port, only the Unix socket in `dataDir`. */
   admin?: {
-    /** Address for probes and metrics by HTTP. Everybody who reaches it can read names, addresses and counters, and change nothing. It has no TLS. */
+    /** HTTP address for health probes and metrics. It has no TLS or authentication. It exposes node names, addresses and counters, and is read-only. */
     bind?: Exclude<NonNullable<ManagerConfigInputValues['admin']>['bind'], object> | {
       /** Host name or IP address. */
       host: Extract<NonNullable<ManagerConfigInputValues['admin']>['bind'], object>['host'];
-      /** 0 takes a free one. 0 to 65535. */
+      /** Port; 0 selects a free port. 0 to 65535. */
       port: Extract<NonNullable<ManagerConfigInputValues['admin']>['bind'], object>['port'];
     };
-    /** With false, a node whose port is taken warns, and starts without it. Left out: true. */
+    /** If false, a node whose admin port is in use logs a warning and starts without it. Default: true. */
     required?: NonNullable<ManagerConfigInputValues['admin']>['required'];
   } | undefined;
-  /** The log on standard error, where no `logger` is given. */
+  /** Log output on standard error, used when no `logger` is passed. */
   log?: {
-    /** The least important messages that are written. Default `"warn"`. */
+    /** Minimum log level. Default `"warn"`. */
     level?: NonNullable<ManagerConfigInputValues['log']>['level'];
-    /** A line for people, or one of JSON for programs. Default `"text"`. */
+    /** Plain text, or one JSON object per line. Default `"text"`. */
     format?: NonNullable<ManagerConfigInputValues['log']>['format'];
   } | undefined;
-  /** Whether the lab may watch the steps of this node while it runs, at the address that `inspectUrl` gives. Only programs on this machine that know the address can read it. What your messages, commands and records hold is left out, and so are keys. */
+  /** Lets the lab inspect the running node at `inspectUrl`. Only local processes that know the URL can connect. Keys and the contents of messages, commands and records are redacted. */
   inspect?: ManagerConfigInputValues['inspect'];
-  /** Settings of the membership, see its reference. Default `{}`. */
+  /** Settings of SWIM membership: see the `swim` reference. Default `{}`. */
   swim?: ManagerConfigInputValues['swim'];
-  /** Settings of quorum in partitions, see the reference of swim. Absent: the manager keeps none. The same on every node. Costs a second, small log, with an entry for each node and beat. */
+  /** Settings of the quorum lease for network partitions: see the `swim` reference. Default: disabled. Use the same value on every node. It adds a small Raft group, with one entry per node and heartbeat. */
   quorum?: ManagerConfigInputValues['quorum'];
-  /** Settings of sessions, transactions and failover. `false` switches them off. The same on every node. `lifeTtlMs` (4000): how long a silent node keeps what it owns; 300 suits local networks. `leases` (`needed`): with `always`, each death is told and counted as a failover. `etcd` ({endpoints, user, password, tls}): keeps the records in an etcd cluster. */
+  /** Settings of the control store, which locks, sessions, transactions and failover use. `false` disables them. Use the same value on every node. `lifeTtlMs` (4000): TTL of a node lease; 300 suits a LAN. `leases` (`needed`): with `always`, every node failure is reported as a failover. `etcd` ({endpoints, user, password, tls}): uses an etcd cluster as the control store. */
   coordination?: Exclude<ManagerConfigInputValues['coordination'], object> | {
     /** TTL of a node lease: how long an unresponsive node keeps its sessions and locks. 300 suits a LAN. Default `4000` ms, 200 to 600000. */
     lifeTtlMs?: Extract<ManagerConfigInputValues['coordination'], object>['lifeTtlMs'];
@@ -177,7 +177,7 @@ export type ManagerConfigInput = {
       } | undefined;
     } | undefined;
   };
-  /** How many sessions this node serves, and for how long. The same on every node. */
+  /** Limits on the number and lifetime of sessions. The same on every node. */
   sessions?: {
     /** Maximum open sessions on this node. Calls that would open more are rejected. Default `250000`, 1 to 10000000. */
     max?: NonNullable<ManagerConfigInputValues['sessions']>['max'];
@@ -190,12 +190,12 @@ export type ManagerConfigInput = {
     /** Where the backup replica of a migrated session goes. Default: to the same datacenter only if it shared the owner's before. `home`: calls stay within the datacenter. `elsewhere`: sessions survive the loss of the datacenter. */
     copyAt?: NonNullable<ManagerConfigInputValues['sessions']>['copyAt'];
   } | undefined;
-  /** Settings of the replicated log, see its reference. Default `{}`. */
+  /** Settings of Raft: see the `raft` reference. Default `{}`. */
   raft?: ManagerConfigInputValues['raft'];
-  /** Settings of the transport, see its reference. Default `{}`. */
+  /** Settings of the transport: see the `transport` reference. Default `{}`. */
   messaging?: ManagerConfigInputValues['messaging'];
-  /** Settings of the balancer, see its reference. Default `{}`. */
+  /** Settings of the load balancer: see the `balancer` reference. Default `{}`. */
   balancer?: ManagerConfigInputValues['balancer'];
-  /** Settings of the path probes, see its reference. Default `{}`. */
+  /** Settings of path monitoring: see the `health` reference. Default `{}`. */
   health?: ManagerConfigInputValues['health'];
 };
