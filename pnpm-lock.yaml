@@ -36,6 +36,9 @@ catalogs:
     '@swc/wasm-typescript':
       specifier: ^1.16.2
       version: 1.16.2
+    '@types/ws':
+      specifier: ^8.18.2
+      version: 8.18.2
     commander:
       specifier: 14.0.3
       version: 14.0.3
@@ -84,6 +87,9 @@ catalogs:
     vitest:
       specifier: ^4.1.12
       version: 4.1.12
+    ws:
+      specifier: ^8.23.4
+      version: 8.23.4
     xstate:
       specifier: ^5.20.0
       version: 5.33.3
@@ -128,6 +134,9 @@ importers:
       reflect-metadata:
         specifier: ^0.2.2
         version: 0.2.2
+      ws:
+        specifier: ^8.23.4
+        version: 8.23.4
       xstate:
         specifier: ^5.20.0
         version: 5.33.3
@@ -379,6 +388,9 @@ importers:
       msgpackr:
         specifier: 'catalog:'
         version: 2.1.3
+      ws:
+        specifier: 'catalog:'
+        version: 8.23.4
       zod:
         specifier: 'catalog:'
         version: 4.6.7
@@ -395,6 +407,9 @@ importers:
       '@prisma/adapter-libsql':
         specifier: 'catalog:'
         version: 7.10.1
+      '@types/ws':
+        specifier: 'catalog:'
+        version: 8.18.2
       drizzle-orm:
         specifier: 'catalog:'
         version: 0.45.4(@libsql/client@0.18.0)(@opentelemetry/api@1.9.1)(kysely@0.28.21)

@@ -14,6 +14,7 @@ catalog:
   '@statelyai/inspect': ^0.7.2
   '@swc/wasm-typescript': ^1.16.2
   '@types/node': ^20.19.0
+  '@types/ws': ^8.18.2
   commander: 14.0.3
   drizzle-orm: ^0.45.4
   elkjs: ^0.13.0
@@ -36,6 +37,7 @@ catalog:
   turbo: ^2.11.11
   typescript: 7.0.2
   vitest: ^4.1.12
+  ws: ^8.23.4
   xstate: ^5.20.0
   # The ends of that range, for tools/lab/test/xstate.node.test.ts.
   xstate-newest: npm:xstate@^5.33.4

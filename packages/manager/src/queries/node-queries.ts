@@ -170,8 +170,7 @@ export class NodeQueries {
     });
     messenger.handle(controlTypeIds.rows, ['node', 'client'], async (bytes, peer) => {
       const refusal = guard.refusalOfQuery(peer, 'read');
-      if (refusal !== null) throw refusal;
-      return this.#rowStreams.answer(bytes, identityOf(peer.role, peer.from));
+      return this.#rowStreams.answer(bytes, identityOf(peer.role, peer.from), refusal);
     });
   }
 

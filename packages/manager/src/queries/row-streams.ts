@@ -56,11 +56,12 @@ export class RowStreams {
     this.#read = read;
   }
 
-  /** Serves one page. */
-  async answer(bytes: Uint8Array, reader: string): Promise<Uint8Array> {
+  /** Serves one page. @param refusal why the reader may not read. It is sent as the page's failure, which keeps its code. */
+  async answer(bytes: Uint8Array, reader: string, refusal: ClusterError | null = null): Promise<Uint8Array> {
     const { sql, params, minIndex, routed: isOver } = this.#codec.decode('Query', bytes);
     const page = { kind: 'QueryResult', nodeId: this.#nodeId } as const;
     try {
+      if (refusal !== null) throw refusal;
       const number = minIndex === 0 ? ++this.#last : minIndex;
       const rows = minIndex === 0 ? this.#begin(sql, params, reader) : this.#take(`${reader} ${number}`);
       let isLast = true;
