@@ -1,12 +1,15 @@
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { LongestFirst } from './tools/check/src/longest-first.ts';
+import { nightlyTests, suiteVariable } from './tools/check/src/suites.ts';
 
 // Tests read the TypeScript sources of every package: nothing has to be built first.
 const resolve = { conditions: ['@cluster/source'] };
 const tests = ['packages/*/test/**/*.test.ts', 'tools/*/test/**/*.test.ts'];
 // Tests with sockets, disks and processes of their own.
 const nodeTests = tests.map((pattern) => pattern.replace('.test.ts', '.node.test.ts'));
+const suite = process.env[suiteVariable];
+const skipped = suite === 'regular' ? nightlyTests : [];
 const timeouts = { testTimeout: 60_000, hookTimeout: 60_000 };
 
 export default defineConfig(({ mode }) => ({
@@ -26,9 +29,9 @@ export default defineConfig(({ mode }) => ({
             {
               extends: true,
               // Importing the packages takes longer than most test files: these share a process, one after the other.
-              test: { ...timeouts, name: 'shared', include: tests, exclude: nodeTests, isolate: false },
+              test: { ...timeouts, name: 'shared', include: tests, exclude: [...nodeTests, ...skipped], isolate: false },
             },
-            { extends: true, test: { ...timeouts, name: 'node', include: nodeTests } },
+            { extends: true, test: { ...timeouts, name: 'node', include: nodeTests, exclude: [...skipped] } },
           ],
         },
 }));

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type CheckOptions, printLine, runCheck } from './check.ts';
 import { addCounts, countLine, type Counts, countsFileVariable, durationsFileVariable } from './counts.ts';
+import { suiteVariable } from './suites.ts';
 import { toolPath } from './subprocess.ts';
 import { workspaceRoot } from './workspace.ts';
 
@@ -15,6 +16,8 @@ export interface TestOptions extends Omit<CheckOptions, 'only'> {
   readonly name?: string;
   /** Rewrite recorded scripts and snapshots instead of comparing with them. */
   readonly update?: boolean;
+  /** Includes the nightly tests. Default: only when `files` is given. */
+  readonly nightly?: boolean;
   /** Writes the duration of each test file to this JSON file, slowest first. */
   readonly durations?: string;
   /** Default: true. */
@@ -39,15 +42,16 @@ export async function runTests(options: TestOptions = {}): Promise<Counts> {
 }
 
 async function runVitest(root: string, options: TestOptions): Promise<Counts> {
-  const { files = [], name, update = false, durations, print } = options;
+  const { files = [], name, update = false, durations, nightly = files.length > 0, print } = options;
   const folder = mkdtempSync(join(tmpdir(), 'cluster-test-'));
   const countsFile = join(folder, 'counts.json');
+  const suite = nightly ? 'all' : 'regular';
   const args = ['run', ...files, ...(name === undefined ? [] : ['-t', name]), ...(update ? ['-u'] : [])];
   try {
     const child = spawn(toolPath(root, 'vitest'), args, {
       cwd: root,
       stdio: print === undefined ? 'inherit' : 'pipe',
-      env: { ...process.env, [countsFileVariable]: countsFile, [durationsFileVariable]: durations },
+      env: { ...process.env, [countsFileVariable]: countsFile, [durationsFileVariable]: durations, [suiteVariable]: suite },
     });
     for (const stream of [child.stdout, child.stderr])
       if (stream !== null) createInterface(stream).on('line', (line) => print?.(line));

@@ -4,7 +4,7 @@ import { createWriteStream } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
-export const nightParts = ['sim', 'nemesis', 'kills', 'mutation'] as const;
+export const nightParts = ['sim', 'tests', 'nemesis', 'kills', 'mutation'] as const;
 export type NightPart = (typeof nightParts)[number];
 
 export interface NightOptions {
@@ -56,6 +56,7 @@ export function nightCommands({ seeds, seconds, kills }: NightOptions, out: stri
       args: ['model', model],
       alone: false,
     })),
+    { name: 'tests', part: 'tests', args: ['test', '--all', '--no-check', '--json'], alone: true },
     { name: 'nemesis', part: 'nemesis', args: nemesis('--seconds', String(seconds)), alone: true },
     {
       name: 'nemesis-greedy',

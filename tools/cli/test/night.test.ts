@@ -26,6 +26,7 @@ describe('a night', () => {
       'sim manager --seeds 2001..2500 --trace o/failures --json',
       'model beats',
       'model slot',
+      'test --all --no-check --json',
       'nemesis --seconds 60 --out o --json',
       'nemesis --greedy --seconds 60 --out o --json',
       'nemesis kill-random --kills 251 --out o --json',

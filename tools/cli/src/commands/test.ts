@@ -6,24 +6,27 @@ interface Options {
   readonly name?: string;
   readonly update?: boolean;
   readonly check: boolean;
+  readonly all?: boolean;
   readonly durations?: string;
   readonly json?: boolean;
 }
 
 export const testCommand: MakeCommand = ({ out, err }, done) =>
   new Command('test')
-    .description('run everything that CI runs: the checks and all tests')
+    .description('run everything that CI runs: the checks and the tests')
     .argument('[files...]', 'run only test files whose path contains one of these')
     .option('-t, --name <pattern>', 'run only tests whose name matches this regular expression')
     .option('-u, --update', 'update recorded stories and snapshots')
     .option('--no-check', 'run the tests without the checks')
+    .option('--all', 'include the slow tests that `night` runs')
     .option('--durations <file>', 'write the duration of each test file as JSON, slowest first')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
-    .action(async (files: string[], { name, update, check, durations, json }: Options) => {
+    .action(async (files: string[], { name, update, check, all, durations, json }: Options) => {
       const { canUseCache, runTests } = await import('@cluster/check');
       const counts = await runTests({
         files,
         check,
+        ...(all ? { nightly: true } : {}),
         cache: canUseCache(),
         ...(durations === undefined ? {} : { durations: resolve(durations) }),
         ...(name === undefined ? {} : { name }),

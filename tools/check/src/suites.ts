@@ -1,0 +1,19 @@
+/** Splits the test files between `pnpm test` and `pnpm night`. Imported by vitest.config.ts. */
+
+/** Tells vitest.config.ts to exclude the nightly tests, when it is `regular`. */
+export const suiteVariable = 'TEST_SUITE';
+
+/** Slow tests of the test tools themselves, which `pnpm test` runs only when they are named. Tests of the packages always run in CI. */
+export const nightlyTests: readonly string[] = [
+  // Seed sweeps that look for injected bugs, to verify the simulator's checkers.
+  'tools/worlds/test/manager-mutants.test.ts',
+  'tools/worlds/test/quorum-mutants.test.ts',
+  'tools/worlds/test/raft-mutants.test.ts',
+  'tools/worlds/test/transport-mutants.test.ts',
+  // Trial runs of whole benchmarks.
+  'tools/bench/test/balancer.test.ts',
+  'tools/bench/test/raft.node.test.ts',
+  'tools/bench/test/sim-cost.node.test.ts',
+  'tools/bench/test/swim.node.test.ts',
+  'tools/bench/test/transport.node.test.ts',
+];
