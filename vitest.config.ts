@@ -29,7 +29,13 @@ export default defineConfig(({ mode }) => ({
             {
               extends: true,
               // Importing the packages takes longer than most test files: these share a process, one after the other.
-              test: { ...timeouts, name: 'shared', include: tests, exclude: [...nodeTests, ...skipped], isolate: false },
+              test: {
+                ...timeouts,
+                name: 'shared',
+                include: tests,
+                exclude: [...nodeTests, ...skipped],
+                isolate: false,
+              },
             },
             { extends: true, test: { ...timeouts, name: 'node', include: nodeTests, exclude: [...skipped] } },
           ],

@@ -51,7 +51,12 @@ async function runVitest(root: string, options: TestOptions): Promise<Counts> {
     const child = spawn(toolPath(root, 'vitest'), args, {
       cwd: root,
       stdio: print === undefined ? 'inherit' : 'pipe',
-      env: { ...process.env, [countsFileVariable]: countsFile, [durationsFileVariable]: durations, [suiteVariable]: suite },
+      env: {
+        ...process.env,
+        [countsFileVariable]: countsFile,
+        [durationsFileVariable]: durations,
+        [suiteVariable]: suite,
+      },
     });
     for (const stream of [child.stdout, child.stderr])
       if (stream !== null) createInterface(stream).on('line', (line) => print?.(line));
