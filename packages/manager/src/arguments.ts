@@ -36,6 +36,10 @@ const node: ValueRule = {
   accepts: (value) => rules.name.accepts((value as { readonly id?: unknown } | null | undefined)?.id),
   expected: '{ id } of a node',
 };
+const topic: ValueRule = {
+  accepts: (value) => typeof value === 'string' && value !== '' && value.length <= 256,
+  expected: 'a string of 1 to 256 characters',
+};
 const sending = {
   ...waitRules,
   priority,
@@ -114,6 +118,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     explainRoute: routing,
     query: querying,
     rows: { signal: rules.signal, params: rules.any },
+    onMessage: { topic },
     sendMessage: sending,
     broadcastMessage: sending,
     propose: { ...waitRules, group, session },
@@ -130,7 +135,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
       params: rules.any,
     },
     addNode: { ...waitRules, voter: rules.flag },
-    removeNode: { ...waitRules, bar: rules.flag },
+    removeNode: { ...waitRules, bar: rules.flag, mustExist: rules.flag },
     revoke: waitRules,
     readmit: waitRules,
     'leadership.events': { signal: rules.signal },

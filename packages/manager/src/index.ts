@@ -58,6 +58,7 @@ export { type ManagerConfig, managerConfigSchema, parseManagerConfig } from './c
 export { managerError, type ManagerErrorCode, type ManagerErrorDetails, managerErrors } from './errors.ts';
 export { eventText } from './events/event-text.ts';
 export type { ManagerConfigInput } from './generated/options.ts';
+export type { HealthSummary } from './health/all-metrics.ts';
 export type { ClusterStatus, NodeHealth, NodeStatus } from './health/cluster-status.ts';
 export type { DatacenterSurvival, Survival } from './health/survival.ts';
 export type { HealthCheck, HealthCheckName, HealthReport } from './health/health-check.ts';
@@ -79,6 +80,7 @@ export {
   messageKinds,
   type MessageOf,
   messageSchemas,
+  type QueryEnvelope,
 } from './messaging/messages.ts';
 export type { ProposeOptions, ProposeResult, ReadOptions, RouteOptions } from './queries/options.ts';
 export type { Consistency, QueryOptions } from './queries/query-service.ts';

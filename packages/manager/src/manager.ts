@@ -22,7 +22,7 @@ import type { RevocationsComponent } from './coordination/ports.ts';
 import { traceOf } from './debug/trace-text.ts';
 import type { Environment } from './environment.ts';
 import { controlStoreMissing, managerError } from './errors.ts';
-import { allMetrics } from './health/all-metrics.ts';
+import { allMetrics, type HealthSummary } from './health/all-metrics.ts';
 import type { ClusterStatus } from './health/cluster-status.ts';
 import type { HealthReport } from './health/health-check.ts';
 import type { Survival } from './health/survival.ts';
@@ -35,6 +35,7 @@ import {
   type SendMessageOptions,
 } from './messaging/dispatcher.ts';
 import type { ClusterMessage, ClusterMessageInput, MessageKind } from './messaging/messages.ts';
+import { openEnvelope } from './messaging/query-envelope.ts';
 import type { ProposeOptions, ProposeResult, ReadOptions, RouteOptions } from './queries/options.ts';
 import type { Route } from './queries/ports.ts';
 import type { QueryOptions } from './queries/query-service.ts';
@@ -48,7 +49,14 @@ import type { NodeSessions } from './sessions/node-sessions.ts';
 import { SessionAccess } from './sessions/session-access.ts';
 import { statementSpan, withNodeId } from './tracing/statement-span.ts';
 import { callSpan, type Span, type SpanAttributes, type Tracing } from './tracing/tracing.ts';
-import type { ClusterEvent, LifecycleState, NodeInfo, PathMatrix, RoutingStrategy } from './types.ts';
+import type {
+  ClusterEvent,
+  LifecycleState,
+  NodeInfo,
+  PathMatrix,
+  Priority,
+  RoutingStrategy,
+} from './types.ts';
 
 const noEndpoint = (): never => {
   throw managerError('MANAGER_NO_ENDPOINT', 'No node that could serve the query is alive and connected.');
@@ -176,10 +184,14 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Chooses a node for a query that you send yourself. Report how it went with `route.done(…)`, or close the route by `using`.
-   * @throws ClusterError `MANAGER_NO_ENDPOINT`, `MANAGER_NOT_RUNNING`; of a shard that this node has no replica of `MANAGER_NOT_VOTER`
+   * Chooses a node for a query that you send yourself. Report the outcome with `route.done(…)`, or close the route
+   * with `using`.
+   * @param options or only the priority, such as `'High'`.
+   * @throws ClusterError `MANAGER_NO_ENDPOINT`, `MANAGER_NOT_RUNNING`; `MANAGER_NOT_VOTER` for a shard of which this
+   * node has no replica
    */
-  async routeQuery(sql: string, options: RouteOptions = {}): Promise<Route> {
+  async routeQuery(sql: string, options: RouteOptions | (Priority & RouteOptions) = {}): Promise<Route> {
+    if (typeof options === 'string') return this.routeQuery(sql, { priority: options });
     calls.check('routeQuery', { sql }, options);
     const { queries } = this.#runtime.running('routeQuery');
     throwIfAborted(options.signal);
@@ -191,7 +203,8 @@ export class PortableManager implements AsyncDisposable {
    * spreading`.
    * @throws ClusterError as `routeQuery`.
    */
-  async explainRoute(sql: string, options: RouteOptions = {}): Promise<string> {
+  async explainRoute(sql: string, options: RouteOptions | (Priority & RouteOptions) = {}): Promise<string> {
+    if (typeof options === 'string') return this.explainRoute(sql, { priority: options });
     calls.check('explainRoute', { sql }, options);
     const { queries } = this.#runtime.running('explainRoute');
     throwIfAborted(options.signal);
@@ -211,7 +224,8 @@ export class PortableManager implements AsyncDisposable {
     options: QueryOptions & AsObjects,
   ): Promise<RowObjects<Row>>;
   /** Without `rows: 'objects'`, each row is an array. */
-  query(sql: string, options?: QueryOptions): Promise<QueryResult>;
+  // Overloads with equal type parameters let a wrapper `(sql, options) => …` infer its parameter types.
+  query<_Row = unknown>(sql: string, options?: QueryOptions): Promise<QueryResult>;
   async query(sql: string, options: QueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
     calls.check('query', { sql }, options);
     const { queries } = this.#runtime.running('query');
@@ -240,14 +254,35 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Handles one kind of message. The last registered handler of a kind counts. What it returns is the answer to `sendMessage`; when it
-   * throws, `sendMessage` rejects. A handler for `Query` replaces the built-in execution. The calls of `query()` in it act for the client that
-   * asked, and may use the session in its message.
+   * Registers the handler for one kind of message, or for one `topic` of `Custom` messages. A topic's handler takes
+   * precedence over the handler of all `Custom` messages. A second handler for the same kind or topic replaces the
+   * first, with a warning in the log.
+   *
+   * The handler's return value is the response to `sendMessage`; if it throws, `sendMessage` rejects. A handler for
+   * `Query` replaces the built-in execution. Its `query()` calls act for the requesting client, and may use the
+   * session in its message.
    * @returns a function that removes the handler.
    */
-  onMessage<K extends MessageKind>(kind: K, handler: MessageHandler<K>): () => void {
-    calls.check('onMessage', { kind, handler });
-    return this.#runtime.dispatcher.on(kind, handler);
+  onMessage<K extends MessageKind>(
+    kind: K,
+    handler: MessageHandler<K>,
+    options: { readonly topic?: string } = {},
+  ): () => void {
+    calls.check('onMessage', { kind, handler }, options);
+    const { topic } = options;
+    if (topic !== undefined && kind !== 'Custom')
+      throw managerError(
+        'MANAGER_ARGUMENT_INVALID',
+        `onMessage(options.topic) applies only to Custom messages, not to ${kind}.`,
+      );
+    const { dispatcher } = this.#runtime;
+    if ((dispatcher.handlerOf(kind, topic) ?? handler) !== handler)
+      this.#environment.logger.log(
+        'warn',
+        'replacing a message handler: remove the old one first, or register each with its own topic',
+        { kind, ...(topic !== undefined && { topic }) },
+      );
+    return dispatcher.on(kind, handler, topic);
   }
 
   /**
@@ -285,10 +320,13 @@ export class PortableManager implements AsyncDisposable {
       const { dispatcher, inFlight } = this.#runtime;
       return this.#traced(
         () => callSpan(message.kind === 'Custom' ? message.topic : message.kind, nodeId),
-        () =>
-          message.kind === 'Query'
-            ? inFlight.during(() => queries.routing.sendMessage(nodeId, message, options))
-            : dispatcher.send(nodeId, message, options, true),
+        () => {
+          if (message.kind !== 'Query') return dispatcher.send(nodeId, message, options, true);
+          const sent = openEnvelope(message, options);
+          return inFlight
+            .during(() => queries.routing.sendMessage(nodeId, sent.message, sent.options))
+            .then(sent.correlate);
+        },
       );
     });
   }
@@ -311,9 +349,14 @@ export class PortableManager implements AsyncDisposable {
     // A connected node is alive, whatever gossip says.
     for (const { id, state } of others)
       (state !== 'Dead' || messenger.isConnected(id) ? reachable : dead).push(id);
-    return this.#runtime.inFlight.during(() =>
-      this.#runtime.dispatcher.broadcast(reachable, dead, message, options),
+    const sent = openEnvelope(message, options);
+    const outcome = await this.#runtime.inFlight.during(() =>
+      this.#runtime.dispatcher.broadcast(reachable, dead, sent.message, sent.options),
     );
+    const results = outcome.results.map((result) =>
+      result.status === 'delivered' ? { ...result, answer: sent.correlate(result.answer) } : result,
+    );
+    return { ...outcome, results };
   }
 
   /**
@@ -394,11 +437,15 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Says whether this node can do its work (`ready`), and otherwise every reason why not. Also lists what is wrong elsewhere. Never
-   * throws, also when the node does not run.
+   * Reports whether this node can serve (`ready`), the reasons if it cannot, problems elsewhere in the cluster, and
+   * the main metrics. Never throws, even if the node is not running.
    */
-  async healthCheck(): Promise<HealthReport> {
-    return this.#runtime.health.check(this.#runtime.node);
+  healthCheck<Summary = HealthSummary>(): Promise<HealthReport & Summary>;
+  /** With this overload, a test double may return only the report. */
+  healthCheck(): Promise<HealthReport>;
+  async healthCheck(): Promise<HealthReport & HealthSummary> {
+    const report = this.#runtime.health.check(this.#runtime.node);
+    return { ...report, healthy: report.status === 'healthy', metrics: this.getAllMetrics() };
   }
 
   /**
@@ -510,11 +557,12 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Makes a node a member of the replicated log. The node must run and have joined, with `voters: []`. It gets all data, and votes
-   * once it has nearly caught up; with `voter: false` it never votes. Call it at any member. It is safe to repeat. Default deadline
-   * `rosterTimeoutMs`.
-   * @throws ClusterError `MANAGER_NOT_VOTER` on a node that is no member, `RAFT_CHANGE_INVALID`,
-   * `MANAGER_CHANGE_UNFINISHED` when the time is up: it may still happen; or the transport's when the node cannot be reached.
+   * Adds a node to the Raft groups. The node must be running and have joined. It receives all data as a learner, and
+   * becomes a voter once it has nearly caught up; with `voter: false` it stays a learner. Call it on any node: a
+   * gateway forwards it to a voter. Idempotent. Default timeout: `rosterTimeoutMs`.
+   * @throws ClusterError `RAFT_CHANGE_INVALID`; `MANAGER_CHANGE_UNFINISHED` after the timeout, when the change may
+   * still complete; `MANAGER_NOT_VOTER` on a gateway that knows no voter of this version; or a transport error if the
+   * node is unreachable.
    */
   async addNode(
     node: Pick<NodeInfo, 'id'>,
@@ -525,13 +573,19 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Removes a node from the replicated logs, also the leader. Afterwards the others have all its data, and `leave()` gives away its sessions. Until then it goes on
-   * as a gateway, and may be added again. A node that is dead or
-   * has left is forgotten by all others as well, and nobody waits for it any more. Default deadline `rosterTimeoutMs`.
-   * @param options `bar`: revokes the certificates of the node as well, so that it can read and write nothing any more.
-   * @throws ClusterError as {@link PortableManager.addNode}; of the last voter `RAFT_CHANGE_INVALID`.
+   * Removes a node, which may be the leader, from the Raft groups. The other members then have all its data, and
+   * `leave()` migrates its sessions. Until then it serves as a gateway, and may be added again. A node that is dead or
+   * has left is also removed from every member list. Call it on any node. Idempotent. Default timeout:
+   * `rosterTimeoutMs`.
+   * @param options `bar` also revokes the node's certificates. `mustExist` rejects a name that the cluster does not
+   * know, instead of logging a warning.
+   * @throws ClusterError as {@link PortableManager.addNode}; `RAFT_CHANGE_INVALID` for the last voter;
+   * `MANAGER_NODE_UNKNOWN`.
    */
-  async removeNode(nodeId: string, options: CallOptions & { readonly bar?: boolean } = {}): Promise<void> {
+  async removeNode(
+    nodeId: string,
+    options: CallOptions & { readonly bar?: boolean; readonly mustExist?: boolean } = {},
+  ): Promise<void> {
     calls.check('removeNode', { nodeId }, options);
     await this.#runtime.running('removeNode').reconfiguration.remove(nodeId, options);
   }

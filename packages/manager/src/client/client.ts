@@ -97,7 +97,7 @@ export class PortableClient implements AsyncDisposable {
     options: ClientQueryOptions & AsObjects,
   ): Promise<RowObjects<Row>>;
   /** Without `rows: 'objects'`, each row is an array. */
-  query(sql: string, options?: ClientQueryOptions): Promise<QueryResult>;
+  query<_Row = unknown>(sql: string, options?: ClientQueryOptions): Promise<QueryResult>;
   async query(sql: string, options: ClientQueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
     calls.check('client.query', { sql }, options);
     return withRowsAs(options, await this.#query(sql, options));

@@ -50,3 +50,11 @@ export function allMetrics(
     health: components?.paths.metrics() ?? {},
   };
 }
+
+/** What `healthCheck()` adds to its report. */
+export interface HealthSummary {
+  /** Whether `status` is `healthy`: every check passes. Use `ready` for readiness probes. */
+  readonly healthy: boolean;
+  /** The same as `getAllMetrics()`. */
+  readonly metrics: AllMetrics;
+}

@@ -14,6 +14,7 @@ import { asClusterError, managerError } from '../errors.ts';
 import type { Priority } from '../types.ts';
 import type { MessageCodec } from './codec.ts';
 import { InFlightCalls } from './in-flight-calls.ts';
+import { withoutId } from './query-envelope.ts';
 import { fanOut } from './fan-out.ts';
 import { Silence } from './silence.ts';
 import {
@@ -26,7 +27,7 @@ import {
   messageTypeIds,
 } from './messages.ts';
 
-/** Handles a message. `from` is the id in the sender's certificate. What it returns is the answer to `sendMessage`. */
+/** Handles a message. `from` is the node ID in the sender's certificate. The return value is the response to `sendMessage`. */
 export type MessageHandler<K extends MessageKind> = (
   message: MessageOf<K>,
   from: string,
@@ -37,7 +38,7 @@ export type MessageHandler<K extends MessageKind> = (
 export interface SendMessageOptions extends CallOptions {
   /** Default `Normal`. */
   readonly priority?: Priority | undefined;
-  /** `handled`: resolves when the remote handler has completed (default). `received`: on arrival, which promises no more. */
+  /** `handled` (default) resolves when the remote handler has completed; `received` resolves on delivery. */
   readonly ack?: 'handled' | 'received';
   /** Rejects as soon as the connection is lost, instead of waiting for it to come back. Default false. */
   readonly failFast?: boolean;
@@ -45,18 +46,18 @@ export interface SendMessageOptions extends CallOptions {
 
 /** The result of a broadcast at one node. */
 export type BroadcastResult =
-  /** Its handler has completed, or with `{ack: 'received'}` the message has arrived; `answer` is what the handler returned. */
+  /** The handler completed and returned `answer`; with `{ ack: 'received' }`, the message was delivered. */
   | {
       readonly nodeId: string;
       readonly status: 'delivered';
       readonly answer: ClusterMessage | undefined;
     }
   /**
-   * `error` says why. `MANAGER_PEER_LOST`: it has not answered for two seconds, not even a ping. `TRANSPORT_REMOTE_ERROR`: its handler has failed,
-   * with a `remoteCode`.
+   * `MANAGER_PEER_LOST`: the node did not respond for two seconds, not even to a ping. `TRANSPORT_REMOTE_ERROR`: its
+   * handler failed; see `remoteCode`.
    */
   | { readonly nodeId: string; readonly status: 'failed'; readonly error: ClusterError }
-  /** It is believed to be dead, and nothing was sent to it. */
+  /** Gossip reports the node as dead, so nothing was sent. */
   | { readonly nodeId: string; readonly status: 'notSent' };
 
 /** The result of a broadcast, in total and for each node. */
@@ -109,6 +110,8 @@ export class Dispatcher {
   readonly #clock: Clock;
   readonly #onRefused: () => void;
   readonly #handlers = new Map<MessageKind, AnyHandler>();
+  /** Handlers of `Custom` messages, by topic. They take precedence over the handler of the kind. */
+  readonly #topics = new Map<string, AnyHandler>();
   readonly #builtIn = new Map<MessageKind, AnyHandler>();
   #messenger: MessengerComponent | null = null;
   #silence: Silence | null = null;
@@ -139,12 +142,19 @@ export class Dispatcher {
     this.#builtIn.set(kind, handler as unknown as AnyHandler);
   }
 
-  /** Replaces the kind's handler; returns a function that takes it away again. */
-  on<K extends MessageKind>(kind: K, handler: MessageHandler<K>): () => void {
+  /** The application's handler of a kind, or of one topic of `Custom`. */
+  handlerOf(kind: MessageKind, topic?: string): unknown {
+    return topic === undefined ? this.#handlers.get(kind) : this.#topics.get(topic);
+  }
+
+  /** Sets the handler of a kind, or of one topic of `Custom`. @returns a function that removes it. */
+  on<K extends MessageKind>(kind: K, handler: MessageHandler<K>, topic?: string): () => void {
     const any = handler as unknown as AnyHandler;
-    this.#handlers.set(kind, any);
+    const handlers: Map<string, AnyHandler> = topic === undefined ? this.#handlers : this.#topics;
+    const key = topic ?? kind;
+    handlers.set(key, any);
     return () => {
-      if (this.#handlers.get(kind) === any) this.#handlers.delete(kind);
+      if (handlers.get(key) === any) handlers.delete(key);
     };
   }
 
@@ -183,7 +193,7 @@ export class Dispatcher {
   ): Promise<ClusterMessage | undefined> {
     return new Promise((resolve, reject) => {
       const messenger = this.#messenger;
-      if (messenger === null) throw managerError('MANAGER_NOT_RUNNING', 'There is no transport.');
+      if (messenger === null) throw managerError('MANAGER_NOT_RUNNING', 'The transport is not open.');
       const direct = options.ack === 'received' ? undefined : messenger.direct;
       const bytes = this.#codec.pack(message, 0, direct !== undefined);
       const typeId = messageTypeIds[message.kind];
@@ -228,7 +238,7 @@ export class Dispatcher {
   ): Promise<BroadcastOutcome> {
     const [messenger, silence] = [this.#messenger, this.#silence];
     if (messenger === null || silence === null)
-      throw managerError('MANAGER_NOT_RUNNING', 'There is no transport.');
+      throw managerError('MANAGER_NOT_RUNNING', 'The transport is not open.');
     const bytes = this.#codec.encode(message);
     const send = async (nodeId: string, timeoutMs: number): Promise<BroadcastResult> => {
       try {
@@ -253,7 +263,7 @@ export class Dispatcher {
 
   /** An answer is the number of its kind, then the message. It is empty when the handler returned nothing. */
   encodeAnswer(message: ClusterMessageInput, isLent = false): Uint8Array {
-    const answer = this.#codec.pack(message, 1, isLent);
+    const answer = this.#codec.pack(withoutId(message), 1, isLent);
     answer[0] = messageTypeIds[message.kind];
     return answer;
   }
@@ -261,7 +271,8 @@ export class Dispatcher {
   decodeAnswer(bytes: Uint8Array | void): ClusterMessage | undefined {
     if (bytes === undefined || bytes.length === 0) return undefined;
     const kind = kindsById.get(bytes[0]);
-    if (kind === undefined) throw managerError('MANAGER_MESSAGE_REFUSED', 'An answer is of no known kind.');
+    if (kind === undefined)
+      throw managerError('MANAGER_MESSAGE_REFUSED', 'The response has an unknown message kind.');
     return this.#codec.decode(kind, bytes, 1);
   }
 
@@ -273,10 +284,13 @@ export class Dispatcher {
       this.#onRefused();
       throw error;
     }
-    const own = this.#handlers.get(kind);
+    const topic = message.kind === 'Custom' ? message.topic : undefined;
+    const own = (topic === undefined ? undefined : this.#topics.get(topic)) ?? this.#handlers.get(kind);
     const handler = own ?? this.#builtIn.get(kind);
-    if (handler === undefined)
-      throw managerError('MANAGER_NO_HANDLER', `This node has no handler for ${kind}.`);
+    if (handler === undefined) {
+      const subject = topic === undefined ? kind : `${kind} with topic ${JSON.stringify(topic)}`;
+      throw managerError('MANAGER_NO_HANDLER', `This node has no handler for ${subject}.`);
+    }
     return this.#serve(message, context, () => handler(message, context.from, context), own === undefined);
   }
 

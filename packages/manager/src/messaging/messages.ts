@@ -1,11 +1,12 @@
 /**
- * The messages between nodes, above the transport: nine kinds, each with a schema and with a transport type of its own, so that a role can
- * be refused by the type before a byte of the message is decoded.
+ * The application-level messages: nine kinds, each with a schema and its own transport type, so that a sender's role
+ * can be rejected before any byte is decoded.
  */
 import { failureSchema } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
 import { isSqlValue, sqlValueTypes } from '@cluster/transactions/database';
 import * as z from 'zod';
+import type { Priority } from '../types.ts';
 
 const nodeId = z.string().regex(/^[A-Za-z0-9._-]{1,128}$/);
 const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array, 'expected bytes');
@@ -15,9 +16,9 @@ const identifier = z.string().min(1).max(128);
 
 /** Infinite numbers are values, too: a sum may be one, and a row may hold it. */
 const sqlValue = z.custom<SqlValue>(isSqlValue, `must be ${sqlValueTypes}`);
-/** UTF-8 would hold another character in the place of half of one. */
+/** UTF-8 would replace a lone surrogate with another character. */
 const isWhole = (value: SqlValue): boolean => typeof value !== 'string' || value.isWellFormed();
-const halved = 'has half of a character';
+const halved = 'contains a lone surrogate';
 const statement = z.string().min(1).max(1_000_000).refine(isWhole, halved);
 const parameters = z.array(sqlValue.refine(isWhole, halved)).max(32_766);
 
@@ -117,7 +118,7 @@ export const customSchema = z.strictObject({
   body: bytes.default(new Uint8Array(0)),
 });
 
-/** Every kind of message, as a schema of zod. */
+/** The zod schema of all message kinds. */
 export const clusterMessageSchema = z.discriminatedUnion('kind', [
   querySchema,
   queryResultSchema,
@@ -130,13 +131,27 @@ export const clusterMessageSchema = z.discriminatedUnion('kind', [
   customSchema,
 ]);
 
-/** A message as received: checked, every default filled in. */
-export type ClusterMessage = z.output<typeof clusterMessageSchema>;
-/** A message as it is written: fields with a default may be left out. */
-export type ClusterMessageInput = z.input<typeof clusterMessageSchema>;
+/** Fields of a `Query` that stay on the sending node. */
+export interface QueryEnvelope {
+  /** A correlation ID of 1 to 128 characters, which the `QueryResult` repeats. It does not deduplicate writes. */
+  readonly id?: string | undefined;
+  /** The transport priority, unless the options of the call set one. */
+  readonly priority?: Priority | undefined;
+}
+
+type With<Message, Kind, Fields> = Message extends { readonly kind: Kind } ? Message & Fields : Message;
+
+/** A received message: validated, with all defaults applied. */
+export type ClusterMessage = With<
+  z.output<typeof clusterMessageSchema>,
+  'QueryResult',
+  Pick<QueryEnvelope, 'id'>
+>;
+/** A message to send. Fields with a default are optional. */
+export type ClusterMessageInput = With<z.input<typeof clusterMessageSchema>, 'Query', QueryEnvelope>;
 /** The name of a kind of message. */
 export type MessageKind = ClusterMessage['kind'];
-/** A message of one kind, as it is received. */
+/** A received message of one kind. */
 export type MessageOf<K extends MessageKind> = Extract<ClusterMessage, { kind: K }>;
 
 /** The schema of each kind of message. */
@@ -165,7 +180,7 @@ export const messageTypeIds = {
   Custom: 24,
 } as const satisfies Record<MessageKind, number>;
 
-/** Transport type ids of further messages, which are no ClusterMessage. */
+/** Transport type IDs of the manager's internal messages. */
 export const controlTypeIds = {
   raft: 1,
   openSession: 32,
@@ -188,6 +203,7 @@ export const controlTypeIds = {
   departure: 49,
   leader: 50,
   rows: 51,
+  nodeChange: 58,
   bootstrap: 56,
   autopilot: 57,
 } as const;

@@ -46,7 +46,9 @@ export const valueFromJson = (value: unknown): SqlValue => jsonValue.parse(value
 export function adminCommands(manager: PortableManager): Readonly<Record<string, AdminCommand>> {
   return {
     '/add': call(bodies.node, async ({ id, ...options }) => manager.addNode({ id }, given(options))),
-    '/remove': call(bodies.remove, async ({ id, ...options }) => manager.removeNode(id, given(options))),
+    '/remove': call(bodies.remove, async ({ id, ...options }) =>
+      manager.removeNode(id, { ...given(options), mustExist: options.bar !== true }),
+    ),
     '/revoke': call(bodies.certificate, async ({ id, ...options }) => manager.revoke(id, given(options))),
     '/readmit': call(bodies.certificate, async ({ id, ...options }) => manager.readmit(id, given(options))),
     '/sql': call(bodies.sql, async ({ sql, ...options }) => {
