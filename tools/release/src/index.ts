@@ -4,5 +4,5 @@ export {
   updateRepositoryManifest,
   updateVersions,
 } from './repository-manifest.ts';
-export { type Release, type ReleaseOptions, writeRelease, writeUnpacked } from './release.ts';
+export { clearRelease, type Release, type ReleaseOptions, writeRelease, writeUnpacked } from './release.ts';
 export { tryRelease, type TryOptions } from './try-release.ts';

@@ -1,4 +1,4 @@
-/** Writes what people install. Nothing is uploaded. */
+/** Builds the installable packages. Nothing is published. */
 import {
   cpSync,
   existsSync,
@@ -9,7 +9,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { availableParallelism, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { bundleSingle, unbundled, zodNamesIn } from './bundle.ts';
 import { type Manifest, withPeers } from './manifest.ts';
@@ -50,7 +50,7 @@ export async function writeUnpacked(root: string): Promise<void> {
   }
 }
 
-/** @throws Error when a package does not compile, cannot be packed, or is found wanting by a check. */
+/** @throws Error when a package does not compile, cannot be packed, or fails a check. */
 export async function writeRelease(options: ReleaseOptions): Promise<Release> {
   const { root, target, check = true, print = () => {} } = options;
   checkTarget(target);
@@ -62,32 +62,49 @@ export async function writeRelease(options: ReleaseOptions): Promise<Release> {
     const whole = join(work, 'whole');
     await writeWholePackage('manager', staged, whole);
     copyLicences(root, whole);
-    rmSync(target, { recursive: true, force: true });
+    clearRelease(target);
     mkdirSync(join(target, 'single'), { recursive: true });
-    const single: string[] = [];
     const zodNames = await zodNamesIn([...staged.values()]);
     for (const [name, folder] of staged) {
       const read = readManifest(folder);
       const manifest = name === unbundled ? read : await bundleSingle(folder, read, zodNames);
       writeManifest(folder, withPeers(manifest));
-      single.push(await pack(folder, join(target, 'single')));
     }
+    const single = await inParallel([...staged.values()], (folder) => pack(folder, join(target, 'single')));
     const release = { whole: await pack(whole, target), single };
-    if (check) for (const file of [release.whole, ...single]) await checkPackage(root, file, print);
+    if (check) await inParallel([release.whole, ...single], (file) => checkPackage(root, file, print));
     return release;
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
 }
 
-/** What was there is removed, so it must be a release, and not somebody's home. */
+/** Maps the items with one task per core. */
+async function inParallel<T, R>(items: readonly T[], task: (item: T) => Promise<R>): Promise<R[]> {
+  const results: R[] = [];
+  const left = [...items.entries()];
+  const work = async (): Promise<void> => {
+    for (let next = left.shift(); next !== undefined; next = left.shift())
+      results[next[0]] = await task(next[1]);
+  };
+  await Promise.all(Array.from({ length: availableParallelism() }, work));
+  return results;
+}
+
+/** Removes a previous release. @throws RangeError if the directory contains anything else. */
+export function clearRelease(target: string): void {
+  checkTarget(target);
+  rmSync(target, { recursive: true, force: true });
+}
+
+/** The directory will be deleted, so it must contain nothing but a previous release. */
 function checkTarget(target: string): void {
   const others = (existsSync(target) ? readdirSync(target) : []).filter(
     (name) => name !== 'single' && name !== basename(unpackedFolder) && !name.endsWith('.tgz'),
   );
   if (others.length > 0)
     throw new RangeError(
-      `${target} holds ${others[0]}, which is no part of a release: nothing was changed. Name a new or empty folder.`,
+      `${target} contains ${others[0]}, which is not part of a release. Nothing was changed. Choose a new or empty directory.`,
     );
 }
 
@@ -98,7 +115,7 @@ const compile = (root: string): Promise<string> =>
     root,
   );
 
-/** Each package as it is published: versions in place of the workspace's and the catalog's words, and the licences. */
+/** Each package as it is published: with versions in place of `workspace:` and `catalog:`, and the licences. */
 async function stagePackages(root: string, work: string): Promise<Map<string, string>> {
   const packed = join(work, 'packed');
   mkdirSync(packed);
@@ -140,7 +157,7 @@ function copyLicences(root: string, folder: string): void {
 async function pack(folder: string, target: string): Promise<string> {
   const said = await run('npm', ['pack', '--ignore-scripts', '--json', '--pack-destination', target], folder);
   const [packed] = Object.values(JSON.parse(said) as Record<string, { filename: string }>);
-  if (packed === undefined) throw new Error(`npm packed nothing of ${folder}.`);
+  if (packed === undefined) throw new Error(`npm pack produced no file for ${folder}.`);
   return join(target, packed.filename);
 }
 

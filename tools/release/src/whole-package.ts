@@ -33,7 +33,7 @@ export async function writeWholePackage(
     const [name = '', ...path] = specifier.split('/');
     const entry = manifests.get(name)?.exports[path.length === 0 ? '.' : `./${path.join('/')}`];
     if (typeof entry !== 'object' || !members.includes(name))
-      throw new RangeError(`${scope}${specifier} is not in the package that holds everything.`);
+      throw new RangeError(`${scope}${specifier} is not part of the all-in-one package.`);
     return join(target, 'packages', name, entry['default'] as string);
   };
   for (const file of compiledFiles(target)) redirectSiblings(file, entryOf);

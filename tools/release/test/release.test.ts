@@ -51,7 +51,7 @@ function stage(name: string, dependencies: Record<string, string>, files: Record
 it('a release replaces nothing but another one', async () => {
   writeFileSync(join(folder, 'thesis.txt'), 'years of work');
   await expect(writeRelease({ root: folder, target: folder })).rejects.toThrow(
-    'holds thesis.txt, which is no part of a release: nothing was changed',
+    'contains thesis.txt, which is not part of a release. Nothing was changed',
   );
   expect(readFileSync(join(folder, 'thesis.txt'), 'utf8')).toBe('years of work');
 });
@@ -131,7 +131,9 @@ describe('the package that holds everything', () => {
   it('refuses a sibling that it does not hold', async () => {
     const packages = staged();
     writeFileSync(join(folder, 'core/dist/index.js'), `import '@cluster/spare';\n`);
-    await expect(writeWholePackage('manager', packages, whole())).rejects.toThrow('@cluster/spare is not in');
+    await expect(writeWholePackage('manager', packages, whole())).rejects.toThrow(
+      '@cluster/spare is not part of',
+    );
   });
 });
 

@@ -1,10 +1,11 @@
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import type { MakeCommand } from '@cluster/cli/internal';
 
 interface ReleaseFlags {
   readonly out: string;
   readonly check: boolean;
+  readonly cache: boolean;
   readonly json?: boolean;
   readonly unpacked?: boolean;
   readonly try?: boolean;
@@ -19,12 +20,19 @@ export const releaseCommand: MakeCommand = ({ out, err }, done) =>
       '--try',
       'install them in an empty project, and run their examples and a SQL cluster on Node 20, 22 and 24',
     )
+    .option('--no-cache', 'rebuild even if no input has changed')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .option('--unpacked', 'write only release/package, which npm packs for an installation from git')
-    .action(async ({ out: folder, check, json, unpacked, try: isTried }: ReleaseFlags) => {
-      const { workspaceRoot } = await import('@cluster/check');
-      const { tryRelease, updateRepositoryManifest, updateVersions, writeRelease, writeUnpacked } =
-        await import('@cluster/release');
+    .action(async ({ out: folder, check, cache, json, unpacked, try: isTried }: ReleaseFlags) => {
+      const { canUseCache, runCached, workspaceRoot } = await import('@cluster/check');
+      const {
+        clearRelease,
+        tryRelease,
+        updateRepositoryManifest,
+        updateVersions,
+        writeRelease,
+        writeUnpacked,
+      } = await import('@cluster/release');
       const root = workspaceRoot();
       done(0);
       if (unpacked) return writeUnpacked(root);
@@ -32,6 +40,18 @@ export const releaseCommand: MakeCommand = ({ out, err }, done) =>
       if (await updateRepositoryManifest(root))
         print('package.json has new entries for installation from git: commit it');
       if (await updateVersions(root)) print('the package versions were set from the changelog: commit them');
+      // The turbo task has release/ as its output.
+      if (cache && canUseCache() && !isTried && !json && resolve(folder) === join(root, 'release')) {
+        print('building');
+        clearRelease(resolve(folder));
+        const { ok, output } = await runCached(root, [
+          'release',
+          '--no-cache',
+          ...(check ? [] : ['--no-check']),
+        ]);
+        print(output);
+        return done(ok ? 0 : 1);
+      }
       const release = await writeRelease({ root, target: resolve(folder), check, print });
       if (isTried) await tryRelease({ root, release, print });
       if (json) return out(`${JSON.stringify(release)}\n`);
