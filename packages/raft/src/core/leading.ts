@@ -13,6 +13,9 @@ type Out = Sink<RaftEffect>;
 
 const heartbeatTimer = 'heartbeat';
 
+export const armHeartbeat = (delayMs: number, out: Out): void =>
+  out.emit({ type: 'setTimer', timer: heartbeatTimer, delayMs });
+
 /** The parts of the core that a leader needs. */
 export interface LeaderParts {
   readonly shared: Shared;
@@ -36,8 +39,8 @@ export class Leading {
     shared.role = 'leader';
     shared.leaderId = shared.config.nodeId;
     replication.begin(nowMs, out);
-    quiescence.begin(nowMs);
-    this.#armHeartbeat(out);
+    quiescence.elected(nowMs, out);
+    armHeartbeat(shared.config.heartbeatMs, out);
     // A leader appends an entry of its own term first. Entries of earlier leaders are committed only together with such
     // an entry (thesis 3.6.2, 6.4).
     const noop = {
@@ -50,12 +53,12 @@ export class Leading {
     replication.append([noop], out);
   }
 
-  end(out: Out): void {
+  end(nowMs: number, out: Out): void {
     const { shared, replication, registration, readRounds, quiescence } = this.#parts;
     shared.leaderId = null;
-    quiescence.end();
+    quiescence.interrupt('STEPPED_DOWN', nowMs, out);
     replication.end(out);
-    registration.end();
+    registration.end(out);
     readRounds.end();
     out.emit({ type: 'cancelTimer', timer: heartbeatTimer });
   }
@@ -65,41 +68,14 @@ export class Leading {
     if (timer !== heartbeatTimer) return false;
     const { shared, replication, sending, readRounds, transfers, quiescence } = this.#parts;
     if (!shared.isLeader) return true;
-    // After its process stood still, the others may have elected another leader. So their silence is not excused.
-    if (quiescence.isResting && nowMs >= replication.silentUntilMs + shared.config.electionTimeoutMinMs)
-      quiescence.end();
-    const restMs = quiescence.goOn(out);
-    if (restMs !== null) {
-      replication.silentUntilMs = nowMs + restMs;
-      this.#armHeartbeat(out, restMs);
-      return true;
-    }
+    quiescence.heartbeatDue(nowMs, out);
+    if (quiescence.suspendsHeartbeats) return true;
     replication.heartbeat(nowMs, out);
     sending.repeat();
     readRounds.heartbeat(nowMs, out);
     transfers.repeat(out);
-    quiescence.askIfQuiet(nowMs, replication.isSettled, out);
-    this.#armHeartbeat(out);
+    quiescence.heartbeatSent(nowMs, out);
+    armHeartbeat(shared.config.heartbeatMs, out);
     return true;
-  }
-
-  /** Called after every input that is more than the answer to a heartbeat. */
-  work(nowMs: number, out: Out): void {
-    const { replication, quiescence } = this.#parts;
-    if (!quiescence.work(nowMs)) return;
-    replication.silentUntilMs = Math.min(replication.silentUntilMs, nowMs);
-    this.#armHeartbeat(out);
-  }
-
-  /** Called after any other input. With the last answer the rest goes on, so the leader need not wake up to count them. */
-  goOnResting(nowMs: number, out: Out): void {
-    const { replication, quiescence } = this.#parts;
-    if (!quiescence.isRenewed || nowMs >= replication.silentUntilMs) return;
-    replication.silentUntilMs += quiescence.goOn(out) ?? 0;
-    this.#armHeartbeat(out, replication.silentUntilMs - nowMs);
-  }
-
-  #armHeartbeat(out: Out, delayMs = this.#parts.shared.config.heartbeatMs): void {
-    out.emit({ type: 'setTimer', timer: heartbeatTimer, delayMs });
   }
 }

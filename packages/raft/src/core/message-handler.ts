@@ -7,7 +7,7 @@ import type { Proposals } from './proposals.ts';
 import type { ReadRounds } from './read-rounds.ts';
 import type { Reads } from './reads.ts';
 import type { Replication } from './replication.ts';
-import { type Quiescence, restMsMax } from './quiescence.ts';
+import type { Quiescence } from './quiescence.ts';
 import type { Label } from './label.ts';
 import type { RoleEvent } from './role.machine.ts';
 import type { Snapshots } from './snapshots.ts';
@@ -44,6 +44,7 @@ export interface HandlerParts {
 export interface MessageHandlerCheckpoint {
   readonly timerBaseMs: number;
   readonly rejections: number;
+  /** This follower has quiesced. */
   readonly isResting?: boolean;
 }
 
@@ -53,8 +54,6 @@ export class MessageHandler {
   // When a leader was last heard from or a vote was granted. The election timeout counts from here.
   #timerBaseMs = 0;
   #rejections = 0;
-  // The leader has said that it will be silent for a while.
-  #isResting = false;
 
   /** @param raise sends an event to the role machine. */
   constructor(parts: HandlerParts, raise: (event: RoleEvent, nowMs: number, out: Out) => void) {
@@ -105,19 +104,19 @@ export class MessageHandler {
   }
 
   #standInTurn(rank: number, nowMs: number, out: Out): void {
-    this.#isResting = false;
+    this.#parts.quiescence.interrupt('LEADER_LOST', nowMs, out);
     this.#timerBaseMs = nowMs - this.#parts.shared.config.electionTimeoutMaxMs;
     this.#raise({ type: 'LEADER_LOST', rank }, nowMs, out);
   }
 
   receive(from: string, message: RaftMessage, label: Label | undefined, nowMs: number, out: Out): void {
-    const { shared, following, replication } = this.#parts;
+    const { shared, following, replication, quiescence } = this.#parts;
     const { identity } = shared;
     const isKnown = shared.peers.includes(from) || (isForAnybody(message) && from !== shared.config.nodeId);
     if (!isKnown) return this.reject(from, 'notAMember', out);
     const refusal = identity.checkSender(from, label, out);
     if (refusal !== null) return this.#refuseForeign(from, message, refusal, out);
-    if (this.#isResting && message.type !== 'rest') this.#endRest(nowMs, out);
+    if (quiescence.isFollowing && message.type !== 'rest') quiescence.interrupt('PEER_ACTIVE', nowMs, out);
     if (message.type === 'hello') return this.#handleHello(from, message, out);
     // A correct leader has every committed entry, so it also knows the log's number (leader completeness, thesis
     // 3.6.3).
@@ -208,11 +207,11 @@ export class MessageHandler {
         // The leader of an earlier term asks. The answer carries this node's term, which ends that leadership.
         return isOld ? this.#confirm(from, 0, out) : this.#handleFromLeader(from, message, nowMs, out);
       case 'rest':
-        return isOld ? this.#answerRest(from, 0, out) : this.#handleFromLeader(from, message, nowMs, out);
+        return isOld ? this.#refuseRest(from, out) : this.#handleFromLeader(from, message, nowMs, out);
       case 'rested':
         if (!isOld && shared.isLeader) {
           replication.heard(from, nowMs);
-          quiescence.answered(from, message.round);
+          quiescence.acknowledged(from, message.round);
         }
         return null;
       case 'wake':
@@ -257,40 +256,33 @@ export class MessageHandler {
     if (message.type === 'timeoutNow') return this.#standAtOnce(nowMs, out);
     if (message.type === 'snapshotPiece') return snapshots.offered(from, message, nowMs, out);
     following.commit(message.commit);
-    return message.type === 'rest' ? this.#rest(from, message, nowMs, out) : null;
-  }
-
-  /** The leader will be silent for a while. The election timeout begins after that time. */
-  #rest(from: string, { round, commit, forMs }: Rest, nowMs: number, out: Out): null {
-    const { config, commitIndex, mayRest, rank } = this.#parts.shared;
-    if (!mayRest || commitIndex < commit || forMs > 2 * restMsMax(config.heartbeatMs)) return null;
-    this.#isResting = true;
-    this.#hearLeader(nowMs + forMs);
-    // The timer is set anew. Otherwise it would wake the process once in each rest.
-    this.#raise({ type: 'ELECTION_DUE', silentMs: -forMs, rank }, nowMs, out);
-    return this.#answerRest(from, round, out);
-  }
-
-  #answerRest(to: string, round: number, out: Out): null {
-    const { shared } = this.#parts;
-    shared.sendWhenTermIsDurable(out, to, { type: 'rested', term: shared.term, round });
+    if (message.type === 'rest') this.#parts.quiescence.requested(from, message, nowMs, out);
     return null;
   }
 
-  /** Called after every input. A node that waits for the leader does not know whether the leader still runs. */
-  wakeIfNeeded(nowMs: number, out: Out): void {
-    const { shared, proposals, reads } = this.#parts;
-    if (!this.#isResting || (shared.mayRest && proposals.size === 0 && !reads.isAsking)) return;
-    this.#endRest(nowMs, out);
-    for (const peer of shared.peers) shared.send(out, peer, { type: 'wake', term: shared.term });
+  /** The leader of an earlier term asks to quiesce. The response carries this node's term, which deposes it. */
+  #refuseRest(to: string, out: Out): null {
+    const { shared } = this.#parts;
+    shared.sendWhenTermIsDurable(out, to, { type: 'rested', term: shared.term, round: 0 });
+    return null;
   }
 
-  /** The leader has to send heartbeats again, and the election timeout counts from now, unless it does so already. */
-  #endRest(nowMs: number, out: Out): void {
-    this.#isResting = false;
-    if (nowMs >= this.#timerBaseMs) return;
-    this.#hearLeader(nowMs);
-    this.#raise({ type: 'ELECTION_DUE', silentMs: 0, rank: this.#parts.shared.rank }, nowMs, out);
+  /** Called after every input. A quiescent follower that needs the leader does not know whether it is still running. */
+  wakeIfNeeded(nowMs: number, out: Out): void {
+    const { shared, proposals, reads, quiescence } = this.#parts;
+    if (quiescence.isFollowing && (!shared.mayQuiesce || proposals.size > 0 || reads.isAsking))
+      quiescence.interrupt('LEADER_NEEDED', nowMs, out);
+  }
+
+  /** The election timeout starts `forMs` from now. The timer is reset, so that it does not wake the process before. */
+  deferElection(forMs: number, nowMs: number, out: Out): void {
+    this.#hearLeader(nowMs + forMs);
+    this.#raise({ type: 'ELECTION_DUE', silentMs: 0 - forMs, rank: this.#parts.shared.rank }, nowMs, out);
+  }
+
+  /** The election timeout starts now, unless it is already running. */
+  resumeElection(nowMs: number, out: Out): void {
+    if (nowMs < this.#timerBaseMs) this.deferElection(0, nowMs, out);
   }
 
   #hearLeader(atMs: number): void {
@@ -340,11 +332,10 @@ export class MessageHandler {
   }
 
   checkpoint(): MessageHandlerCheckpoint {
-    return { timerBaseMs: this.#timerBaseMs, rejections: this.#rejections, isResting: this.#isResting };
+    return { timerBaseMs: this.#timerBaseMs, rejections: this.#rejections, isResting: this.#parts.quiescence.isFollowing };
   }
 
-  restore({ timerBaseMs, rejections, isResting = false }: MessageHandlerCheckpoint): void {
-    this.#isResting = isResting;
+  restore({ timerBaseMs, rejections }: MessageHandlerCheckpoint): void {
     this.#timerBaseMs = timerBaseMs;
     this.#rejections = rejections;
   }

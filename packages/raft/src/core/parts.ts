@@ -6,7 +6,7 @@ import { Changes, type ChangesCheckpoint } from './changes.ts';
 import { Election, type ElectionCheckpoint } from './election.ts';
 import { Following, type FollowingCheckpoint } from './following.ts';
 import type { RaftEffect } from './inputs-and-effects.ts';
-import { Leading } from './leading.ts';
+import { armHeartbeat, Leading } from './leading.ts';
 import { Proposals } from './proposals.ts';
 import { ReadRounds, type ReadRoundsCheckpoint } from './read-rounds.ts';
 import { Reads, type ReadsCheckpoint } from './reads.ts';
@@ -90,7 +90,11 @@ export class Parts {
       () => this.readRounds.lease.giveUp(),
     );
     this.registration = new StorageRegistration(this.shared, this.replication);
-    this.quiescence = new Quiescence(this.shared);
+    this.quiescence = new Quiescence(this.shared, this.replication, {
+      armHeartbeat,
+      deferElection: (forMs, nowMs, out) => this.messageHandler.deferElection(forMs, nowMs, out),
+      resumeElection: (nowMs, out) => this.messageHandler.resumeElection(nowMs, out),
+    });
     this.leading = new Leading(this);
     this.changes = new Changes(this.shared, this.replication, this.registration);
     this.announcements = new Announcements(this.shared);
@@ -134,6 +138,6 @@ export class Parts {
     this.changes.restore(from.changes);
     this.messageHandler.restore(from.reception);
     this.announcements.restore(from.told);
-    if (from.resting !== undefined) this.quiescence.restore(from.resting);
+    this.quiescence.restore(from.resting, from.reception.isResting === true);
   }
 }

@@ -20,7 +20,7 @@ import { Parts, type PartsCheckpoint } from './parts.ts';
 import { type Rules, thesisRules } from './rules.ts';
 import type { ForeignMember } from './storage-identity.ts';
 import type { Contacts } from './replication.ts';
-import { restMsMax } from './quiescence.ts';
+import { quiescentMsMax } from './quiescence.ts';
 import type { CoreConfig } from './state.ts';
 import type { Storages } from './storages.ts';
 import type { RaftEffect, RaftInput } from './inputs-and-effects.ts';
@@ -151,7 +151,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   }
   /** How much later this node may notice that it is cut off, because its group rests; 0 if it never rests. */
   get restMs(): number {
-    return this.#parts.shared.mayRest ? restMsMax(this.config.heartbeatMs) : 0;
+    return this.#parts.shared.mayQuiesce ? quiescentMsMax(this.config.heartbeatMs) : 0;
   }
   /** Number of elections in which this node has stood since it started. */
   get electionsStarted(): number {
@@ -199,8 +199,8 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
 
   handle(input: RaftInput | TimerInput, nowMs: number, out: Out): void {
     this.#parts.readRounds.noteTime(nowMs);
-    this.#parts.shared.identity.noteTime(nowMs);
-    const wasResting = this.#parts.quiescence.isResting;
+    this.#parts.shared.identity.noteTime(nowMs, out);
+    const wasQuiescent = this.#parts.quiescence.suspendsHeartbeats;
     if (input.type === 'START') this.#start(input, nowMs, out);
     else if (this.#started && !this.hasFailed) this.#dispatch(input, nowMs, out);
     if (!this.#started || this.hasFailed) return;
@@ -208,12 +208,13 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     this.#parts.changes.advance(nowMs, out);
     if (this.#parts.shared.isLeader) {
       this.#parts.registration.advance(nowMs, out);
-      if (isWork(input, this.#parts.shared.peers)) this.#parts.leading.work(nowMs, out);
-      else if (input.type === 'MESSAGE') this.#parts.leading.goOnResting(nowMs, out);
-      if (this.#parts.quiescence.isResting !== wasResting)
-        this.#raise({ type: wasResting ? 'REST_ENDED' : 'REST_BEGAN' }, nowMs, out);
+      if (isWork(input, this.#parts.shared.peers)) this.#parts.quiescence.activity(nowMs, out);
+      else if (input.type === 'MESSAGE') this.#parts.quiescence.renewIfAcknowledged(nowMs, out);
+      if (this.#parts.quiescence.suspendsHeartbeats !== wasQuiescent)
+        this.#raise({ type: wasQuiescent ? 'REST_ENDED' : 'REST_BEGAN' }, nowMs, out);
     }
     this.#parts.shared.identity.committed(this.commitIndex);
+    this.#parts.shared.identity.evaluate(out);
     this.#adjustRole(nowMs, out);
     this.#applyMore(nowMs, out);
     this.#announceChanges(nowMs, out);
@@ -324,7 +325,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     identity.appended(informative);
     // Two starts may be given the same seed, so the time is added to make them differ.
     const incarnation = this.#seed + Math.floor(nowMs);
-    identity.begin(own, incarnation, nowMs);
+    identity.begin(own, incarnation, nowMs, out);
     this.#parts.registration.start(incarnation);
     this.#parts.proposals.start(incarnation, hardState.term, log.termAt(appliedIndex) ?? 0);
     this.#parts.reads.start(incarnation);
@@ -333,6 +334,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     const limits = { electionTimeoutMinMs, electionTimeoutMaxMs, preVote, checkQuorum, turnMs };
     const prng = Prng.fromSeed(this.#seed, `election ${config.nodeId}`).state;
     this.#parts.changes.start(nowMs, out);
+    this.#parts.quiescence.start(nowMs, out);
     this.#role.start({ ...limits, prng }, nowMs, out);
     this.#parts.messageHandler.roleStarted(nowMs, out);
     for (const peer of shared.peers) shared.sendHello(out, peer, true);
@@ -397,7 +399,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       case 'giveUpTransfer':
         return this.#parts.transfers.giveUp(out);
       case 'layDownLead':
-        return this.#parts.leading.end(out);
+        return this.#parts.leading.end(nowMs, out);
       case 'stopServing':
         this.#hasFailed = true;
         shared.role = 'follower';

@@ -4,6 +4,10 @@
  * They are passed to the core, so that tests can run a core that breaks one of them. A simulation that does not find
  * the fault in such a core would prove nothing about the correct one. Only {@link thesisRules} is meant for use.
  */
+import { Stepper } from '@cluster/core';
+import { identityMachine } from './identity.machine.ts';
+import { quiescenceMachine } from './quiescence.machine.ts';
+import { readmissionMachine } from './readmission.machine.ts';
 import { type Configuration, jointVotersOf } from './configuration.ts';
 import type { JointVoters } from './quorum.ts';
 
@@ -26,7 +30,24 @@ export interface Rules {
   readonly isAgreedOn: (index: number, commitIndex: number) => boolean;
   /** Whether a leader of `term` may commit an entry of `entryTerm` that is on the disks of a majority. */
   readonly mayCommit: (entryTerm: number | undefined, term: number) => boolean;
+  /** Replacements for machines, e.g. with a broken guard. */
+  readonly steppers?: Partial<Steppers>;
 }
+
+/** The machines that a test can replace. */
+export interface Steppers {
+  readonly identity: Stepper<typeof identityMachine>;
+  readonly readmission: Stepper<typeof readmissionMachine>;
+  readonly quiescence: Stepper<typeof quiescenceMachine>;
+}
+
+const steppers: Steppers = {
+  identity: new Stepper(identityMachine),
+  readmission: new Stepper(readmissionMachine),
+  quiescence: new Stepper(quiescenceMachine),
+};
+
+export const steppersOf = (rules: Rules): Steppers => ({ ...steppers, ...rules.steppers });
 
 /** The rules of the Raft thesis. */
 export const thesisRules: Rules = {

@@ -5,7 +5,7 @@
 import { Durability, type DurabilityCheckpoint } from './durability.ts';
 import { type LogCheckpoint, RaftLog } from './log.ts';
 import { Membership, type MembershipCheckpoint } from './membership.ts';
-import type { Rules } from './rules.ts';
+import { type Rules, type Steppers, steppersOf } from './rules.ts';
 import type { RaftMessage } from './messages.ts';
 import type { PersistEffect, RaftOut } from './inputs-and-effects.ts';
 import { StorageIdentity, type StorageIdentityCheckpoint } from './storage-identity.ts';
@@ -81,6 +81,7 @@ export interface SharedCheckpoint {
 export class Shared {
   readonly config: CoreConfig;
   readonly rules: Rules;
+  readonly steppers: Steppers;
   readonly log = new RaftLog();
   readonly durability = new Durability();
   readonly membership: Membership;
@@ -106,8 +107,9 @@ export class Shared {
   constructor(config: CoreConfig, rules: Rules) {
     this.config = config;
     this.rules = rules;
+    this.steppers = steppersOf(rules);
     this.membership = new Membership(config.nodeId, config.voters, rules);
-    this.identity = new StorageIdentity(config, this.membership, this.log);
+    this.identity = new StorageIdentity(config, this.membership, this.log, this.steppers.identity);
     this.candidateOrder = new CandidateOrder(config.priorities);
   }
 
@@ -115,7 +117,7 @@ export class Shared {
     return this.role === 'leader';
   }
 
-  get mayRest(): boolean {
+  get mayQuiesce(): boolean {
     return this.config.rests === true && !this.staysAwake;
   }
 

@@ -9,10 +9,13 @@
  * A log without a log ID was either bootstrapped by a release that had none, or is being bootstrapped. Messages without
  * a log ID are accepted then. A voter with an empty log cannot tell a new cluster from a wiped data directory. So it
  * neither votes nor campaigns until it has heard from every other voter, or a grace period has passed.
+ *
+ * This class collects the evidence. The machine `raft.identity` decides whether the node may campaign.
  */
-import { Prng } from '@cluster/core';
+import { MachineInstance, Prng, type Sink, type Stepper } from '@cluster/core';
 import { decodeStorages } from '../storages-codec.ts';
-import type { RaftOut } from './inputs-and-effects.ts';
+import type { identityMachine, StorageEvidence } from './identity.machine.ts';
+import type { RaftEffect, RaftOut } from './inputs-and-effects.ts';
 import { type Label, noMember, unknownStorage } from './label.ts';
 import type { RaftLog } from './log.ts';
 import type { Membership } from './membership.ts';
@@ -105,6 +108,18 @@ const namelessMax = 2;
 // The limit leaves room for members and for nodes that are not members in this node's log yet.
 const heardMax = 256;
 
+/** The evidence of a node whose log is intact. The machine's initial state follows from it. */
+const intactLog: StorageEvidence = {
+  isEmpty: false,
+  isAlone: false,
+  lacksStart: false,
+  awaitsVoters: false,
+  isExpected: false,
+  isOutvoted: false,
+};
+const evidenceKeys = Object.keys(intactLog) as readonly (keyof StorageEvidence)[];
+const discard: Sink<RaftEffect> = { observer: null, emit: () => undefined };
+
 export class StorageIdentity {
   readonly #config: StorageIdentityConfig;
   readonly #membership: Membership;
@@ -131,8 +146,17 @@ export class StorageIdentity {
   readonly #heard = new Map<string, PeerRecord>();
   readonly #labels = new Map<string, CachedLabel>();
   readonly #foreignMembers = new Map<string, number>();
+  readonly #machine: MachineInstance<typeof identityMachine, RaftEffect>;
+  // What the machine was last told, and what it has decided.
+  #evidence = intactLog;
+  #campaign: 'allowCampaign' | 'delayCampaign' | 'forbidCampaign' = 'allowCampaign';
+  #isReplaced = false;
 
-  constructor(config: StorageIdentityConfig, membership: Membership, log: RaftLog) {
+  constructor(config: StorageIdentityConfig, membership: Membership, log: RaftLog, stepper: Stepper<typeof identityMachine>) {
+    this.#machine = new MachineInstance('identity', stepper, ({ type }) => {
+      if (type === 'trustStorage' || type === 'distrustStorage') this.#isReplaced = type === 'distrustStorage';
+      else this.#campaign = type;
+    });
     this.#config = config;
     this.#membership = membership;
     this.#log = log;
@@ -180,7 +204,7 @@ export class StorageIdentity {
   }
 
   /** Called when the log has been loaded. @param own null if nodes are identified by their names alone. */
-  begin(own: StorageRecord | null, seed: number, nowMs: number): void {
+  begin(own: StorageRecord | null, seed: number, nowMs: number, out: Sink<RaftEffect>): void {
     this.#own = own;
     this.#seed = seed;
     this.#startedMs = nowMs;
@@ -191,10 +215,41 @@ export class StorageIdentity {
     // A storage that keeps no record of its own is identified by the start that the log holds for it.
     if (own.starts.length === 0) this.#own = withStart(own, this.#boundStart() ?? this.#drawStart(0));
     this.#checkOwnStart();
+    this.#startMachine(out);
   }
 
-  noteTime(nowMs: number): void {
+  #startMachine(out: Sink<RaftEffect>): void {
+    this.#evidence = intactLog;
+    this.#machine.start(undefined, this.#nowMs, out);
+    this.evaluate(out);
+  }
+
+  /** Called before every input. Only the evidence about an empty log expires. */
+  noteTime(nowMs: number, out: Sink<RaftEffect>): void {
     this.#nowMs = nowMs;
+    if (this.#evidence.isEmpty) this.evaluate(out);
+  }
+
+  /** Called after every input. Tells the machine if the evidence has changed. */
+  evaluate(out: Sink<RaftEffect>): void {
+    if (this.#own === null) return;
+    const last = this.#evidence;
+    const isEmpty = this.#isFresh();
+    const isAlone = this.#membership.electorate.length === 0;
+    const lacksStart = !this.#isComplete();
+    // The common case allocates nothing.
+    if (!isEmpty && !last.isEmpty && isAlone === last.isAlone && lacksStart === last.lacksStart) return;
+    const evidence: StorageEvidence = {
+      isEmpty,
+      isAlone,
+      lacksStart,
+      awaitsVoters: isEmpty && !this.#hasHeardAll(),
+      isExpected: isEmpty && this.#isRecent(this.#expectedMs),
+      isOutvoted: isEmpty && this.#isOutvotedByOtherLog(),
+    };
+    if (evidenceKeys.every((key) => evidence[key] === last[key])) return;
+    this.#evidence = evidence;
+    this.#machine.send({ type: 'EVIDENCE_CHANGED', ...evidence }, this.#nowMs, out);
   }
 
   /** The log is committed up to this index. */
@@ -370,16 +425,12 @@ export class StorageIdentity {
    * have added the node again. A node without a log waits by itself (see `mustWait`).
    */
   get mayStand(): boolean {
-    if (this.#own === null || this.#membership.electorate.length === 0) return true;
-    return this.#isFresh() ? !this.#isOutvotedByOtherLog() : this.#isComplete();
+    return this.#campaign !== 'forbidCampaign';
   }
 
-  /** A voter without a log must not stand yet, because there may be a log that it does not know of. */
+  /** A voter with an empty log must not campaign yet, because the group may already exist. */
   get mustWait(): boolean {
-    if (this.#own === null || !this.#isFresh()) return false;
-    const { electorate } = this.#membership;
-    if (electorate.length === 0) return false;
-    return !this.#hasHeardAll() || !this.#isComplete() || this.#isRecent(this.#expectedMs);
+    return this.#campaign === 'delayCampaign';
   }
 
   /**
@@ -397,12 +448,12 @@ export class StorageIdentity {
 
   /** Whether others rely on data that this node's storage has lost, and have not added the node again since. */
   get hasLostStorage(): boolean {
-    return this.#own !== null && !this.#isComplete();
+    return this.#isReplaced;
   }
 
   /** Whether this node waits for the others to add it, either as a new member or again. */
   get isWaiting(): boolean {
-    return !this.mayStand || (this.#isFresh() && (!this.#isComplete() || this.#isRecent(this.#expectedMs)));
+    return !this.mayStand || (this.#evidence.isEmpty && (this.#isReplaced || this.#evidence.isExpected));
   }
 
   /**
@@ -673,5 +724,7 @@ export class StorageIdentity {
     for (const [id, heard] of from.heard) this.#heard.set(id, heard);
     this.#foreignMembers.clear();
     for (const [id, log] of from.strangers) this.#foreignMembers.set(id, log);
+    // The machine's state is a function of the evidence, so checkpoints do not store it.
+    this.#startMachine(discard);
   }
 }

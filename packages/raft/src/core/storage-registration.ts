@@ -3,13 +3,15 @@
  *
  * The storage of a voter is never replaced while it is a voter. A voter that has lost data is first demoted, which the
  * other voters commit without it. Then its new storage is recorded, and it is promoted like any other learner (thesis
- * 4.2.1). So two storages of the same node never both count towards a quorum, even if the old one returns.
+ * 4.2.1). So two storages of the same node never both count towards a quorum, even if the old one returns. The machine
+ * `raft.readmission` takes each such voter through these steps.
  */
-import { Prng, type Sink } from '@cluster/core';
+import { MachineTable, Prng, type Sink } from '@cluster/core';
 import { encodeStorages } from '../storages-codec.ts';
 import { isJoint, membersOf } from './configuration.ts';
 import { hasVote } from './membership.ts';
 import type { RaftEffect } from './inputs-and-effects.ts';
+import type { ReadmissionEvent, readmissionMachine } from './readmission.machine.ts';
 import type { Replication } from './replication.ts';
 import type { Shared } from './state.ts';
 import { drawLog } from './storages.ts';
@@ -35,10 +37,18 @@ export class StorageRegistration {
   #wasCommitted = false;
   // Voters that have lost their storage and do not have their vote back yet.
   #returning: readonly string[] = [];
+  readonly #readmissions: MachineTable<typeof readmissionMachine, RaftEffect>;
+  // Those of them whose machine has requested a demotion.
+  readonly #toDemote = new Set<string>();
 
   constructor(shared: Shared, replication: Replication) {
     this.#shared = shared;
     this.#replication = replication;
+    this.#readmissions = new MachineTable('readmission', shared.steppers.readmission, (nodeId, { type }, _nowMs, out) => {
+      if (type === 'requestDemotion') this.#toDemote.add(nodeId);
+      else if (type === 'withdrawDemotion') this.#toDemote.delete(nodeId);
+      else out.emit({ type: type === 'reportReplaced' ? 'storageReplaced' : 'storageTakenIn', nodeId });
+    });
   }
 
   /** Members whose storage is not the one in the log, as far as this leader knows. */
@@ -54,7 +64,6 @@ export class StorageRegistration {
   firstEntry(nowMs: number): Uint8Array {
     const { identity, log } = this.#shared;
     this.#mayHaveNews = identity.isOn;
-    this.#returning = [];
     if (!identity.isOn) return nothing;
     // If this entry begins the log, the log gets its number at once, unless a node that was heard from does not
     // understand labels.
@@ -62,8 +71,10 @@ export class StorageRegistration {
     return identity.storages !== null || begins ? this.#storagesEntry(nowMs, false) : nothing;
   }
 
-  end(): void {
+  end(out: Out): void {
     this.#mayHaveNews = false;
+    for (const id of this.#returning) this.#readmissions.remove(id, out);
+    this.#toDemote.clear();
     this.#returning = [];
   }
 
@@ -80,7 +91,7 @@ export class StorageRegistration {
       this.#version = version;
       this.#wasCommitted = isCommitted;
       this.#mayHaveNews = identity.isOn;
-      this.#noteReturning(out);
+      this.#updateReadmissions(nowMs, out);
     }
     if (!this.#mayHaveNews || holdsProposals) return;
     this.#mayHaveNews = false;
@@ -94,7 +105,7 @@ export class StorageRegistration {
   /** A voter that has to lose its vote before its new storage can be recorded; undefined if there is none. */
   get lostVoter(): string | undefined {
     const { configuration } = this.#shared.membership;
-    return this.#returning.find((id) => configuration.voters.includes(id));
+    return this.#returning.find((id) => this.#toDemote.has(id) && configuration.voters.includes(id));
   }
 
   /** Whether the log holds a learner's present storage, so that the learner counts as soon as it gets its vote. */
@@ -154,24 +165,34 @@ export class StorageRegistration {
     return isSame || isFree ? start : before;
   }
 
-  #noteReturning(out: Out): void {
+  /** The configuration or a member's storage has changed. */
+  #updateReadmissions(nowMs: number, out: Out): void {
     const { identity, membership } = this.#shared;
     if (!identity.isOn) return;
-    const { configuration } = membership;
-    const returning = membersOf(configuration).filter((id) => {
-      if (!hasVote(configuration, id)) return this.#returning.includes(id);
-      const known = identity.knownStart(id);
-      const start = this.#replication.startOf(id);
-      return known !== undefined && start > 0 && start !== known && this.#replication.hasLost(id);
-    });
-    for (const nodeId of returning) {
-      if (!this.#returning.includes(nodeId)) out.emit({ type: 'storageReplaced', nodeId });
+    const readmissions = this.#readmissions;
+    const members = membersOf(membership.configuration);
+    for (const id of members) if (!readmissions.has(id) && this.#isReplaced(id)) readmissions.add(id, nowMs, out);
+    for (const id of this.#returning) {
+      readmissions.send(id, this.#eventOf(id, members), nowMs, out);
+      if (readmissions.state(id) === 'ended') readmissions.remove(id, out);
     }
-    for (const nodeId of this.#returning) {
-      const isBack = !returning.includes(nodeId) && hasVote(configuration, nodeId) && !isJoint(configuration);
-      if (isBack) out.emit({ type: 'storageTakenIn', nodeId });
-    }
-    this.#returning = returning;
+    this.#returning = members.filter((id) => readmissions.has(id));
+  }
+
+  #eventOf(id: string, members: readonly string[]): ReadmissionEvent {
+    const { configuration } = this.#shared.membership;
+    if (!members.includes(id)) return { type: 'REMOVED' };
+    if (!hasVote(configuration, id)) return { type: 'DEMOTED' };
+    if (this.#isReplaced(id)) return { type: 'STORAGE_REPLACED' };
+    return { type: 'VOTER_INTACT', isJoint: isJoint(configuration) };
+  }
+
+  /** Whether a voter has reported a storage that lacks the start ID which the Raft log records for it. */
+  #isReplaced(id: string): boolean {
+    const known = this.#shared.identity.knownStart(id);
+    const start = this.#replication.startOf(id);
+    if (!hasVote(this.#shared.membership.configuration, id)) return false;
+    return known !== undefined && start > 0 && start !== known && this.#replication.hasLost(id);
   }
 
   checkpoint(): StorageRegistrationCheckpoint {
@@ -190,6 +211,12 @@ export class StorageRegistration {
     this.#version = version;
     this.#wasCommitted = wasCommitted;
     this.#returning = returning;
+    // The state of each machine follows from the configuration, so checkpoints do not store it.
+    const { configuration } = this.#shared.membership;
+    this.#toDemote.clear();
+    for (const id of returning) if (hasVote(configuration, id)) this.#toDemote.add(id);
+    const states = returning.map((id) => [id, this.#toDemote.has(id) ? 'demoting' : 'catchingUp'] as const);
+    this.#readmissions.restore({ states, timers: [] });
   }
 }
 
