@@ -4,7 +4,7 @@ import type { ReadmissionEvent } from '../src/core/readmission.machine.ts';
 import { identityMachine, readmissionMachine } from '../src/machines.ts';
 import { stepOf } from './support/transitions.ts';
 
-const none: StorageEvidence = { isEmpty: false, isAlone: false, lacksStart: false, awaitsVoters: false, isExpected: false, isOutvoted: false };
+const none: StorageEvidence = { isEmpty: false, isAlone: false, lacksStart: false, isTruncated: false, awaitsVoters: false, isExpected: false, isOutvoted: false };
 
 describe('a node decides about its own storage, whatever it decided before', () => {
   it.each<[string, Partial<StorageEvidence>, string, string]>([
@@ -14,6 +14,7 @@ describe('a node decides about its own storage, whatever it decided before', () 
     ['a new member', { isEmpty: true, awaitsVoters: true, isExpected: true }, 'intact', 'joining'],
     ['a wiped directory', { isEmpty: true, lacksStart: true }, 'replaced', 'joining'],
     ['voters from a different cluster', { isEmpty: true, isExpected: true, isOutvoted: true }, 'intact', 'barred'],
+    ['a truncated log', { isTruncated: true }, 'truncated', 'eligible'],
     ['a rolled-back directory', { lacksStart: true }, 'replaced', 'barred'],
     ['a rolled-back directory of the only voter', { lacksStart: true, isAlone: true }, 'replaced', 'eligible'],
   ])('%s', (_, evidence, storage, candidacy) => {

@@ -4,12 +4,14 @@ import type { Label } from './label.ts';
 import type { Shared } from './state.ts';
 import type { RaftMessage, VoteRequest, VoteResponse } from './messages.ts';
 import type { RaftOut } from './inputs-and-effects.ts';
+import { reportOf, supersedes, type VoterReport } from './truncated-log.ts';
 
 export interface ElectionCheckpoint {
   readonly votes: readonly (readonly [string, boolean])[];
   readonly ownVoteSequence: number | null;
   readonly askedMs: number;
   readonly started: number;
+  readonly reports?: readonly (readonly [string, VoterReport])[];
 }
 
 export class Election {
@@ -19,6 +21,8 @@ export class Election {
   #ownVoteSequence: number | null = null;
   // When this node last asked for pre-votes.
   #askedMs = 0;
+  // Kept only while this node's log may be truncated.
+  #reports = new Map<string, VoterReport>();
   /** The leader has asked this node to stand. The next election that this node calls says so, and no later one. */
   invited = false;
   /** Number of elections in which this node has stood. */
@@ -32,7 +36,7 @@ export class Election {
   askForPreVotes(nowMs: number, out: RaftOut): boolean {
     this.#askedMs = nowMs;
     const { config, membership, term, log } = this.#shared;
-    this.#votes = new Map([[config.nodeId, true]]);
+    this.#votes = new Map([[config.nodeId, this.#mayVoteForSelf(term + 1)]]);
     this.#ownVoteSequence = null;
     const { lastIndex, lastTerm } = log;
     for (const peer of membership.electorate) {
@@ -75,19 +79,31 @@ export class Election {
       return false;
     }
     this.#ownVoteSequence = null;
-    this.#votes.set(config.nodeId, true);
+    this.#votes.set(config.nodeId, this.#mayVoteForSelf(this.#shared.term));
     return this.#result() === 'won';
   }
 
   /** @returns whether a vote was granted. The caller then restarts the election timeout. */
   answer(from: string, request: VoteRequest, label: Label | undefined, nowMs: number, out: RaftOut): boolean {
-    const { identity } = this.#shared;
+    const { identity, membership } = this.#shared;
+    if (identity.restrictsVotes && membership.electorate.includes(from)) this.#reports.set(from, reportOf(request));
     // A storage that has lost entries must not vote: it could elect a candidate that lacks entries which this node had
     // acknowledged.
-    const mayVote = identity.isOfThisLog(label) && identity.mayBeginWith(label) && identity.isWholeTo(from);
+    const mayVote = identity.isOfThisLog(label) && identity.mayBeginWith(label) && identity.isWholeTo(from) && this.#isSafeCandidate(from, request);
     return request.pre
       ? this.#answerPreVote(from, request, mayVote, nowMs, out)
       : this.#answerVote(from, request, mayVote, nowMs, out);
+  }
+
+  #isSafeCandidate(candidate: string, candidacy: VoterReport): boolean {
+    const { identity, membership } = this.#shared;
+    if (!identity.restrictsVotes) return true;
+    return membership.electorate.every((id) => id === candidate || supersedes(candidacy, this.#reports.get(id)));
+  }
+
+  #mayVoteForSelf(term: number): boolean {
+    const { config, log } = this.#shared;
+    return this.#isSafeCandidate(config.nodeId, { term, lastIndex: log.lastIndex, lastTerm: log.lastTerm });
   }
 
   // A granted pre-vote promises nothing and restarts no timeout, so this node may grant it to several candidates
@@ -159,10 +175,12 @@ export class Election {
       ownVoteSequence: this.#ownVoteSequence,
       askedMs: this.#askedMs,
       started: this.started,
+      ...(this.#reports.size > 0 && { reports: [...this.#reports] }),
     };
   }
 
-  restore({ votes, ownVoteSequence, askedMs, started }: ElectionCheckpoint): void {
+  restore({ votes, ownVoteSequence, askedMs, started, reports }: ElectionCheckpoint): void {
+    this.#reports = new Map(reports);
     this.#askedMs = askedMs;
     this.#votes = new Map(votes);
     this.#ownVoteSequence = ownVoteSequence;

@@ -16,6 +16,8 @@ export interface StorageEvidence {
   readonly isAlone: boolean;
   /** Peers or the Raft log name a start ID that this storage lacks, and the node has not been readmitted since. */
   readonly lacksStart: boolean;
+  /** The log was found cut short at a start, and the node has not caught up with a leader since. */
+  readonly isTruncated: boolean;
   /** With an empty log: another voter has not been heard from, and the grace period has not passed. */
   readonly awaitsVoters: boolean;
   /** With an empty log: a bootstrapped group has recently named this node as a member. */
@@ -32,13 +34,14 @@ export const identityMachine = setup({
   actions: {
     trustStorage: effect(),
     distrustStorage: effect(),
+    restrictVotes: effect(),
     allowCampaign: effect(),
     delayCampaign: effect(),
     forbidCampaign: effect(),
   },
   guards: {
     hasLostData: ({ event }) => event.lacksStart,
-    hasAllData: ({ event }) => !event.lacksStart,
+    mayHaveLostTail: ({ event }) => event.isTruncated,
     // No other node can have relied on the only voter, or could restore it.
     isAlone: ({ event }) => event.isAlone,
     hasStaleLog: ({ event }) => !event.isEmpty && event.lacksStart,
@@ -53,17 +56,27 @@ export const identityMachine = setup({
     storage: {
       description: 'Whether the storage still holds everything that this node has acknowledged (thesis 3.8).',
       initial: 'intact',
+      on: {
+        EVIDENCE_CHANGED: [
+          { guard: 'hasLostData', target: '.replaced' },
+          { guard: 'mayHaveLostTail', target: '.truncated' },
+          { target: '.intact' },
+        ],
+      },
       states: {
         intact: {
           description: 'Nothing shows that this node has lost a vote or an entry (thesis 3.8).',
           entry: 'trustStorage',
-          on: { EVIDENCE_CHANGED: { guard: 'hasLostData', target: 'replaced' } },
+        },
+        truncated: {
+          description:
+            'The log may lack its last acknowledged entries, so comparing it with a candidate\'s log proves nothing (thesis 3.6.1). The node votes only for a candidate that is as up to date as every other voter.',
+          entry: 'restrictVotes',
         },
         replaced: {
           description:
             'The data directory was wiped or rolled back. The node waits until the leader has readmitted it as a learner (thesis 4.2.1).',
           entry: 'distrustStorage',
-          on: { EVIDENCE_CHANGED: { guard: 'hasAllData', target: 'intact' } },
         },
       },
     },

@@ -113,6 +113,7 @@ const intactLog: StorageEvidence = {
   isEmpty: false,
   isAlone: false,
   lacksStart: false,
+  isTruncated: false,
   awaitsVoters: false,
   isExpected: false,
   isOutvoted: false,
@@ -150,11 +151,11 @@ export class StorageIdentity {
   // What the machine was last told, and what it has decided.
   #evidence = intactLog;
   #campaign: 'allowCampaign' | 'delayCampaign' | 'forbidCampaign' = 'allowCampaign';
-  #isReplaced = false;
+  #trust: 'trustStorage' | 'restrictVotes' | 'distrustStorage' = 'trustStorage';
 
   constructor(config: StorageIdentityConfig, membership: Membership, log: RaftLog, stepper: Stepper<typeof identityMachine>) {
     this.#machine = new MachineInstance('identity', stepper, ({ type }) => {
-      if (type === 'trustStorage' || type === 'distrustStorage') this.#isReplaced = type === 'distrustStorage';
+      if (type === 'trustStorage' || type === 'restrictVotes' || type === 'distrustStorage') this.#trust = type;
       else this.#campaign = type;
     });
     this.#config = config;
@@ -237,12 +238,15 @@ export class StorageIdentity {
     const isEmpty = this.#isFresh();
     const isAlone = this.#membership.electorate.length === 0;
     const lacksStart = !this.#isComplete();
+    const isTruncated = this.#own.isTruncated === true;
+    const isSame = isAlone === last.isAlone && lacksStart === last.lacksStart && isTruncated === last.isTruncated;
     // The common case allocates nothing.
-    if (!isEmpty && !last.isEmpty && isAlone === last.isAlone && lacksStart === last.lacksStart) return;
+    if (isSame && !isEmpty && !last.isEmpty) return;
     const evidence: StorageEvidence = {
       isEmpty,
       isAlone,
       lacksStart,
+      isTruncated,
       awaitsVoters: isEmpty && !this.#hasHeardAll(),
       isExpected: isEmpty && this.#isRecent(this.#expectedMs),
       isOutvoted: isEmpty && this.#isOutvotedByOtherLog(),
@@ -254,9 +258,18 @@ export class StorageIdentity {
 
   /** The log is committed up to this index. */
   committed(commitIndex: number): void {
+    if (this.#own?.isTruncated) this.#clearTruncated(this.#own, commitIndex);
     if (this.#agreedLog !== 0 || this.#own === null) return;
     const known = this.#placed.find(({ index, storages }) => storages !== null && index <= commitIndex);
     if (known?.storages) this.#setAgreedLog(known.storages.log);
+  }
+
+  /** A leader recorded this start after the log was cut. So with that entry, the log has all that was committed before. */
+  #clearTruncated({ isTruncated: _, ...own }: StorageRecord, commitIndex: number): void {
+    const recorded = this.#placed.findLast(({ index }) => index <= commitIndex)?.storages;
+    if (recorded?.starts.get(this.#config.nodeId) !== this.start) return;
+    this.#own = own;
+    this.#storageUpdate = 'urgent';
   }
 
   appended(entries: readonly Entry[]): void {
@@ -448,12 +461,17 @@ export class StorageIdentity {
 
   /** Whether others rely on data that this node's storage has lost, and have not added the node again since. */
   get hasLostStorage(): boolean {
-    return this.#isReplaced;
+    return this.#trust === 'distrustStorage';
+  }
+
+  /** Whether the log may lack its last acknowledged entries (see `truncated-log.ts`). */
+  get restrictsVotes(): boolean {
+    return this.#trust !== 'trustStorage' && this.#evidence.isTruncated;
   }
 
   /** Whether this node waits for the others to add it, either as a new member or again. */
   get isWaiting(): boolean {
-    return !this.mayStand || (this.#evidence.isEmpty && (this.#isReplaced || this.#evidence.isExpected));
+    return !this.mayStand || (this.#evidence.isEmpty && (this.hasLostStorage || this.#evidence.isExpected));
   }
 
   /**

@@ -35,6 +35,11 @@ export interface StorageRecord {
   readonly starts: readonly number[];
   /** The latest start that others have named and this storage does not hold; 0 if there is none. */
   readonly missing: number;
+  /**
+   * The log was found cut short, so it may lack acknowledged entries. The storage sets it in `recover`. The replica
+   * clears it when it has caught up with a leader.
+   */
+  readonly isTruncated?: true;
 }
 
 const randomRange = 0x1_0000_0000;

@@ -127,6 +127,13 @@ export function isSoundFrame(frame: Uint8Array, { crc }: FrameHeader): boolean {
 /** Whether the last bytes of the frame have been written. */
 export const hasEnd = (frame: Uint8Array): boolean => u32At(frame, frame.length - 4) === frameEnd;
 
+/** Whether these bytes span exactly one frame, even if its magic number, its length or its end mark is corrupt. */
+export function isWholeFrame(bytes: Uint8Array): boolean {
+  if (bytes.length < frameOverheadBytes) return false;
+  const repeatsChecksum = u32At(bytes, 20) === u32At(bytes, bytes.length - frameTrailerBytes);
+  return repeatsChecksum && (hasEnd(bytes) || u32At(bytes, 4) === bytes.length - frameOverheadBytes);
+}
+
 const recordTypes = { hardState: 1, entry: 2, truncate: 3, base: 4 } as const;
 
 export function writeRecords(writer: ByteWriter, groupId: number, write: LogWrite): void {

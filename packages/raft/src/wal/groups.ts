@@ -87,6 +87,11 @@ export class Groups implements RecordVisitor {
     return null;
   }
 
+  /** Marks the storage record of every group: its log may lack acknowledged entries. */
+  markTruncated(): void {
+    for (const group of this.#groups.values()) group.storage &&= { ...group.storage, isTruncated: true };
+  }
+
   /** The state of every group that has to be written again before a segment is removed. */
   states(): Map<number, GroupState> {
     return new Map(

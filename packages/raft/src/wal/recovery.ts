@@ -30,6 +30,8 @@ export interface RecoveredWal {
   /** Oldest first, with the current one. */
   readonly segments: readonly Segment[];
   readonly current: OpenSegment | null;
+  /** The log may have lost acknowledged frames at its end. */
+  readonly isTruncated: boolean;
 }
 
 const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));
@@ -52,6 +54,8 @@ function* readAll(disk: Disk, directory: string, flush: Flush, open: Set<DiskFil
   let chain: Chain | null = null;
   let current: OpenSegment | null = null;
   let last: ScannedSegment | null = null;
+  let isTruncated = false;
+  const onTruncated = (): void => void (isTruncated = true);
   for (const [place, segment] of segments.entries()) {
     const { path, number } = segment;
     const isLast = place === segments.length - 1;
@@ -63,7 +67,7 @@ function* readAll(disk: Disk, directory: string, flush: Flush, open: Set<DiskFil
         throw logDamaged(path, offset, 'a frame holds records of an unknown kind');
       if (groups.problem !== null) throw logDamaged(path, offset, groups.problem);
     };
-    const scanned: ScannedSegment | null = yield* scanSegment({ file, number, chain, isLast, onFrame });
+    const scanned: ScannedSegment | null = yield* scanSegment({ file, number, chain, isLast, onFrame, onTruncated });
     if (scanned === null) {
       yield* close(file, open);
       yield* wait<void>((done) => disk.remove(path, done));
@@ -85,7 +89,7 @@ function* readAll(disk: Disk, directory: string, flush: Flush, open: Set<DiskFil
   }
   const newest = current?.number ?? 0;
   const sound = segments.filter(({ number }) => number <= newest);
-  return { groups, chain: chain ?? { crc: 0, sequence: 0 }, segments: sound, current };
+  return { groups, chain: chain ?? { crc: 0, sequence: 0 }, segments: sound, current, isTruncated };
 }
 
 /** Passes records on to `groups`, and notes the highest index of each group. */

@@ -1,10 +1,13 @@
 /**
- * Reads one segment: its frames in order, and how they end.
+ * Reads one segment: its frames in order, and what follows them.
  *
- * After the last good frame there may be zeros (a clean end), a torn frame, or damage. A torn frame was being written
- * when the power failed. It is dropped, because its writes were never acknowledged. Damage is data that was durable
- * once and has changed since. It is damage if a sound frame follows, or if the frame has its end bytes and none of its
- * sectors is missing. Then nothing may be dropped.
+ * - Zeros are a clean end.
+ * - A torn frame was being written when the power failed: some of its sectors are still zero. It was never
+ *   acknowledged, and is dropped.
+ * - A truncated tail cannot be told from a loss of acknowledged frames: the file lacks its preallocated space, or the
+ *   data ends within a sector. It is dropped too, and reported (see `core/truncated-log.ts`).
+ * - Corruption is data that was durable and has changed: a valid frame follows, or the frame was written completely.
+ *   The log is not opened.
  */
 import { type DiskFile, type Task, wait } from '@cluster/core';
 import { logDamaged } from '../errors.ts';
@@ -16,6 +19,8 @@ import {
   frameOverheadBytes,
   hasEnd,
   isSoundFrame,
+  isWholeFrame,
+  maxFrameBytes,
   readFrameHeader,
   readSegmentHeader,
   sectorBytes,
@@ -24,6 +29,8 @@ import {
 
 // Large reads make a start faster on a busy machine, where each read has to wait.
 const windowBytes = 4 * 1024 * 1024;
+// The longest run of zeros in a frame, apart from those in commands. A torn frame may end with one.
+const frameZerosMax = 24;
 
 export interface ScannedSegment {
   /** Where the next frame goes. */
@@ -47,6 +54,8 @@ export interface ScanOptions {
   readonly isLast: boolean;
   /** Gets the records of each frame, and the offset of the frame. */
   readonly onFrame: (records: Uint8Array, offset: number) => void;
+  /** Called if the last segment has a truncated tail. */
+  readonly onTruncated?: () => void;
 }
 
 /** @throws ClusterError `RAFT_LOG_DAMAGED`. @returns null for a last segment that was never completed. */
@@ -58,6 +67,7 @@ export function* scanSegment(options: ScanOptions): Task<ScannedSegment | null> 
     const sound = yield* findSoundFrame(reader, 0, options.chain?.sequence ?? 0);
     if (!isLast || sound !== null)
       throw logDamaged(file.path, 0, 'the header of the segment is not readable');
+    if (reader.size > 0 && reader.size < segmentHeaderBytes) options.onTruncated?.();
     return null;
   }
   if (header.number !== number)
@@ -80,9 +90,10 @@ export function* scanSegment(options: ScanOptions): Task<ScannedSegment | null> 
     lastFrameAt = lastFrameAt === null ? 0 : offset;
     offset += found.frame.length;
   }
-  const isTorn = yield* checkTail(reader, offset, chain, isLast);
+  const tail = yield* classifyTail(reader, offset, chain, isLast);
+  if (tail === 'truncated') options.onTruncated?.();
   if (lastFrameAt === null && isLast) return null;
-  return { end: offset, size: reader.size, chain, isTorn, lastFrameAt };
+  return { end: offset, size: reader.size, chain, isTorn: tail !== 'clean', lastFrameAt };
 }
 
 interface Found {
@@ -111,20 +122,25 @@ function bufferedFrame(reader: WindowReader, offset: number): Found | null {
   return frame ? { header, frame } : null;
 }
 
-/** Checks what follows the last good frame. @returns whether a torn frame has to be removed. */
-function* checkTail(reader: WindowReader, offset: number, chain: Chain, isLast: boolean): Task<boolean> {
-  if (!(yield* reader.hasDataFrom(offset))) return false;
+/** Classifies what follows the last valid frame. @throws ClusterError `RAFT_LOG_DAMAGED` */
+function* classifyTail(reader: WindowReader, offset: number, chain: Chain, isLast: boolean): Task<'clean' | 'torn' | 'truncated'> {
+  const dataEnd = yield* reader.dataEnd(offset);
+  // The writer always leaves zeros after a frame.
+  if (dataEnd === offset) return isLast && reader.size === offset ? 'truncated' : 'clean';
   const { path } = reader;
   // A new segment begins only when all frames before it are durable.
-  if (!isLast) throw logDamaged(path, offset, 'a frame in the middle of the log is not sound');
+  if (!isLast) throw logDamaged(path, offset, 'a frame in the middle of the log is invalid');
+  const data = yield* reader.read(offset, Math.min(dataEnd - offset, frameOverheadBytes + maxFrameBytes));
   const found = yield* readFrame(reader, offset);
-  if (found !== null && hasEnd(found.frame) && !lacksSector(found.frame, offset)) {
-    throw logDamaged(path, offset, 'the last frame was written whole, but its checksum is wrong');
-  }
-  const sound = yield* findSoundFrame(reader, offset + 8, chain.sequence + 1);
-  if (sound !== null)
-    throw logDamaged(path, offset, `a frame is not sound, but the one at offset ${sound} is`);
-  return true;
+  const written = found !== null && hasEnd(found.frame) ? found.frame : isWholeFrame(data) ? data : null;
+  if (written !== null && !lacksSector(written, offset))
+    throw logDamaged(path, offset, 'the last frame was written completely, but its checksum is wrong');
+  const valid = yield* findSoundFrame(reader, offset + 8, chain.sequence + 1);
+  if (valid !== null) throw logDamaged(path, offset, `a frame is invalid, but the one at offset ${valid} is valid`);
+  // With its last sector written, the frame is torn in the middle.
+  if (written !== null) return 'torn';
+  const sectorEnd = Math.ceil(dataEnd / sectorBytes) * sectorBytes;
+  return sectorEnd >= reader.size || sectorEnd - dataEnd > frameZerosMax ? 'truncated' : 'torn';
 }
 
 /** Whether the part of the frame in some sector is all zero, because the write did not get there. */
@@ -198,11 +214,13 @@ class WindowReader {
     return at >= 0 && at + length <= this.#window.length ? this.#window.subarray(at, at + length) : null;
   }
 
-  *hasDataFrom(offset: number): Task<boolean> {
+  /** The offset after the last byte that is not zero; `offset` if there is none from there on. */
+  *dataEnd(offset: number): Task<number> {
+    let end = offset;
     for (let at = offset; at < this.size; at += windowBytes) {
       const window = yield* this.read(at, windowBytes);
-      if (!isZero(window)) return true;
+      if (!isZero(window)) end = at + window.findLastIndex((byte) => byte !== 0) + 1;
     }
-    return false;
+    return end;
   }
 }

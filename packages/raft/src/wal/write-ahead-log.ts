@@ -61,6 +61,8 @@ interface Queued extends GroupWrite {
 
 // A buffer that grew beyond this size for a large frame is replaced.
 const keptBufferBytes = 8 * 1024 * 1024;
+// A file always extends beyond its last frame, so that recovery notices a file that was cut between two frames.
+const trailingZeroBytes = 8;
 
 /** The durable log: segments on a disk, with a checksum for each commit. */
 export class WriteAheadLog implements LogStorage {
@@ -164,7 +166,10 @@ export class WriteAheadLog implements LogStorage {
     this.#current = recovered.current;
     // The first segment's file is created now, so that a folder that cannot be written to is noticed at the start.
     if (this.#current === null) this.#current = yield* this.#makeSegment(1);
+    if (recovered.isTruncated) recovered.groups.markTruncated();
     this.#obsolete = new ObsoleteSegments(recovered.groups.states());
+    // Recovery has removed the evidence, and a group may not start before the next restart.
+    if (recovered.isTruncated) yield* this.#commit(this.#obsolete.groupStates());
     this.#groups = recovered.groups;
   }
 
@@ -235,7 +240,7 @@ export class WriteAheadLog implements LogStorage {
       writeFrame(writer, this.#chain, records);
     }
     const bytes = writer.view();
-    yield* this.#grow(segment, segment.end + bytes.length);
+    yield* this.#grow(segment, segment.end + bytes.length + trailingZeroBytes);
     yield* writeDurably(segment.file, segment.end, bytes, () => this.#flush('commit', segment.path));
     if (isFirst) {
       this.#flush('segmentName', this.#config.directory);
