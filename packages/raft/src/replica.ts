@@ -450,9 +450,13 @@ export class RaftReplica {
         voters,
       });
     if (own.isTruncated)
-      this.#log('warn', 'Raft log may have lost acknowledged entries: until it has caught up, this node votes only after hearing from all voters', {
-        lastIndex: log.base.index + log.entries.length,
-      });
+      this.#log(
+        'warn',
+        'Raft log may have lost acknowledged entries: until it has caught up, this node votes only after hearing from all voters',
+        {
+          lastIndex: log.base.index + log.entries.length,
+        },
+      );
     if (log.storage === undefined) return own;
     const write = { hardState: log.hardState, base: null, truncateAfter: null, entries: [], storage: own };
     yield* wait<void>((done) => this.#storage.write(groupId, write, done));

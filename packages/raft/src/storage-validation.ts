@@ -42,7 +42,14 @@ export function openStorage(
   const unknown = voters.filter((id) => !named.has(id));
   if (unknown.length >= majorityOf(voters.length)) throw votersDiffer(groupId, members, voters);
   const { log: number, starts, missing } = stored ?? { log: 0, starts: [], missing: 0 };
-  const record = { nodeId, voters: first, log: number, starts, missing, ...(stored?.isTruncated && { isTruncated: true as const }) };
+  const record = {
+    nodeId,
+    voters: first,
+    log: number,
+    starts,
+    missing,
+    ...(stored?.isTruncated && { isTruncated: true as const }),
+  };
   const own = log.storage === undefined ? record : withStart(record, drawStart(lastStart(record), prng));
   return { own, ignoredVoters: voters.length === 0 || isSame(voters, members) ? null : members };
 }

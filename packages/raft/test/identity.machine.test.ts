@@ -4,7 +4,15 @@ import type { ReadmissionEvent } from '../src/core/readmission.machine.ts';
 import { identityMachine, readmissionMachine } from '../src/machines.ts';
 import { stepOf } from './support/transitions.ts';
 
-const none: StorageEvidence = { isEmpty: false, isAlone: false, lacksStart: false, isTruncated: false, awaitsVoters: false, isExpected: false, isOutvoted: false };
+const none: StorageEvidence = {
+  isEmpty: false,
+  isAlone: false,
+  lacksStart: false,
+  isTruncated: false,
+  awaitsVoters: false,
+  isExpected: false,
+  isOutvoted: false,
+};
 
 describe('a node decides about its own storage, whatever it decided before', () => {
   it.each<[string, Partial<StorageEvidence>, string, string]>([
@@ -13,12 +21,26 @@ describe('a node decides about its own storage, whatever it decided before', () 
     ['an empty log, while a voter is silent', { isEmpty: true, awaitsVoters: true }, 'intact', 'discovering'],
     ['a new member', { isEmpty: true, awaitsVoters: true, isExpected: true }, 'intact', 'joining'],
     ['a wiped directory', { isEmpty: true, lacksStart: true }, 'replaced', 'joining'],
-    ['voters from a different cluster', { isEmpty: true, isExpected: true, isOutvoted: true }, 'intact', 'barred'],
+    [
+      'voters from a different cluster',
+      { isEmpty: true, isExpected: true, isOutvoted: true },
+      'intact',
+      'barred',
+    ],
     ['a truncated log', { isTruncated: true }, 'truncated', 'eligible'],
     ['a rolled-back directory', { lacksStart: true }, 'replaced', 'barred'],
-    ['a rolled-back directory of the only voter', { lacksStart: true, isAlone: true }, 'replaced', 'eligible'],
+    [
+      'a rolled-back directory of the only voter',
+      { lacksStart: true, isAlone: true },
+      'replaced',
+      'eligible',
+    ],
   ])('%s', (_, evidence, storage, candidacy) => {
-    for (const before of [{ storage: 'intact', candidacy: 'discovering' }, { storage: 'replaced', candidacy: 'barred' }, { storage: 'intact', candidacy: 'eligible' }]) {
+    for (const before of [
+      { storage: 'intact', candidacy: 'discovering' },
+      { storage: 'replaced', candidacy: 'barred' },
+      { storage: 'intact', candidacy: 'eligible' },
+    ]) {
       const { text } = stepOf(identityMachine, before, { type: 'EVIDENCE_CHANGED', ...none, ...evidence });
       expect(text).toContain(`storage.${storage} | candidacy.${candidacy}:`);
     }

@@ -3,8 +3,18 @@ import type { QuiescenceEvent } from '../src/core/quiescence.machine.ts';
 import { quiescenceMachine } from '../src/machines.ts';
 import { stepOf } from './support/transitions.ts';
 
-const due = (missing: number, isLate = false): QuiescenceEvent => ({ type: 'HEARTBEAT_DUE', missing, isLate });
-const request = (isAcceptable: boolean): QuiescenceEvent => ({ type: 'REQUESTED', leaderId: 'a', round: 1, forMs: 1050, isAcceptable });
+const due = (missing: number, isLate = false): QuiescenceEvent => ({
+  type: 'HEARTBEAT_DUE',
+  missing,
+  isLate,
+});
+const request = (isAcceptable: boolean): QuiescenceEvent => ({
+  type: 'REQUESTED',
+  leaderId: 'a',
+  round: 1,
+  forMs: 1050,
+  isAcceptable,
+});
 
 // The backoff is 4 periods before each step.
 it.each<[string, QuiescenceEvent, string, number]>([
@@ -32,9 +42,14 @@ it.each<[string, QuiescenceEvent, string, number]>([
   ['following', { type: 'LEADER_NEEDED' }, 'active: expectHeartbeats, wakePeers', 4],
   ['following', { type: 'LEADER_LOST' }, 'active:', 4],
 ])('in %s, %j leads to "%s" and a backoff of %i periods', (state, event, text, backoffMs) => {
-  expect(stepOf(quiescenceMachine, state, event, { periodMs: 1, backoffMs: 4 })).toEqual({ text, context: { periodMs: 1, backoffMs } });
+  expect(stepOf(quiescenceMachine, state, event, { periodMs: 1, backoffMs: 4 })).toEqual({
+    text,
+    context: { periodMs: 1, backoffMs },
+  });
 });
 
 it('limits the backoff', () => {
-  expect(stepOf(quiescenceMachine, 'requesting', due(1), { periodMs: 1, backoffMs: 64 }).context).toMatchObject({ backoffMs: 64 });
+  expect(
+    stepOf(quiescenceMachine, 'requesting', due(1), { periodMs: 1, backoffMs: 64 }).context,
+  ).toMatchObject({ backoffMs: 64 });
 });

@@ -70,17 +70,35 @@ describe.each<[string, Damage]>([
 
 it('a group recovers by itself when every log is cut, and keeps what the longest one has', () => {
   const { group, diskOf, restart } = afterOrders(true);
-  names.forEach((name, at) => damage(diskOf(name), (bytes) => bytes.subarray(0, bytes.indexOf(`order-${10 + at}-`))));
+  names.forEach((name, at) =>
+    damage(diskOf(name), (bytes) => bytes.subarray(0, bytes.indexOf(`order-${10 + at}-`))),
+  );
   restart(...names);
   for (const { ledger } of group.nodes.values()) expect(ledger.lines).toEqual(orders.slice(0, 12));
+});
+
+it('a node with a cut log does not wait for a voter that was wiped', () => {
+  const { group, leader, damaged, behind, diskOf, restart } = afterOrders(true);
+  damage(diskOf(damaged), cutInFrame);
+  group.replace(behind, logOn(memoryDisk()));
+  restart(damaged, leader);
+  for (const { ledger } of group.nodes.values()) expect(ledger.lines).toEqual(orders);
 });
 
 it('a write that is torn at a sector boundary does not restrict the vote', () => {
   const { group, damaged, behind, diskOf, restart } = afterOrders();
   const log = logOn(diskOf(damaged));
-  const { entries } = now<{ entries: readonly { index: number; term: number }[] }>((done) => log.recover(0, done));
+  const { entries } = now<{ entries: readonly { index: number; term: number }[] }>((done) =>
+    log.recover(0, done),
+  );
   const { index = 0, term = 0 } = entries.at(-1) ?? {};
-  const entry = { index: index + 1, term, kind: 'command', session: null, command: new Uint8Array(2000).fill(7) } as const;
+  const entry = {
+    index: index + 1,
+    term,
+    kind: 'command',
+    session: null,
+    command: new Uint8Array(2000).fill(7),
+  } as const;
   now((done) => log.write(0, { hardState: null, base: null, truncateAfter: null, entries: [entry] }, done));
   damage(diskOf(damaged), (bytes) => bytes.fill(0, Math.floor(bytes.lastIndexOf('REND') / 512 - 1) * 512));
   restart(damaged, behind);
@@ -94,13 +112,16 @@ it('a flipped bit anywhere in the last frame is corruption, not a torn write', (
   let length = 1;
   for (let at = 0; at < length; at++) {
     let start = 0;
-    const flip = (bytes: Buffer): Buffer => bytes.fill((bytes[start + at] as number) ^ 8, start + at, start + at + 1);
+    const flip = (bytes: Buffer): Buffer =>
+      bytes.fill((bytes[start + at] as number) ^ 8, start + at, start + at + 1);
     damage(disk, (bytes) => {
       start = bytes.lastIndexOf('RFRM');
       length = bytes.lastIndexOf('REND') + 4 - start;
       return flip(bytes);
     });
-    logOn(disk).recover(0, (outcome) => codes.add(outcome.ok ? `opened after a flip at ${at}` : outcome.error.code));
+    logOn(disk).recover(0, (outcome) =>
+      codes.add(outcome.ok ? `opened after a flip at ${at}` : outcome.error.code),
+    );
     damage(disk, flip);
   }
   expect([length > 40, ...codes]).toEqual([true, 'RAFT_LOG_DAMAGED']);

@@ -19,6 +19,7 @@ import {
   stagedVoterDemoted,
   voteNotPersisted,
 } from './raft/mutants.ts';
+import { peersNotWoken } from './raft/machine-mutants.ts';
 import { raftWorldWith } from './raft/raft-world.ts';
 import { wipedVoterVotes } from './raft/storage-mutants.ts';
 import * as swim from './swim/mutants.ts';
@@ -42,6 +43,7 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
     {
       voteNotPersisted,
       oldTermsCounted,
+      peersNotWoken,
       readWithoutQuorum,
       registersCached,
       restUnbroken,

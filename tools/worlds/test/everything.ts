@@ -4,5 +4,6 @@ export * from '../src/index.ts';
 export * as beginningMutants from '../src/manager/beginning-mutants.ts';
 export * as claimsMutants from '../src/manager/claims-mutants.ts';
 export * as leasesMutants from '../src/manager/leases-mutants.ts';
+export * as machineMutants from '../src/raft/machine-mutants.ts';
 export * as sessionsMutants from '../src/manager/sessions-mutants.ts';
 export * as transactionsMutants from '../src/manager/transactions-mutants.ts';

@@ -14,6 +14,7 @@ const {
   leaseTrustedAcrossPause,
   leftOutForEver,
   leftOutUntold,
+  machineMutants,
   notingFlushes,
   olderCopyTrusted,
   oldTermsCounted,
@@ -162,6 +163,20 @@ describe('planted bugs are found', () => {
   ])('$name', (mutant, invariant, first) => {
     expect(find(mutant, first + 10, {}, first, invariant, true)).toMatchObject({ invariant });
   });
+
+  test.each([
+    ['staleNodeCampaigns', 'a voter keeps its storage', 35, true],
+    ['demotionForgotten', 'whoever lost its storage counts again', 1, true],
+    ['peersNotWoken', 'a silent leader is replaced when it is needed', 4, false],
+  ] as const)(
+    'a broken machine: %s',
+    (name, invariant, first, losesStorage) => {
+      expect(find(machineMutants[name], first + 100, {}, first, invariant, losesStorage)).toMatchObject({
+        invariant,
+      });
+    },
+    120_000,
+  );
 
   test('and nothing is found where nothing is planted, though every flush is made for a purpose listed here', () => {
     const noted = new Set<FlushPurpose>();

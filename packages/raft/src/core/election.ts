@@ -36,7 +36,7 @@ export class Election {
   askForPreVotes(nowMs: number, out: RaftOut): boolean {
     this.#askedMs = nowMs;
     const { config, membership, term, log } = this.#shared;
-    this.#votes = new Map([[config.nodeId, this.#mayVoteForSelf(term + 1)]]);
+    this.#votes = new Map([[config.nodeId, true]]);
     this.#ownVoteSequence = null;
     const { lastIndex, lastTerm } = log;
     for (const peer of membership.electorate) {
@@ -79,31 +79,38 @@ export class Election {
       return false;
     }
     this.#ownVoteSequence = null;
-    this.#votes.set(config.nodeId, this.#mayVoteForSelf(this.#shared.term));
+    this.#votes.set(config.nodeId, true);
     return this.#result() === 'won';
   }
 
   /** @returns whether a vote was granted. The caller then restarts the election timeout. */
   answer(from: string, request: VoteRequest, label: Label | undefined, nowMs: number, out: RaftOut): boolean {
     const { identity, membership } = this.#shared;
-    if (identity.restrictsVotes && membership.electorate.includes(from)) this.#reports.set(from, reportOf(request));
+    if (identity.restrictsVotes && membership.electorate.includes(from))
+      this.#reports.set(from, reportOf(request));
     // A storage that has lost entries must not vote: it could elect a candidate that lacks entries which this node had
     // acknowledged.
-    const mayVote = identity.isOfThisLog(label) && identity.mayBeginWith(label) && identity.isWholeTo(from) && this.#isSafeCandidate(from, request);
+    const mayVote =
+      identity.isOfThisLog(label) &&
+      identity.mayBeginWith(label) &&
+      identity.isWholeTo(from) &&
+      this.#isSafeCandidate(request, (id) => id === from);
     return request.pre
       ? this.#answerPreVote(from, request, mayVote, nowMs, out)
       : this.#answerVote(from, request, mayVote, nowMs, out);
   }
 
-  #isSafeCandidate(candidate: string, candidacy: VoterReport): boolean {
+  /**
+   * The rule of `truncated-log.ts`. A voter that has lost its storage sends no vote requests, and has nothing to protect.
+   *
+   * @param supports whether a voter is known to support the candidate, which also proves that its log is not ahead.
+   */
+  #isSafeCandidate(candidacy: VoterReport, supports: (id: string) => boolean): boolean {
     const { identity, membership } = this.#shared;
     if (!identity.restrictsVotes) return true;
-    return membership.electorate.every((id) => id === candidate || supersedes(candidacy, this.#reports.get(id)));
-  }
-
-  #mayVoteForSelf(term: number): boolean {
-    const { config, log } = this.#shared;
-    return this.#isSafeCandidate(config.nodeId, { term, lastIndex: log.lastIndex, lastTerm: log.lastTerm });
+    return membership.electorate.every(
+      (id) => supports(id) || identity.reportsLoss(id) || supersedes(candidacy, this.#reports.get(id)),
+    );
   }
 
   // A granted pre-vote promises nothing and restarts no timeout, so this node may grant it to several candidates
@@ -166,7 +173,16 @@ export class Election {
   }
 
   #result(): 'won' | 'lost' | 'pending' {
-    return jointVoteResult(this.#shared.membership.quorum, (voter) => this.#votes.get(voter));
+    const { config, membership, role, term, log } = this.#shared;
+    const candidacy = {
+      term: role === 'candidate' ? term : term + 1,
+      lastIndex: log.lastIndex,
+      lastTerm: log.lastTerm,
+    };
+    const countsOwnVote = this.#isSafeCandidate(candidacy, (id) => this.#votes.get(id) === true);
+    return jointVoteResult(membership.quorum, (voter) =>
+      voter === config.nodeId && !countsOwnVote ? undefined : this.#votes.get(voter),
+    );
   }
 
   checkpoint(): ElectionCheckpoint {

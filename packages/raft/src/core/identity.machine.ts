@@ -70,7 +70,7 @@ export const identityMachine = setup({
         },
         truncated: {
           description:
-            'The log may lack its last acknowledged entries, so comparing it with a candidate\'s log proves nothing (thesis 3.6.1). The node votes only for a candidate that is as up to date as every other voter.',
+            "The log may lack its last acknowledged entries, so comparing it with a candidate's log proves nothing (thesis 3.6.1). The node votes only for a candidate that is as up to date as every other voter.",
           entry: 'restrictVotes',
         },
         replaced: {
@@ -95,7 +95,8 @@ export const identityMachine = setup({
       },
       states: {
         eligible: {
-          description: 'The node may campaign (thesis 3.4). With an empty log, its election bootstraps the group.',
+          description:
+            'The node may campaign (thesis 3.4). With an empty log, its election bootstraps the group.',
           entry: 'allowCampaign',
         },
         discovering: {

@@ -332,7 +332,11 @@ export class MessageHandler {
   }
 
   checkpoint(): MessageHandlerCheckpoint {
-    return { timerBaseMs: this.#timerBaseMs, rejections: this.#rejections, isResting: this.#parts.quiescence.isFollowing };
+    return {
+      timerBaseMs: this.#timerBaseMs,
+      rejections: this.#rejections,
+      isResting: this.#parts.quiescence.isFollowing,
+    };
   }
 
   restore({ timerBaseMs, rejections }: MessageHandlerCheckpoint): void {

@@ -94,7 +94,10 @@ export class Quiescence {
 
   /** Reports a reason to end quiescence. An active group is the common case, and costs no machine step. */
   interrupt(
-    type: Extract<QuiescenceEvent['type'], 'ACTIVITY' | 'STEPPED_DOWN' | 'PEER_ACTIVE' | 'LEADER_NEEDED' | 'LEADER_LOST'>,
+    type: Extract<
+      QuiescenceEvent['type'],
+      'ACTIVITY' | 'STEPPED_DOWN' | 'PEER_ACTIVE' | 'LEADER_NEEDED' | 'LEADER_LOST'
+    >,
     nowMs: number,
     out: Out,
   ): void {
@@ -112,7 +115,10 @@ export class Quiescence {
   heartbeatSent(nowMs: number, out: Out): void {
     const { mayQuiesce, holdsProposals, identity } = this.#shared;
     if (!mayQuiesce || holdsProposals || (identity.log === 0 && identity.isOn)) return;
-    const dueMs = Math.max(this.#activityMs + this.#periodMs, this.#requestedMs + this.#machine.context.backoffMs);
+    const dueMs = Math.max(
+      this.#activityMs + this.#periodMs,
+      this.#requestedMs + this.#machine.context.backoffMs,
+    );
     if (nowMs < dueMs || !this.#replication.isSettled) return;
     this.#requestedMs = nowMs;
     this.#machine.send({ type: 'IDLE' }, nowMs, out);
@@ -131,7 +137,8 @@ export class Quiescence {
   /** The leader asks this node to quiesce. */
   requested(leaderId: string, { round, commit, forMs }: Rest, nowMs: number, out: Out): void {
     const { config, commitIndex, mayQuiesce } = this.#shared;
-    const isAcceptable = mayQuiesce && commitIndex >= commit && forMs <= 2 * quiescentMsMax(config.heartbeatMs);
+    const isAcceptable =
+      mayQuiesce && commitIndex >= commit && forMs <= 2 * quiescentMsMax(config.heartbeatMs);
     this.#machine.send({ type: 'REQUESTED', leaderId, round, forMs, isAcceptable }, nowMs, out);
   }
 
@@ -194,7 +201,14 @@ export class Quiescence {
 
   /** @param from undefined in a trace that predates quiescence. */
   restore(from: QuiescenceCheckpoint | undefined, isFollowing: boolean): void {
-    const { round = 0, workMs = 0, askedMs = 0, pauseMs = 0, answered = null, isResting = false } = from ?? {};
+    const {
+      round = 0,
+      workMs = 0,
+      askedMs = 0,
+      pauseMs = 0,
+      answered = null,
+      isResting = false,
+    } = from ?? {};
     this.#round = round;
     this.#activityMs = workMs;
     this.#requestedMs = askedMs;

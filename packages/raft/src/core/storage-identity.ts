@@ -153,9 +153,15 @@ export class StorageIdentity {
   #campaign: 'allowCampaign' | 'delayCampaign' | 'forbidCampaign' = 'allowCampaign';
   #trust: 'trustStorage' | 'restrictVotes' | 'distrustStorage' = 'trustStorage';
 
-  constructor(config: StorageIdentityConfig, membership: Membership, log: RaftLog, stepper: Stepper<typeof identityMachine>) {
+  constructor(
+    config: StorageIdentityConfig,
+    membership: Membership,
+    log: RaftLog,
+    stepper: Stepper<typeof identityMachine>,
+  ) {
     this.#machine = new MachineInstance('identity', stepper, ({ type }) => {
-      if (type === 'trustStorage' || type === 'restrictVotes' || type === 'distrustStorage') this.#trust = type;
+      if (type === 'trustStorage' || type === 'restrictVotes' || type === 'distrustStorage')
+        this.#trust = type;
       else this.#campaign = type;
     });
     this.#config = config;
@@ -239,7 +245,8 @@ export class StorageIdentity {
     const isAlone = this.#membership.electorate.length === 0;
     const lacksStart = !this.#isComplete();
     const isTruncated = this.#own.isTruncated === true;
-    const isSame = isAlone === last.isAlone && lacksStart === last.lacksStart && isTruncated === last.isTruncated;
+    const isSame =
+      isAlone === last.isAlone && lacksStart === last.lacksStart && isTruncated === last.isTruncated;
     // The common case allocates nothing.
     if (isSame && !isEmpty && !last.isEmpty) return;
     const evidence: StorageEvidence = {

@@ -44,11 +44,15 @@ export class StorageRegistration {
   constructor(shared: Shared, replication: Replication) {
     this.#shared = shared;
     this.#replication = replication;
-    this.#readmissions = new MachineTable('readmission', shared.steppers.readmission, (nodeId, { type }, _nowMs, out) => {
-      if (type === 'requestDemotion') this.#toDemote.add(nodeId);
-      else if (type === 'withdrawDemotion') this.#toDemote.delete(nodeId);
-      else out.emit({ type: type === 'reportReplaced' ? 'storageReplaced' : 'storageTakenIn', nodeId });
-    });
+    this.#readmissions = new MachineTable(
+      'readmission',
+      shared.steppers.readmission,
+      (nodeId, { type }, _nowMs, out) => {
+        if (type === 'requestDemotion') this.#toDemote.add(nodeId);
+        else if (type === 'withdrawDemotion') this.#toDemote.delete(nodeId);
+        else out.emit({ type: type === 'reportReplaced' ? 'storageReplaced' : 'storageTakenIn', nodeId });
+      },
+    );
   }
 
   /** Members whose storage is not the one in the log, as far as this leader knows. */
@@ -171,7 +175,8 @@ export class StorageRegistration {
     if (!identity.isOn) return;
     const readmissions = this.#readmissions;
     const members = membersOf(membership.configuration);
-    for (const id of members) if (!readmissions.has(id) && this.#isReplaced(id)) readmissions.add(id, nowMs, out);
+    for (const id of members)
+      if (!readmissions.has(id) && this.#isReplaced(id)) readmissions.add(id, nowMs, out);
     for (const id of this.#returning) {
       readmissions.send(id, this.#eventOf(id, members), nowMs, out);
       if (readmissions.state(id) === 'ended') readmissions.remove(id, out);

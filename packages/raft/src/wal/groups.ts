@@ -87,9 +87,11 @@ export class Groups implements RecordVisitor {
     return null;
   }
 
-  /** Marks the storage record of every group: its log may lack acknowledged entries. */
-  markTruncated(): void {
-    for (const group of this.#groups.values()) group.storage &&= { ...group.storage, isTruncated: true };
+  /** Marks the storage record of every group: its log may lack acknowledged entries. @returns whether there is any. */
+  markTruncated(): boolean {
+    const groups = [...this.#groups.values()];
+    for (const group of groups) group.storage &&= { ...group.storage, isTruncated: true };
+    return groups.some(({ storage }) => storage !== null);
   }
 
   /** The state of every group that has to be written again before a segment is removed. */

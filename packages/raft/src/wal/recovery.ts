@@ -67,7 +67,14 @@ function* readAll(disk: Disk, directory: string, flush: Flush, open: Set<DiskFil
         throw logDamaged(path, offset, 'a frame holds records of an unknown kind');
       if (groups.problem !== null) throw logDamaged(path, offset, groups.problem);
     };
-    const scanned: ScannedSegment | null = yield* scanSegment({ file, number, chain, isLast, onFrame, onTruncated });
+    const scanned: ScannedSegment | null = yield* scanSegment({
+      file,
+      number,
+      chain,
+      isLast,
+      onFrame,
+      onTruncated,
+    });
     if (scanned === null) {
       yield* close(file, open);
       yield* wait<void>((done) => disk.remove(path, done));

@@ -123,7 +123,12 @@ function bufferedFrame(reader: WindowReader, offset: number): Found | null {
 }
 
 /** Classifies what follows the last valid frame. @throws ClusterError `RAFT_LOG_DAMAGED` */
-function* classifyTail(reader: WindowReader, offset: number, chain: Chain, isLast: boolean): Task<'clean' | 'torn' | 'truncated'> {
+function* classifyTail(
+  reader: WindowReader,
+  offset: number,
+  chain: Chain,
+  isLast: boolean,
+): Task<'clean' | 'torn' | 'truncated'> {
   const dataEnd = yield* reader.dataEnd(offset);
   // The writer always leaves zeros after a frame.
   if (dataEnd === offset) return isLast && reader.size === offset ? 'truncated' : 'clean';
@@ -136,7 +141,8 @@ function* classifyTail(reader: WindowReader, offset: number, chain: Chain, isLas
   if (written !== null && !lacksSector(written, offset))
     throw logDamaged(path, offset, 'the last frame was written completely, but its checksum is wrong');
   const valid = yield* findSoundFrame(reader, offset + 8, chain.sequence + 1);
-  if (valid !== null) throw logDamaged(path, offset, `a frame is invalid, but the one at offset ${valid} is valid`);
+  if (valid !== null)
+    throw logDamaged(path, offset, `a frame is invalid, but the one at offset ${valid} is valid`);
   // With its last sector written, the frame is torn in the middle.
   if (written !== null) return 'torn';
   const sectorEnd = Math.ceil(dataEnd / sectorBytes) * sectorBytes;

@@ -166,10 +166,10 @@ export class WriteAheadLog implements LogStorage {
     this.#current = recovered.current;
     // The first segment's file is created now, so that a folder that cannot be written to is noticed at the start.
     if (this.#current === null) this.#current = yield* this.#makeSegment(1);
-    if (recovered.isTruncated) recovered.groups.markTruncated();
+    const isMarked = recovered.isTruncated && recovered.groups.markTruncated();
     this.#obsolete = new ObsoleteSegments(recovered.groups.states());
     // Recovery has removed the evidence, and a group may not start before the next restart.
-    if (recovered.isTruncated) yield* this.#commit(this.#obsolete.groupStates());
+    if (isMarked) yield* this.#commit(this.#obsolete.groupStates());
     this.#groups = recovered.groups;
   }
 

@@ -10,7 +10,9 @@ export function stepOf<M extends AnyStateMachine>(
 ): { readonly text: string; readonly context: unknown } {
   const stepper = new Stepper<AnyStateMachine>(machine);
   const { snapshot, actions } = stepper.next(stepper.load({ value, context }), event);
-  const names = actions.map((step) => (step.kind === 'act' ? (step.action as { type: string }).type : step.kind));
+  const names = actions.map((step) =>
+    step.kind === 'act' ? (step.action as { type: string }).type : step.kind,
+  );
   const next = snapshot as { readonly value: StateValue; readonly context: unknown };
   return { text: `${stateName(next.value)}: ${names.join(', ')}`.trimEnd(), context: next.context };
 }
