@@ -183,7 +183,9 @@ export class Quiescence {
       case 'wakePeers':
         for (const peer of peers) shared.send(out, peer, { type: 'wake', term });
         return;
-      default:
+      // The machine applies these itself.
+      case 'resetBackoff':
+      case 'increaseBackoff':
         return;
     }
   }
