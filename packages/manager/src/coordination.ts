@@ -1,58 +1,80 @@
-/**
- * @packageDocumentation Leases, records and failover without Node.js and the sibling packages: for the simulator, and for a store of your own.
- * New programs import them from `@cluster/leases`. Here they also have the names of an earlier release.
- */
+/** @packageDocumentation Re-exports `@cluster/leases`, and also accepts the names of 0.2. New programs import `@cluster/leases`. */
 import type { Done } from '@cluster/core';
 import {
   type ControllerContext,
   type ControlStore,
   Coordination as NodeCoordination,
   type CoordinationOptions as NodeCoordinationOptions,
+  type FailoverWork,
   LeaseController,
   LeaseControllerCore,
   type LeaseControllerOptions,
   LeaseKeeper,
   type LeaseKeeperOptions,
+  type LeaseTimings,
+  leaseTimings,
+  type OwnedCommitOptions,
   MemoryStore as MemoryControlStore,
   type PassReport,
   type Reconciler,
   RecordsView as ControlStoreView,
   type RecordsViewOptions as ControlStoreViewOptions,
 } from '@cluster/leases';
+import { withAlias, withCurrentNames, type WithOldNames } from './base/renamed.ts';
 
 export * from '@cluster/leases';
 export {
-  /** @deprecated It is called `ControlStore`. */
+  /** @deprecated Use `ControlStore`. */
   type ControlStore as Coordinator,
-  /** @deprecated It is called `ControllerContext`. */
-  type ControllerContext as Office,
-  /** @deprecated It is called `controllerRecord`. */
+  /** @deprecated Use `controllerRecord`. */
   controllerRecord as stewardRecord,
-  /** @deprecated It is called `LeaseControllerEffect`. */
+  /** @deprecated Use `LeaseControllerEffect`. */
   type LeaseControllerEffect as StewardEffect,
-  /** @deprecated It is called `LeaseControllerInput`. */
+  /** @deprecated Use `LeaseControllerInput`. */
   type LeaseControllerInput as StewardInput,
-  /** @deprecated It is called `PassReport`. */
+  /** @deprecated Use `PassReport`. */
   type PassReport as DutyReport,
-  /** @deprecated It is called `nodeOfLease`. */
+  /** @deprecated Use `nodeOfLease`. */
   nodeOfLease as nodeOfLife,
-  /** @deprecated It is called `LeaseNeed`. */
+  /** @deprecated Use `LeaseNeed`. */
   type LeaseNeed as LifeNeed,
-  /** @deprecated It is called `LeaseTimings`. */
-  type LeaseTimings as LifeTimings,
-  /** @deprecated It is called `leaseTimings`. */
-  leaseTimings as lifeTimings,
-  /** @deprecated It is called `NodeLease`. */
+  /** @deprecated Use `NodeLease`. */
   type NodeLease as Life,
-  /** @deprecated It is called `NodeLeaseChange`. */
+  /** @deprecated Use `NodeLeaseChange`. */
   type NodeLeaseChange as LifeChange,
-  /** @deprecated It is called `NodeLeaseRecord`. */
+  /** @deprecated Use `NodeLeaseRecord`. */
   type NodeLeaseRecord as LifeRecord,
-  /** @deprecated It is called `nodeLeaseRecord`. */
+  /** @deprecated Use `nodeLeaseRecord`. */
   nodeLeaseRecord as lifeRecord,
 } from '@cluster/leases';
 export { slotCount, type SlotRecord, slotRecord } from '@cluster/sessions';
 export { type TransactionRecord, transactionRecord } from '@cluster/transactions';
+
+/** @deprecated Use `LeaseTimings`. */
+export interface LifeTimings extends LeaseTimings {
+  /** Overrides `heartbeatMs`. */
+  readonly beatMs?: number;
+}
+
+/** @deprecated Use `leaseTimings`. */
+export const lifeTimings = (ttlMs?: number): Required<LifeTimings> => withAlias(leaseTimings(ttlMs), 'beatMs', 'heartbeatMs');
+
+const currentTimings = (timings: LifeTimings): LeaseTimings => ({ ...timings, heartbeatMs: timings.beatMs ?? timings.heartbeatMs });
+
+/** @deprecated Use `ControllerContext`. */
+export interface Office extends ControllerContext {
+  commit(
+    commit: Parameters<ControllerContext['commit']>[0],
+    done: Parameters<ControllerContext['commit']>[1],
+    options?: OwnedCommitOptions & { readonly work?: readonly (FailoverWork | WithOldNames<FailoverWork>)[] },
+  ): void;
+}
+
+const officeOf = (context: ControllerContext): Office => ({
+  records: context.records,
+  commit: (commit, done, { work = [], ...options } = {}) =>
+    context.commit(commit, done, { ...options, work: work.map(withCurrentNames<FailoverWork>) }),
+});
 
 interface WithCoordinator {
   readonly coordinator: ControlStore;
@@ -60,18 +82,22 @@ interface WithCoordinator {
 
 /** @deprecated A `Reconciler` does this. */
 export interface Duty extends Pick<Reconciler, 'step'> {
-  scan(office: ControllerContext, done: Done<PassReport>): void;
+  scan(office: Office, done: Done<PassReport>): void;
 }
 
 const reconcilerOf = (duty: Duty): Reconciler => ({
   step: duty.step,
-  reconcile: (context, done) => duty.scan(context, done),
+  reconcile: (context, done) => duty.scan(officeOf(context), done),
 });
 
 /** @deprecated Use `LeaseControllerCore`. */
 export class StewardCore extends LeaseControllerCore {
   get office(): LeaseControllerCore['election'] {
     return this.election;
+  }
+
+  get answersBeats(): boolean {
+    return this.answersHeartbeats;
   }
 }
 
@@ -84,7 +110,7 @@ export interface StewardOptions
 /** @deprecated Use `LeaseController`. */
 export class Steward extends LeaseController {
   constructor({ coordinator, stewardCore, ...options }: StewardOptions) {
-    super({ ...options, controlStore: coordinator, controllerCore: stewardCore });
+    super({ ...options, timings: currentTimings(options.timings), controlStore: coordinator, controllerCore: stewardCore });
   }
 
   addDuty(duty: Duty): void {
@@ -105,28 +131,28 @@ export interface LivesOptions
 /** @deprecated Use `LeaseKeeper`. */
 export class Lives extends LeaseKeeper {
   constructor({ coordinator, beat, ...options }: LivesOptions) {
-    super({ ...options, controlStore: coordinator, heartbeat: beat });
+    super({ ...options, timings: currentTimings(options.timings), controlStore: coordinator, heartbeat: beat });
   }
 }
 
-/** @deprecated Use that of `@cluster/leases`. */
+/** @deprecated Import it from `@cluster/leases`. */
 export interface RecordsViewOptions extends Omit<ControlStoreViewOptions, 'controlStore'>, WithCoordinator {}
 
-/** @deprecated Use that of `@cluster/leases`. */
+/** @deprecated Import it from `@cluster/leases`. */
 export class RecordsView extends ControlStoreView {
   constructor({ coordinator, ...options }: RecordsViewOptions) {
     super({ ...options, controlStore: coordinator });
   }
 }
 
-/** @deprecated Use that of `@cluster/leases`. */
+/** @deprecated Import it from `@cluster/leases`. */
 export class MemoryStore extends MemoryControlStore {
   coordinator(): ControlStore {
     return this.controlStore();
   }
 }
 
-/** @deprecated Use that of `@cluster/leases`. */
+/** @deprecated Import it from `@cluster/leases`. */
 export interface CoordinationOptions
   extends
     Omit<NodeCoordinationOptions, 'controlStore' | 'controllerCore' | 'onControllerUnable'>,
@@ -135,7 +161,7 @@ export interface CoordinationOptions
   readonly stewardCore?: StewardCore | undefined;
 }
 
-/** @deprecated Use that of `@cluster/leases`. */
+/** @deprecated Import it from `@cluster/leases`. */
 export class Coordination extends NodeCoordination {
   constructor({
     coordinator,
@@ -145,6 +171,7 @@ export class Coordination extends NodeCoordination {
   }: CoordinationOptions) {
     super({
       ...options,
+      timings: currentTimings(options.timings),
       controlStore: coordinator,
       controllerCore: stewardCore,
       onControllerUnable: onStewardUnable,

@@ -1,5 +1,26 @@
-/** @packageDocumentation Rolling restart without Node.js and without the sibling packages: for the simulator. */
-export { RestartAgent, type RestartAgentOptions, type RestartGroup } from './agent.ts';
+/** @packageDocumentation Rolling restart on callback ports, for the simulator. The options may use the names of 0.2. */
+import { withCurrentNames, type WithOldNames } from '../base/renamed.ts';
+import * as agent from './agent.ts';
+import * as restart from './rolling-restart.ts';
+
+export type { RestartProgress } from '../types.ts';
+export type { RestartAgentOptions, RestartGroup } from './agent.ts';
 export type { GroupReport, NodeReport } from './node-report.ts';
-export { type RestartProgress } from '../types.ts';
-export { RollingRestart, type RollingRestartParts, type RollingRestartPlan } from './rolling-restart.ts';
+export type { RollingRestartParts, RollingRestartPlan } from './rolling-restart.ts';
+
+/** Performs this node's part of the rolling restart that the control store records. */
+export class RestartAgent extends agent.RestartAgent {
+  constructor(options: agent.RestartAgentOptions | WithOldNames<agent.RestartAgentOptions>) {
+    super(withCurrentNames<agent.RestartAgentOptions>(options));
+  }
+}
+
+/** Restarts all nodes, one at a time. */
+export class RollingRestart extends restart.RollingRestart {
+  constructor(
+    parts: restart.RollingRestartParts | WithOldNames<restart.RollingRestartParts>,
+    plan: restart.RollingRestartPlan,
+  ) {
+    super(withCurrentNames<restart.RollingRestartParts>(parts), plan);
+  }
+}
