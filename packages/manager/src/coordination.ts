@@ -57,9 +57,13 @@ export interface LifeTimings extends LeaseTimings {
 }
 
 /** @deprecated Use `leaseTimings`. */
-export const lifeTimings = (ttlMs?: number): Required<LifeTimings> => withAlias(leaseTimings(ttlMs), 'beatMs', 'heartbeatMs');
+export const lifeTimings = (ttlMs?: number): Required<LifeTimings> =>
+  withAlias(leaseTimings(ttlMs), 'beatMs', 'heartbeatMs');
 
-const currentTimings = (timings: LifeTimings): LeaseTimings => ({ ...timings, heartbeatMs: timings.beatMs ?? timings.heartbeatMs });
+const currentTimings = (timings: LifeTimings): LeaseTimings => ({
+  ...timings,
+  heartbeatMs: timings.beatMs ?? timings.heartbeatMs,
+});
 
 /** @deprecated Use `ControllerContext`. */
 export interface Office extends ControllerContext {
@@ -110,7 +114,12 @@ export interface StewardOptions
 /** @deprecated Use `LeaseController`. */
 export class Steward extends LeaseController {
   constructor({ coordinator, stewardCore, ...options }: StewardOptions) {
-    super({ ...options, timings: currentTimings(options.timings), controlStore: coordinator, controllerCore: stewardCore });
+    super({
+      ...options,
+      timings: currentTimings(options.timings),
+      controlStore: coordinator,
+      controllerCore: stewardCore,
+    });
   }
 
   addDuty(duty: Duty): void {
@@ -131,7 +140,12 @@ export interface LivesOptions
 /** @deprecated Use `LeaseKeeper`. */
 export class Lives extends LeaseKeeper {
   constructor({ coordinator, beat, ...options }: LivesOptions) {
-    super({ ...options, timings: currentTimings(options.timings), controlStore: coordinator, heartbeat: beat });
+    super({
+      ...options,
+      timings: currentTimings(options.timings),
+      controlStore: coordinator,
+      heartbeat: beat,
+    });
   }
 }
 

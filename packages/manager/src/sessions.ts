@@ -8,7 +8,11 @@ export {
   /** @deprecated Use `SlotReconcilerOptions`. */
   type SlotReconcilerOptions as DutyOptions,
 } from '@cluster/sessions';
-export { type LeftBehind, NodeReplacement, type NodeReplacementOptions } from './sessions/node-replacement.ts';
+export {
+  type LeftBehind,
+  NodeReplacement,
+  type NodeReplacementOptions,
+} from './sessions/node-replacement.ts';
 
 /** @deprecated Use `sessionReconcilers`. */
 export const sessionDuties = (

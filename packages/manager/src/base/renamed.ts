@@ -2,7 +2,9 @@
 
 /** Options with the names of 0.2. */
 export type WithOldNames<Options> = {
-  readonly [Key in keyof Options as Key extends 'lease' ? 'life' : Key extends 'controlStore' ? 'coordinator' : Key]: Options[Key];
+  readonly [
+    Key in keyof Options as Key extends 'lease' ? 'life' : Key extends 'controlStore' ? 'coordinator' : Key
+  ]: Options[Key];
 };
 
 export function withCurrentNames<Options extends object>(options: Options | WithOldNames<Options>): Options {

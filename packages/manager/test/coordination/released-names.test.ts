@@ -46,7 +46,12 @@ it('a program with a store of its own goes on working with the names of the firs
 
 it('sessions, transactions and restarts take the duties and options of 0.2', async () => {
   const clock = new ManualClock();
-  const shared = { nodeId: 'a', clock, tracer: undefined, onBug: (error: unknown) => expect.unreachable(String(error)) };
+  const shared = {
+    nodeId: 'a',
+    clock,
+    tracer: undefined,
+    onBug: (error: unknown) => expect.unreachable(String(error)),
+  };
   const node = new Coordination({
     ...shared,
     wallClock: clock,
@@ -78,9 +83,18 @@ it('sessions, transactions and restarts take the duties and options of 0.2', asy
   });
   engine.serve(() => ({ handle: (request) => request }));
   const transactions = () => ({ count: 0, oldestMs: 0 });
-  const agent = new RestartAgent({ ...shared, life, records, groups: () => [], transactions, onProgress: () => undefined });
+  const agent = new RestartAgent({
+    ...shared,
+    life,
+    records,
+    groups: () => [],
+    transactions,
+    onProgress: () => undefined,
+  });
   await clock.advance(3000);
-  expect([...records.all(slotRecord).values()].map(({ value }) => value.owner)).toEqual(Array(4).fill('a.id000001'));
+  expect([...records.all(slotRecord).values()].map(({ value }) => value.owner)).toEqual(
+    Array(4).fill('a.id000001'),
+  );
   expect(agent.report().life).toBe('a.id000001');
   engine.stop();
   node.stop();

@@ -1,26 +1,66 @@
 /**
- * Tests rolling restarts. Several callers at any nodes request them, crash, and are followed by others. At most one
- * node may be down on purpose at a time.
+ * Tests rolling restarts. Several callers on any nodes request them, crash, and are followed by others. At most one
+ * node may be down on purpose at a time. A supervisor outside the cluster starts the stopped nodes again.
  *
- * A supervisor outside of the cluster starts restarted nodes again.
+ * Some of the seeds without rolling restarts have graceful leaves instead (`leaves-part.ts`).
  */
 import { ClusterError, type Prng } from '@cluster/core';
-import { type NodeReport, RestartAgent, RollingRestart } from '@cluster/manager/restart';
+import { nodeOfLease } from '@cluster/leases';
+import {
+  type NodeReport,
+  RestartAgent,
+  RollingRestart,
+  type RollingRestartParts,
+} from '@cluster/manager/restart';
 import { type Calls, simulatedCalls } from './calls.ts';
 import type { Frame, ManagerNode, Part, PartKind } from './frame.ts';
+import { type LeavesMutant, LeavesPart } from './leaves-part.ts';
+import { QuorumChecker } from './planned-stops.ts';
 
-export const restarts: PartKind = {
+/** A planted bug. Every seed then has the kind of planned stop that it concerns. */
+export interface PlannedStopsMutant {
+  readonly restartParts?: (parts: RollingRestartParts) => RollingRestartParts;
+  readonly leaves?: LeavesMutant;
+}
+
+export const restartsWith = (mutant: PlannedStopsMutant): PartKind => ({
   name: 'restarts',
-  mustHappen: ['restartedOnPurpose', 'restartsHalted', 'restartsRefused'],
-  make: (frame) => new RestartsPart(frame),
-};
+  mustHappen: [
+    'restartedOnPurpose',
+    'restartsHalted',
+    'restartsRefused',
+    'leavesPermitted',
+    'leavesDenied',
+    'commandVersionsRaised',
+  ],
+  make: (frame) => {
+    // Separate random numbers, so that the other parts behave as they would without this one.
+    const prng = frame.world.prng.fork('restarts');
+    if (mutant.leaves !== undefined) return new LeavesPart(frame, prng, mutant.leaves);
+    if (prng.chance(shares.restarts) || frame.isWatched || mutant.restartParts !== undefined)
+      return new RestartsPart(frame, prng, mutant);
+    return prng.chance(shares.leaves)
+      ? new LeavesPart(frame, prng, {})
+      : { boot: () => undefined, open: () => null };
+  },
+});
 
-const times = { beginMs: 600, downMs: 300, reportMs: 300, soakMs: 50, patienceMs: 1500, returnMs: 2000 };
+export const restarts = restartsWith({});
+
+const times = {
+  beginMs: 600,
+  downMs: 300,
+  drainMs: 700,
+  reportMs: 300,
+  soakMs: 50,
+  patienceMs: 1500,
+  returnMs: 2000,
+};
 /**
- * The share of seeds with rolling restarts. The others have none, because restarts end leases, and leave less time for
+ * The share of seeds with rolling restarts, and of the remaining seeds with leaves. Planned stops leave less time for
  * everything else.
  */
-const shareOfSeeds = 0.3;
+const shares = { restarts: 0.3, leaves: 0.25 };
 
 interface Process {
   readonly node: ManagerNode;
@@ -32,26 +72,30 @@ const failed = (message: string): ClusterError =>
 
 class RestartsPart implements Part {
   readonly #frame: Frame;
-  /** Separate random numbers, so that the other parts behave as they would without this one. */
   readonly #prng: Prng;
-  readonly #isUsed: boolean;
+  readonly #mutant: PlannedStopsMutant;
+  readonly #quorum: QuorumChecker;
+  /** Voters are restarted last, and few seeds last that long. So some seeds leave out the other nodes. */
+  readonly #isVotersOnly: boolean;
   readonly #processes = new Map<string, Process>();
   /** Nodes that a hook has stopped, and which have not started again yet. */
   readonly #down = new Set<string>();
   /** The latest epoch with which a hook was called. */
   #epoch = 0;
 
-  constructor(frame: Frame) {
+  constructor(frame: Frame, prng: Prng, mutant: PlannedStopsMutant) {
     this.#frame = frame;
-    this.#prng = frame.world.prng.fork('restarts');
-    this.#isUsed = this.#prng.chance(shareOfSeeds) || frame.isWatched;
+    this.#prng = prng;
+    this.#mutant = mutant;
+    this.#quorum = new QuorumChecker(frame);
+    this.#isVotersOnly = this.#sometimes();
   }
 
   boot(node: ManagerNode): void {
     this.#down.delete(node.name);
-    if (!this.#isUsed) return;
     const { name, ports, coordination } = node;
     const { log } = this.#frame;
+    let busyUntilMs = 0;
     const agent = new RestartAgent({
       nodeId: name,
       clock: ports.clock,
@@ -74,8 +118,13 @@ class RestartsPart implements Part {
               },
             ]
           : [],
-      transactions: () => ({ count: 0, oldestMs: 0 }),
-      onProgress: () => undefined,
+      transactions: () => ({ count: Number(ports.clock.nowMs() < busyUntilMs), oldestMs: 0 }),
+      // A long transaction prolongs some drains, and sometimes another voter fails meanwhile.
+      onProgress: (record) => {
+        if (record?.step !== 'draining' || record.node !== name || !this.#sometimes()) return;
+        busyUntilMs = ports.clock.nowMs() + times.drainMs;
+        if (this.#sometimes()) this.#crashAnother([name, nodeOfLease(record.by)]);
+      },
     });
     const calls = simulatedCalls(ports, 'restarts');
     calls.serve((_from, _question, done) =>
@@ -85,7 +134,6 @@ class RestartsPart implements Part {
   }
 
   begin(): void {
-    if (!this.#isUsed) return;
     const { world, faultsEndMs, names } = this.#frame;
     world.after(this.#prng.exponential(times.beginMs), () => {
       if (world.nowMs > faultsEndMs) return;
@@ -96,37 +144,40 @@ class RestartsPart implements Part {
     });
   }
 
+  check(): void {
+    this.#quorum.observe();
+  }
+
   open(): string | null {
     return this.#down.size > 0 ? `${[...this.#down].join()} are down` : null;
   }
 
   #restartAll({ node, calls }: Process): void {
-    const { world, names } = this.#frame;
+    const { log, world } = this.#frame;
     const { name, ports, coordination } = node;
+    const names = this.#isVotersOnly ? [...log.memberNames, name] : this.#frame.names;
     const { lease, records, controlStore } = coordination;
-    const restart = new RollingRestart(
-      {
-        nodeId: name,
-        clock: ports.clock,
-        tracer: ports.tracer,
-        lease,
-        records,
-        controlStore,
-        members: () => new Map(names.map((other) => [other, world.isUp(other)])),
-        report: (to, done) =>
-          calls.ask(to, new Uint8Array(0), times.reportMs, (outcome) => {
-            if (!outcome.ok) return done(outcome);
-            done({ ok: true, value: JSON.parse(new TextDecoder().decode(outcome.value)) as NodeReport });
-          }),
-        onBug: (error) => world.fail('no core throws', `${name}: ${String(error)}`),
-      },
-      {
-        ...times,
-        delayMs: 0,
-        restart: (victim, { epoch }) => this.#restart(victim, epoch, node),
-        onProgress: () => undefined,
-      },
-    );
+    const parts: RollingRestartParts = {
+      nodeId: name,
+      clock: ports.clock,
+      tracer: ports.tracer,
+      lease,
+      records,
+      controlStore,
+      members: () => new Map(names.map((other) => [other, world.isUp(other)])),
+      report: (to, done) =>
+        calls.ask(to, new Uint8Array(0), times.reportMs, (outcome) => {
+          if (!outcome.ok) return done(outcome);
+          done({ ok: true, value: JSON.parse(new TextDecoder().decode(outcome.value)) as NodeReport });
+        }),
+      onBug: (error) => world.fail('no core throws', `${name}: ${String(error)}`),
+    };
+    const restart = new RollingRestart(this.#mutant.restartParts?.(parts) ?? parts, {
+      ...times,
+      delayMs: 0,
+      restart: (victim, { epoch }) => this.#restart(victim, epoch, node),
+      onProgress: () => undefined,
+    });
     restart.begin((outcome) => {
       if (outcome.ok) world.counters.add('rollingRestarts');
       else
@@ -134,6 +185,20 @@ class RestartsPart implements Part {
           outcome.error.code === 'MANAGER_RESTART_RUNNING' ? 'restartsRefused' : 'restartsHalted',
         );
     });
+  }
+
+  /** Whether to make a situation harder. A hunt for a planted bug always does. */
+  #sometimes(): boolean {
+    return !this.#frame.isWatched && (this.#mutant.restartParts !== undefined || this.#prng.chance(0.5));
+  }
+
+  /** Crashes another voter for longer than the drain of this node lasts. */
+  #crashAnother(spared: readonly string[]): void {
+    const { faultsEndMs, log, world } = this.#frame;
+    const other = this.#prng.pick(log.memberNames.filter((name) => !spared.includes(name))) as string;
+    if (world.nowMs > faultsEndMs) return;
+    world.after(0, () => world.crash(other));
+    world.after(2 * times.drainMs, () => world.restart(other));
   }
 
   /** The hook that restarts a node. It refuses old epochs, and ends the process. */
@@ -153,6 +218,7 @@ class RestartsPart implements Part {
         'one node at most is down on purpose',
         `${victim} is to go while ${[...this.#down].join()} is down`,
       );
+    this.#quorum.check(victim, 1.5 * times.reportMs);
     world.counters.add('restartedOnPurpose');
     this.#down.add(victim);
     world.after(0, () => world.crash(victim));
