@@ -112,6 +112,7 @@ export {
   noRecording,
   type Recording,
   type TraceOptions,
+  type TraceSettings,
 } from './tracing/recording.ts';
 export { Workers, type WorkersOptions } from './workers.ts';
 /** @internal */

@@ -5,10 +5,11 @@ import * as z from 'zod';
 import { argumentCheck, argumentError } from '../arguments.ts';
 import { type Logger, silentLogger } from '../ports.ts';
 import { RingRecorder } from '../recorder.ts';
-import { encodeTrace, traceHeader } from '../trace.ts';
+import { encodeTrace, traceHeader, type TraceSink } from '../trace.ts';
 import { Tracer } from '../tracer.ts';
-import { noRecording, type Recording, type TraceOptions } from '../tracing/recording.ts';
+import { noRecording, type Recording, type TraceOptions, type TraceSettings } from '../tracing/recording.ts';
 import { redactValues } from '../tracing/redact-values.ts';
+import { callUser } from '../user-callback.ts';
 import { systemClock, systemWallClock } from './clock.ts';
 import type { InspectServer } from './inspect-server.ts';
 import { fromDiskFailure } from './system-error.ts';
@@ -40,6 +41,14 @@ const checkpointBytesMax = 256 * 1024;
 const checkArgument = argumentCheck('CORE_ARGUMENT_INVALID');
 const wallMs = (): number => systemWallClock.nowMs();
 
+const traceSchema = (): z.ZodType<TraceSettings> =>
+  z.strictObject({
+    steps: z.int().min(0).max(1_000_000).optional(),
+    onStep: z
+      .custom<TraceSettings['onStep']>((value) => typeof value === 'function', 'must be a function')
+      .optional(),
+  });
+
 /** How many steps to keep; 0 disables tracing. */
 function stepsOf({ trace, inspect }: TraceOptions, { code, tracer }: RecordingSource): number {
   const check = argumentCheck(code);
@@ -49,7 +58,7 @@ function stepsOf({ trace, inspect }: TraceOptions, { code, tracer }: RecordingSo
   const { steps = defaultSteps } =
     typeof trace === 'boolean' || trace === undefined
       ? { steps: trace === false ? 0 : defaultSteps }
-      : check(z.strictObject({ steps: z.int().min(0).max(1_000_000).optional() }), trace, 'trace');
+      : check(traceSchema(), trace, 'trace');
   if (steps === 0 && inspect === true)
     throw argumentError(code, 'inspect requires tracing, but trace disables it');
   if (steps > 0 && tracer !== undefined)
@@ -64,7 +73,19 @@ export function createRecording(options: TraceOptions, source: RecordingSource):
   const { nodeId = 'local', logger = silentLogger, config = {} } = source;
   const versions = { node: process.version, ...source.versions };
   const ring = new RingRecorder(steps);
-  const tracer = new Tracer({ sink: ring, checkpointBytesMax, sharedMs: wallMs });
+  const { onStep } = typeof options.trace === 'object' ? options.trace : {};
+  // Without `recordPacked`, which empties a step that the listener may still hold.
+  const observed: TraceSink = {
+    record(record) {
+      ring.record(record);
+      if (record.kind === 'step') callUser(logger, 'trace.onStep', onStep, record);
+    },
+  };
+  const tracer = new Tracer({
+    sink: onStep === undefined ? ring : observed,
+    checkpointBytesMax,
+    sharedMs: wallMs,
+  });
   let server: InspectServer | undefined;
   let isClosed = false;
   const recording: Recording = {

@@ -1,5 +1,6 @@
 /** The portable half of `trace`, `inspect` and `dumpTrace()`, which are the same in every package. */
 import { ClusterError } from '../errors.ts';
+import type { TraceStep } from '../trace.ts';
 import type { Tracer } from '../tracer.ts';
 
 /** How a running node records its steps for `cluster-lab`. */
@@ -8,12 +9,20 @@ export interface TraceOptions {
    * Keeps the most recent steps in memory for `dumpTrace()`. `true` keeps 4,096, which takes about 12 MB. `{ steps: 0 }` is the same as
    * `false`. Default: off, unless `inspect` is set or `@cluster/lab/vitest` is loaded.
    */
-  readonly trace?: boolean | { readonly steps?: number | undefined } | undefined;
+  readonly trace?: boolean | TraceSettings | undefined;
   /**
    * Streams the steps at `inspectUrl`, for `cluster-lab --live`. The server listens on 127.0.0.1 and requires the token in the URL.
    * Payloads and keys are redacted. Default: false.
    */
   readonly inspect?: boolean | undefined;
+}
+
+/** The long form of `trace: true`. */
+export interface TraceSettings {
+  /** How many steps to keep, from 0 to 1,000,000. Default 4,096. */
+  readonly steps?: number | undefined;
+  /** Is called with every step, unredacted, and must not modify it. `xstateInspector` of `@cluster/lab` creates such a function. */
+  readonly onStep?: ((step: TraceStep) => void) | undefined;
 }
 
 /** What `dumpTrace()` includes. */
