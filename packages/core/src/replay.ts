@@ -59,9 +59,23 @@ export function replay<C extends ProtocolCore<never, never>>(
     const replayed: Typed[] = [];
     const out: Sink<never> = { observer: null, emit: (effect) => void replayed.push(effect) };
     core.handle(step.input as never, step.t, out);
-    if (!plainEqual(replayed, step.effects)) {
+    if (
+      !plainEqual(replayed, step.effects) &&
+      !plainEqual(withoutWording(replayed), withoutWording(step.effects))
+    ) {
       return { core, steps: count, divergence: { seq: step.seq, recorded: step.effects, replayed } };
     }
   }
   return { core, steps: count, divergence: null };
+}
+
+/** Removes the prose next to each stable error code, so that rewording a message does not make older traces diverge. */
+function withoutWording(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutWording);
+  if (ClusterError.is(value)) return [value.code, value.fault, value.retry, value.stateChanged];
+  if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype)
+    return value;
+  const hasCode = 'code' in value && typeof value.code === 'string';
+  const fields = Object.entries(value).filter(([name]) => !hasCode || name !== 'reason');
+  return Object.fromEntries(fields.map(([name, field]) => [name, withoutWording(field)]));
 }

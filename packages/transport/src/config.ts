@@ -14,7 +14,7 @@ const mebi = 1024 * kibi;
 
 /** Empty, except while a schema is made. */
 const inRange = new Map<string, z.ZodInt>();
-/** A whole number with its default and range. Settings of the same range share a schema, which takes some kilobytes. */
+/** An integer with its default and range. Settings of the same range share a schema, which takes some kilobytes. */
 function integer(fallback: number, min: number, max = Number.MAX_SAFE_INTEGER): z.ZodDefault<z.ZodInt> {
   const range = `${min} ${max}`;
   const number = inRange.get(range) ?? z.int().min(min).max(max);
@@ -37,129 +37,128 @@ const ordered = [
 const defineSchema = () =>
   z
     .strictObject({
-      nodeId: name.describe('The id in the certificate: of a node, or of a client that only dials.'),
-      clusterName: name.describe('Must equal the cluster in every certificate.'),
+      nodeId: name.describe('The node ID in the certificate, or the client ID of a process that only dials.'),
+      clusterName: name.describe('Must match the cluster name in every certificate.'),
       bind: z
         .object({ host: z.string().min(1), port: z.int().min(0).max(65_535) })
         .nullable()
-        .describe('Where to listen; port 0 takes a free one; null: dial only.'),
+        .describe('The listen address. Port 0 picks a free port; null only dials.'),
       codecHashes: z
         .record(printable, printable)
         .default({})
-        .describe("Hash of each message codec's structures; peers that differ refuse each other."),
+        .describe('The schema hash of each codec. Peers with different hashes for one codec do not connect.'),
       messageBytesMax: bytes(16 * mebi, kibi, 64 * mebi)
-        .describe('The largest message, sent or taken.')
-        .meta({ advice: 'A large one leaves in chunks of 64 KiB, and others go between them.' }),
+        .describe('The maximum size of a sent or received message.')
+        .meta({ advice: 'Large messages are sent in 64 KiB chunks, interleaved with other messages.' }),
       streamWindowBytes: bytes(16 * mebi, 65_536, 1024 * mebi - 1)
         .describe(
-          'How much of one priority a peer may send before handlers have finished with it. Each message counts 256 bytes more.',
+          'Flow control window per priority: the bytes that a peer may send before handlers have finished with them. Each message counts 256 extra bytes.',
         )
-        .meta({ advice: 'At least the bandwidth times the round trip, or the link idles.' }),
+        .meta({ advice: 'Set it to at least the bandwidth-delay product, or it limits throughput.' }),
       sessionWindowBytes: bytes(32 * mebi, 65_536, 1024 * mebi - 1)
-        .describe('The same for High, Normal and Low together. Critical counts by itself.')
-        .meta({ advice: 'Bounds the memory that slow handlers cost, per peer.' }),
+        .describe('Flow control window for High, Normal and Low together. Critical is counted separately.')
+        .meta({ advice: 'Limits the memory that slow handlers use per peer.' }),
       bulkConnection: z
         .boolean()
         .default(false)
         .describe(
-          'Gives Normal and Low a second connection to a node when they crowd the first one, so that Critical and High do not wait behind them. `false`: never.',
+          'Moves Normal and Low messages to a second connection when the first is congested, to avoid head-of-line blocking of Critical and High. `false` disables it.',
         )
         .meta({
-          leftOut: 'where a round trip takes 5 ms or more',
+          leftOut: 'on paths with a round-trip time of 5 ms or more',
           advice:
-            'Costs a fast path memory and brings it nothing. The bounds for a peer hold for each of the two connections.',
+            'On a fast network it only costs memory. Per-peer limits apply to each of the two connections.',
         }),
       bulkAfterBytes: bytes(256 * kibi, kibi)
-        .describe('A connection is crowded while more bytes than this wait to be written to it.')
-        .meta({ advice: 'Below readyBytes, or senders that wait for ready() never get there.' }),
+        .describe('A connection counts as congested while more bytes than this are queued for it.')
+        .meta({ advice: 'Keep it below readyBytes, or senders that await ready() never reach it.' }),
       bulkAfterMs: ms(100, 0, 3_600_000).describe(
-        'How long a connection must be crowded before the second one is made.',
+        'How long a connection must be congested before the bulk connection is opened.',
       ),
       relay: z
         .boolean()
         .optional()
         .describe(
-          'Reaches nodes over a relay that the directory names, and is a relay for others. Default: false.',
+          'Dials nodes through the relay that the directory names, and acts as a relay for other nodes. Default: false.',
         )
-        .meta({ advice: 'Turn it on at all nodes. A relay cannot read what it passes on.' }),
+        .meta({ advice: 'Enable it on all nodes. A relay cannot decrypt the traffic it forwards.' }),
       relaysMax: z
         .int()
         .min(1)
         .max(65_535)
         .optional()
-        .describe('Connections that this node relays at once; more are refused. Default: 64.'),
+        .describe('The maximum number of connections that this node relays concurrently. Default: 64.'),
       compression: z
         .enum(['off', 'deflate'])
         .default('off')
         .describe(
-          'Compresses messages whose sender asks for it, when the peer has this on, too. `off`: never.',
+          'Compresses messages sent with `compress: true`, if the peer also enables it. `off` disables it.',
         )
         .meta({
-          leftOut: 'on paths that carry less than 100 Mbit/s',
+          leftOut: 'on paths slower than 100 Mbit/s',
           advice:
-            'Never ask for it where an attacker can put text beside a secret in one message: the length would give the secret away.',
+            'Do not compress a message that mixes secrets with attacker-controlled data: its length leaks the secret (CRIME).',
         }),
       compressionBytesMin: bytes(4096, 64, 64 * mebi).describe('Smaller messages are not compressed.'),
       compressionBytesMax: bytes(mebi, 64, 64 * mebi)
-        .describe('Larger messages are not compressed: it would occupy the process for too long.')
+        .describe('Larger messages are not compressed: it would block the event loop for too long.')
         .meta({
-          advice: 'At level 1, 1 MiB takes about 10 ms, in which nothing else happens.',
+          advice: 'At level 1, 1 MiB blocks the event loop for about 10 ms.',
         }),
       compressionLevel: integer(1, 1, 9)
-        .describe('1: fast; 9: small.')
-        .meta({ advice: 'Above 1 the network has to be slow for it to pay.' }),
+        .describe('The DEFLATE level: 1 is fastest, 9 is smallest.')
+        .meta({ advice: 'Levels above 1 help only on slow networks.' }),
       streamsMax: integer(256, 0, 65_535).describe(
-        'Streams that a peer may have open at once; more are reset. Streams that nobody has read to the end count, and so do those whose handler still works.',
+        'The maximum number of concurrent streams per peer; further streams are reset. Ended streams count while they have unread data or a running handler.',
       ),
       controlFramesMax: integer(4096, 64, 1_048_576)
         .describe(
-          'Control frames that may wait for one peer or its acknowledgement, besides seven for each of streamsMax. Beyond it the connection and its session end with TRANSPORT_CONTROL_FLOOD.',
+          'The maximum number of queued or unacknowledged control frames per peer, in addition to seven per stream of streamsMax. Above it, the connection and its session end with TRANSPORT_CONTROL_FLOOD.',
         )
-        .meta({ unit: 'frames', advice: 'No peer that reads and acknowledges comes near it.' }),
+        .meta({ unit: 'frames', advice: 'A peer that reads and acknowledges normally stays far below it.' }),
       streamBufferBytes: bytes(256 * kibi, kibi, 64 * mebi)
-        .describe(
-          'Window of a stream at its start: the bytes that may be sent and not yet read, in each direction.',
-        )
-        .meta({ advice: 'It grows by itself.' }),
+        .describe('The initial flow control window of a stream: the unread bytes allowed in each direction.')
+        .meta({ advice: 'It grows automatically.' }),
       streamBufferBytesMax: bytes(8 * mebi, kibi, 512 * mebi)
         .describe(
-          'Largest window of a stream. A window grows while half of it is read within two round trips.',
+          'The maximum flow control window of a stream. A window grows while half of it is read within two round trips.',
         )
         .meta({
           advice:
-            'Four times bandwidth times round trip lets one stream fill the link. Half of streamsBufferBytes bounds it, too.',
+            'Four times the bandwidth-delay product lets one stream saturate the link. It is also limited to half of streamsBufferBytes.',
         }),
       streamsBufferBytes: bytes(16 * mebi, kibi, 1024 * mebi - 1)
-        .describe('Bytes of all streams of a peer that may be sent and not yet read.')
+        .describe('The maximum unread bytes of all streams of one peer.')
         .meta({
           advice:
-            'Bounds the memory for readers that do not read, for each peer. Windows grow by half of it at most.',
+            'Limits the memory that stalled readers use per peer. Window growth uses at most half of it.',
         }),
       streamsQueueBytesMax: z
         .int()
         .min(kibi)
         .optional()
         .describe(
-          'Bytes written to all streams to a peer that may wait to be sent. One stream alone may have four fifths of them. Default: 40 MiB.',
+          'The maximum queued bytes of all streams to one peer. A single stream may use four fifths of it. Default: 40 MiB.',
         )
-        .meta({ unit: 'bytes', advice: 'Only writers that do not wait for room come near it.' }),
+        .meta({ unit: 'bytes', advice: 'Only writers that do not await their writes reach it.' }),
       queueMessagesMax: integer(65_536, 16, 1_048_576).describe(
-        'Messages waiting for one peer, unacknowledged ones included; beyond it posts are dropped, calls rejected.',
+        'The maximum number of queued and unacknowledged messages per peer. Above it, posts are dropped and calls are rejected.',
       ),
       queueBytesMax: bytes(17 * mebi, 65_536)
-        .describe('Bytes that may wait for one peer, unacknowledged ones included.')
+        .describe('The maximum queued and unacknowledged bytes per peer.')
         .meta({
-          advice: 'Bounds the memory for a peer that does not read: it takes a few MiB more than this.',
+          advice: 'Limits the memory for a peer that does not read, which is a few MiB more than this.',
         }),
       readyBytes: bytes(512 * kibi, kibi)
-        .describe('ready() resolves while fewer bytes than this wait to be written to a peer.')
-        .meta({ advice: 'A higher value takes more memory, and makes nothing faster.' }),
+        .describe('ready() resolves while fewer bytes than this are queued for a peer.')
+        .meta({ advice: 'A higher value uses more memory without raising throughput.' }),
       inFlightBytesMin: bytes(256 * kibi, kibi, 64 * mebi)
         .describe(
-          'Bytes that may always be written to a peer and not yet be acknowledged. On fast paths the transport allows more by itself.',
+          'The minimum limit on unacknowledged bytes per peer. On fast paths the transport raises the limit automatically.',
         )
         .meta({
-          advice: 'On a slow path, Critical waits behind them. Less than 256 KiB keeps a fast path idle.',
+          advice:
+            'On a slow path, Critical messages wait behind these bytes. Less than 256 KiB limits throughput on a fast path.',
         }),
       inFlightDelayMs: z
         .number()
@@ -167,12 +166,12 @@ const defineSchema = () =>
         .max(1000)
         .default(1)
         .describe(
-          'How much may be written and not yet be acknowledged: what the path delivers in two round trips, and in this time more.',
+          'Unacknowledged bytes are limited to what the path delivers in two round trips plus this time.',
         )
         .meta({
           unit: 'ms',
           advice:
-            'Critical waits this much longer, and 32 times as long after ten seconds with one priority. Less than a turn of the event loop keeps a fast path idle.',
+            'It adds to the latency of Critical messages, 32-fold after ten seconds with a single priority. Less than one event loop turn limits throughput.',
         }),
       windowMessages: z
         .int()
@@ -180,84 +179,91 @@ const defineSchema = () =>
         .max(1_048_576)
         .refine((value) => (value & (value - 1)) === 0, 'must be a power of two')
         .default(32_768)
-        .describe('Messages written and not yet acknowledged, per peer.'),
-      callsMax: integer(65_536, 1).describe('Requests waiting for an answer, per peer.'),
+        .describe('The maximum number of unacknowledged messages per peer.'),
+      callsMax: integer(65_536, 1).describe('The maximum number of outgoing requests in flight per peer.'),
       inboundCallsMax: integer(4096, 1).describe(
-        'Requests of one peer being handled; more are answered with TRANSPORT_OVERLOADED.',
+        'The maximum number of concurrently handled requests per peer; further requests fail with TRANSPORT_OVERLOADED.',
       ),
-      requestTimeoutMs: ms(5000, 1, 3_600_000).describe('Deadline of a call that names none.'),
-      dialTimeoutMs: ms(3000, 10, 120_000).describe('TCP and TLS together.'),
+      requestTimeoutMs: ms(5000, 1, 3_600_000).describe('The default timeout of a call.'),
+      dialTimeoutMs: ms(3000, 10, 120_000).describe('The timeout for the TCP and TLS handshakes together.'),
       handshakeTimeoutMs: ms(3000, 10, 120_000)
-        .describe('TLS on the listening side, and HELLO on both.')
-        .meta({ advice: 'Longer lets silent strangers hold a place longer.' }),
+        .describe('The timeout for the TLS handshake on the listening side, and for HELLO on both sides.')
+        .meta({
+          advice:
+            'A longer timeout lets idle unauthenticated connections occupy a handshake slot for longer.',
+        }),
       handshakesMax: integer(128, 1).describe(
-        'Accepted connections whose handshake is not finished. With one more, the oldest from the address that has the most is closed.',
+        'The maximum number of concurrent incoming handshakes. Above it, the oldest handshake from the address with the most is closed.',
       ),
       connectionsMax: integer(2048, 1).describe(
-        'Connections altogether: more that come in are closed at once, and no more are dialled.',
+        'The maximum number of connections. At the limit, incoming connections are closed and none are dialled.',
       ),
-      peersMax: integer(1024, 1).describe('Nodes and clients known at once.'),
+      peersMax: integer(1024, 1).describe('The maximum number of nodes and clients that are tracked.'),
       keepaliveIdleMs: ms(3000, 10, 3_600_000)
-        .describe('A connection that was silent for so long is pinged.')
+        .describe('A keepalive ping is sent after this time without received data.')
         .meta({
-          advice: 'The side that accepted it pings up to a sixth sooner, so that only one side does.',
+          advice: 'The accepting side pings up to a sixth sooner, so that only one side pings.',
         }),
       pingTimeoutMs: ms(2000, 10, 3_600_000)
-        .describe('A connection that stays silent for so long after a ping is dead.')
-        .meta({ advice: 'Together with keepaliveIdleMs: the time until a dead peer is noticed.' }),
+        .describe('The connection is closed if nothing is received for this time after a keepalive ping.')
+        .meta({ advice: 'A dead peer is detected after keepaliveIdleMs plus this time.' }),
       writeTimeoutMs: ms(10_000, 10, 3_600_000)
         .describe(
-          'How long a peer may read and acknowledge nothing while something waits for it. Then its connection is closed.',
+          'The connection is closed if the peer reads and acknowledges nothing for this time while data is queued.',
         )
         .meta({
-          advice: 'A peer that takes a frame, at most 72 KiB, in that time makes progress.',
+          advice: 'Reading one frame, at most 72 KiB, counts as progress.',
         }),
       idleCloseMs: ms(300_000, 0, 86_400_000)
         .describe(
-          'A connection between nodes that nobody has used for so long is closed. The next message makes another. 0: never.',
+          'A connection between nodes is closed after this idle time, and reopened by the next message. 0 disables it.',
         )
         .meta({ advice: 'Calls of ping() count as use.' }),
       renewAfterRecords: integer(8_388_608, 16, 16_777_216)
         .describe(
-          'After so many TLS records with one key, another connection takes over. Where none can be made, it ends a quarter later (TRANSPORT_KEYS_EXHAUSTED).',
+          'A connection is replaced after this many TLS records, to renew its keys. If no replacement can be opened, it is closed after 25% more (TRANSPORT_KEYS_EXHAUSTED).',
         )
         .meta({
           unit: 'records',
           advice: 'RFC 8446 (5.5) allows 2^24.5 for AES-GCM; a record holds up to 16 KiB.',
         }),
-      backoffMinMs: ms(50, 1, 60_000).describe('First bound of the jittered wait between dials.'),
-      backoffMaxMs: ms(10_000, 1, 3_600_000).describe('Last bound.'),
+      backoffMinMs: ms(50, 1, 60_000).describe(
+        'The initial upper bound of the jittered exponential backoff between dials.',
+      ),
+      backoffMaxMs: ms(10_000, 1, 3_600_000).describe('The maximum backoff between dials.'),
       dialAttemptsMax: integer(4, 1).describe(
-        'After so many failed dials in a row, callers get an error at once. The session stays for resumeTimeoutMs, because the peer can dial in.',
+        'After this many consecutive failed dials, the circuit breaker opens and calls fail fast. The session is kept for resumeTimeoutMs, because the peer can dial in.',
       ),
       retriesMax: integer(3, 0).describe(
-        'How many times a message is sent again, each time over a new connection. Then it fails.',
+        'How many times a message is retransmitted, each time on a new connection, before it fails.',
       ),
-      resumeTimeoutMs: ms(30_000, 10, 3_600_000).describe('How long a session lives without a connection.'),
+      resumeTimeoutMs: ms(30_000, 10, 3_600_000).describe(
+        'How long a session survives without a connection.',
+      ),
       pastSessionsMax: integer(4096, 16, 1_048_576)
         .describe(
-          'Ended sessions and boots that are remembered, so that nobody can replay them; also the rate limits of peers that have left. The oldest is forgotten first.',
+          'How many ended sessions and processes are remembered for replay protection, and how many rate limits of departed peers. The oldest is evicted first.',
         )
-        .meta({ advice: 'Each takes some 200 bytes, once it has ended.' }),
+        .meta({ advice: 'Each entry uses about 200 bytes.' }),
       pastSessionsMs: ms(3_600_000, 0, 7 * 86_400_000)
         .describe('How long ended sessions are remembered.')
         .meta({
-          advice: 'After that, somebody with the key of the peer could replay them.',
+          advice: 'After that, an attacker with the private key of the peer could replay them.',
         }),
       certificateWarnMs: ms(7 * 86_400_000, 0, 365 * 86_400_000).describe(
-        'So long before a certificate or an authority ends, the log warns of it once an hour.',
+        'A warning is logged hourly from this long before a certificate or CA expires.',
       ),
       ackDelayMs: ms(20, 0, 2000)
         .describe(
-          'How long an acknowledgement may wait for other data to travel with. In a manager: 1500, or 100 where a window or the bound of a queue is set.',
+          'How long an acknowledgement is delayed to piggyback on other data. The manager uses 1500, or 100 if a window or queue limit is set.',
         )
-        .meta({ advice: 'A message that needs the whole window may wait so long for the one before it.' }),
+        .meta({ advice: 'A message that needs the whole window may wait this long for the previous one.' }),
       youngCollections: z
         .boolean()
         .optional()
         .describe('Deprecated and ignored. The transport does not change garbage collection.'),
       drainTimeoutMs: ms(2000, 0, 600_000).describe(
-        'How long close() waits for handlers and acknowledgements.',
+        'How long stop() waits for handlers and acknowledgements.',
       ),
     })
     .refine((config) => config.messageBytesMax + 16 <= config.queueBytesMax, {
@@ -267,7 +273,7 @@ const defineSchema = () =>
     .superRefine((config, context) => {
       for (const [least, most] of ordered)
         if (config[least] > config[most])
-          context.addIssue({ code: 'custom', path: [least], message: `must not be over ${most}` });
+          context.addIssue({ code: 'custom', path: [least], message: `must not exceed ${most}` });
     });
 
 function makeSchema(): ReturnType<typeof defineSchema> {
@@ -276,7 +282,7 @@ function makeSchema(): ReturnType<typeof defineSchema> {
   return schema;
 }
 
-/** The settings of a transport, as a schema of zod. */
+/** The zod schema of the transport settings. */
 export const transportConfigSchema = /* @__PURE__ */ makeSchema();
 
 /** The settings of a transport, with every default filled in. */
@@ -285,8 +291,7 @@ export type TransportConfig = z.output<typeof transportConfigSchema>;
 let lastSchema: WeakRef<typeof transportConfigSchema> | undefined;
 
 /**
- * Checks the settings with a schema that is freed afterwards: it takes enough of V8's heap to make large messages slower in a small program
- * (decision 0019).
+ * Validates the settings with a schema that is freed afterwards. Its heap use would slow large messages in a small program.
  * @throws ClusterError `TRANSPORT_CONFIG_INVALID`
  */
 export function parseTransportConfig(input: unknown): TransportConfig {

@@ -273,7 +273,10 @@ export class Connection implements FrameSink {
     const { metrics, log } = this.#local;
     const refusal = { code, reason };
     metrics.frameRejected(label);
-    const said = label === 'backpressure' ? 'a peer does not read answers' : 'a peer broke the protocol';
+    const said =
+      label === 'backpressure'
+        ? 'closing connection: peer does not read responses'
+        : 'closing connection: protocol violation by peer';
     log.warn(said, refusal, this.peerKey === null ? {} : { peer: this.peerKey });
     this.#local.dispatch({ type: 'BROKEN', connection: this.id, refusal });
   }

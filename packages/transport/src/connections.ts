@@ -20,7 +20,7 @@ import { encodeFrame, frameTypes, type IncomingFrame, wholeBytesMax } from './wi
 import { decodeHello, decodeRefusal, encodeHello, encodeRefusal } from './wire/messages.ts';
 
 const lost = (why: string): Refusal => ({ code: 'TRANSPORT_CONNECTION_LOST', reason: why });
-const unreadable = violation('handshake', 'a handshake that cannot be read');
+const unreadable = violation('handshake', 'malformed handshake frame');
 const ignore: DuplexHandlers = { onData: () => undefined, onEnd: () => undefined, onClose: () => undefined };
 const hostOf = ({ stream }: Connection): string => stream?.remote.host ?? '';
 const sentence = ({ message }: Error): string => message.replace(/\.$/, '');
@@ -200,13 +200,13 @@ export class Connections {
     connection.stream = stream;
     stream.onRevoked = (refusal) => {
       const { peerKey } = connection;
-      this.#local.log.warn('a peer was cut off', refusal, peerKey === null ? {} : { peer: peerKey });
+      this.#local.log.warn('disconnected peer', refusal, peerKey === null ? {} : { peer: peerKey });
       this.#local.dispatch({ type: 'BROKEN', connection: connection.id, refusal });
     };
   }
 
   #listenTo(connection: Connection): DuplexHandlers {
-    const ended = (why = 'the peer closed it'): void => {
+    const ended = (why = 'the peer closed the connection'): void => {
       const { stream, peer, peerKey } = connection;
       connection.hasEnded = true;
       const refusal = peer === null ? closedInHandshake : lost(why);
@@ -244,7 +244,7 @@ export class Connections {
     session?.traffic.received(frames, bytes.length, nowMs);
     connection.traffic.received(frames, bytes.length, nowMs);
     if (fault === null) connection.peer?.acknowledge();
-    else connection.break(violation(fault, `a frame with a bad header: ${fault}`));
+    else connection.break(violation(fault, `invalid frame header: ${fault}`));
   }
 
   // The handshake.
@@ -281,12 +281,12 @@ export class Connections {
   #refused({ id, peer }: Connection, payload: Uint8Array): void {
     const { code, reason } = decodeRefusal(payload) ?? {
       code: 'TRANSPORT_PROTOCOL_ERROR',
-      reason: 'a refusal that cannot be read',
+      reason: 'malformed REFUSED frame',
     };
     // Before it is admitted, the failed dial or the rejected connection is logged.
     if (peer !== null && code !== connectionIdle.code)
-      this.#local.log.warn('a peer ended the connection', { code, reason }, { peer: peer.key });
-    const refusal = { code, reason: `the peer refused it: ${reason}` };
+      this.#local.log.warn('connection closed by peer', { code, reason }, { peer: peer.key });
+    const refusal = { code, reason: `rejected by the peer: ${reason}` };
     this.#local.dispatch({ type: 'REFUSED', connection: id, refusal });
   }
 

@@ -6,30 +6,30 @@ import type { SessionEnd } from './peer/lifecycle/session.machine.ts';
 
 const advices: Readonly<Record<string, string>> = {
   TRANSPORT_CERTIFICATE_EXPIRED: 'Issue a new certificate, and check the clocks of both machines.',
-  TRANSPORT_CERTIFICATE_NOT_YET_VALID: 'Check the clocks of both machines; the certificate begins later.',
-  TRANSPORT_CERTIFICATE_UNTRUSTED:
-    'Use certificates of one authority on all nodes, and give that authority as tls.ca.',
-  TRANSPORT_CERTIFICATE_UNSUITABLE: 'Issue a certificate that may be used for both sides of a connection.',
-  TRANSPORT_CERTIFICATE_REVOKED: 'Give the peer a certificate of the authorities that there are now.',
-  TRANSPORT_CERTIFICATE_MISSING: 'Every peer needs a certificate of its own: give tls.cert and tls.key.',
+  TRANSPORT_CERTIFICATE_NOT_YET_VALID: 'Check the clocks of both hosts.',
+  TRANSPORT_CERTIFICATE_UNTRUSTED: 'Issue all certificates from one CA, and pass that CA as tls.ca.',
+  TRANSPORT_CERTIFICATE_UNSUITABLE:
+    'Issue a certificate with the serverAuth and clientAuth extended key usages.',
+  TRANSPORT_CERTIFICATE_REVOKED: 'Issue a new certificate from a trusted CA.',
+  TRANSPORT_CERTIFICATE_MISSING: 'Every peer needs its own certificate: set tls.cert and tls.key.',
   TRANSPORT_IDENTITY_MISMATCH: 'Check the addresses in the directory and the SAN URI of the certificate.',
-  TRANSPORT_CLUSTER_MISMATCH: 'Give both sides the same cluster name and certificates made for it.',
-  TRANSPORT_CODEC_MISMATCH: 'Run releases of the software that fit together.',
-  TRANSPORT_VERSION_MISMATCH: 'Run releases of the software that fit together.',
-  TRANSPORT_BOOT_ENDED: 'Give each process a name of its own: another of this name has started since.',
-  TRANSPORT_SELF_DIALLED: 'Check the addresses in the directory: one of them is of this node.',
-  TRANSPORT_NAME_IN_USE: 'Give each process a name of its own, and a certificate for it.',
-  TRANSPORT_SESSION_ENDED: 'Try again: the next session has another name.',
-  TRANSPORT_COMPRESSION_REFUSED:
-    'Look into the peer: it sends compressed bytes that are not what they say, or unasked.',
-  TRANSPORT_PEER_UNKNOWN: 'Wait until the directory has an address for it.',
-  TRANSPORT_CONTROL_FLOOD: 'Look into the peer: it opens, resets or pings, and takes no answers.',
-  TRANSPORT_WRITE_STALLED: 'Look into the peer: it takes nothing of what it is sent.',
-  TRANSPORT_HANDSHAKE_CLOSED: "Look into the peer's log: it knows why.",
-  TRANSPORT_MAYBE_DELIVERED: 'Repeat it only if doing it twice does no harm, or ask the peer first.',
-  TRANSPORT_MESSAGE_TOO_LARGE: 'Send it in parts, or raise messageBytesMax on both sides.',
-  TRANSPORT_TOO_MANY_STREAMS: 'End some, or raise streamsMax at the peer.',
-  TRANSPORT_STREAM_CLOSED: 'Open another.',
+  TRANSPORT_CLUSTER_MISMATCH: 'Use the same clusterName on both sides, with certificates issued for it.',
+  TRANSPORT_CODEC_MISMATCH: 'Run compatible versions on both nodes.',
+  TRANSPORT_VERSION_MISMATCH: 'Run compatible versions on both nodes.',
+  TRANSPORT_BOOT_ENDED: 'Give each process a unique node ID. A newer process uses this one.',
+  TRANSPORT_SELF_DIALLED: 'Check the addresses in the directory: one of them points to this node.',
+  TRANSPORT_NAME_IN_USE: 'Give each process a unique node ID and its own certificate.',
+  TRANSPORT_SESSION_ENDED: 'Retry. The next attempt starts a new session.',
+  TRANSPORT_COMPRESSION_REFUSED: 'Check the peer: it sends invalid or unnegotiated compressed messages.',
+  TRANSPORT_PEER_UNKNOWN: 'Check the node ID, and add its address to `peers` or the directory.',
+  TRANSPORT_CONTROL_FLOOD:
+    'Check the peer: it opens or resets streams, or pings, without reading the responses.',
+  TRANSPORT_WRITE_STALLED: 'Check the peer: it is not reading from its socket.',
+  TRANSPORT_HANDSHAKE_CLOSED: 'The log of the peer has the reason.',
+  TRANSPORT_MAYBE_DELIVERED: 'Retry only if the operation is idempotent, or check its outcome first.',
+  TRANSPORT_MESSAGE_TOO_LARGE: 'Use a stream, or raise messageBytesMax on both sides.',
+  TRANSPORT_TOO_MANY_STREAMS: 'Close some streams, or raise streamsMax on the peer.',
+  TRANSPORT_STREAM_CLOSED: 'Open a new stream.',
 };
 
 const environmental = new Set([
@@ -57,21 +57,30 @@ function error(
   fault: Fault,
   retry: Retry,
   message: string,
-  advice = advices[code] ?? 'Try again later, or another node.',
+  advice = advices[code] ?? 'Retry later, or use another node.',
 ): ClusterError {
   return new ClusterError({ code, fault, message, advice, retry, stateChanged: retry === 'unsafe' });
 }
 
 export const peerUnknown = (peer: string): ClusterError =>
-  error('TRANSPORT_PEER_UNKNOWN', 'environment', 'safe', `There is no address for ${peer}.`);
+  error('TRANSPORT_PEER_UNKNOWN', 'environment', 'safe', `No address is known for ${peer}.`);
+
+/** Why a sent message has no known outcome. The keys are identifiers that stored traces contain. */
+export const lossReasons = {
+  'the peer began anew': 'the peer restarted or lost the session',
+  'it was not resumed in time': 'the session was not resumed within resumeTimeoutMs',
+  'the peer left': 'the peer shut down',
+  retries: 'it was retransmitted retriesMax times',
+  unreachable: 'the peer cannot be reached',
+} as const satisfies Record<SessionEnd | 'retries' | 'unreachable', string>;
 
 export function maybeDelivered(
   peer: string,
-  why: SessionEnd | 'it was resent too often' | 'the peer cannot be reached',
+  why: keyof typeof lossReasons,
   refusal: Refusal | null,
 ): ClusterError {
-  const reason = refusal === null ? why : `${why}: ${refusal.reason}`;
-  const message = `${peer} has not answered (${reason}): the message may have been delivered.`;
+  const reason = refusal === null ? lossReasons[why] : `${lossReasons[why]}: ${refusal.reason}`;
+  const message = `No response from ${peer} (${reason}): the message may have been delivered.`;
   return error('TRANSPORT_MAYBE_DELIVERED', 'environment', 'unsafe', message);
 }
 
@@ -80,15 +89,15 @@ const full = (message: string, advice: string): ClusterError =>
 
 export const backpressure = (peer: string, queued: number, bytes: number): ClusterError =>
   full(
-    `The queue to ${peer} is full: ${queued} messages, ${bytes} bytes wait.`,
-    'Send less, or wait: the peer takes less than it is given.',
+    `The send queue to ${peer} is full: ${queued} messages, ${bytes} bytes.`,
+    'Send more slowly, or await ready() first.',
   );
 
 export const streamFull = (peer: string, bytes: number): ClusterError =>
-  full(`${bytes} bytes wait in the stream to ${peer}.`, 'Wait for room before writing more.');
+  full(`The send queue of the stream to ${peer} is full: ${bytes} bytes.`, 'Await each write.');
 
 export function messageTooLarge(bytes: number, max: number): ClusterError {
-  const message = `A message of ${bytes} bytes is over the limit of ${max}.`;
+  const message = `A message of ${bytes} bytes exceeds the limit of ${max} bytes.`;
   return error('TRANSPORT_MESSAGE_TOO_LARGE', 'caller', 'useless', message);
 }
 
@@ -97,10 +106,8 @@ export const timedOut = (peer: string, timeoutMs: number, sent: boolean): Cluste
     'TRANSPORT_TIMEOUT',
     'environment',
     sent ? 'unsafe' : 'safe',
-    `No answer from ${peer} within ${timeoutMs} ms${sent ? '; the message may have been delivered' : ''}.`,
-    sent
-      ? 'Repeat it only if doing it twice does no harm.'
-      : 'It was never sent: try again, or another node.',
+    `No response from ${peer} within ${timeoutMs} ms${sent ? '; the message may have been delivered' : ''}.`,
+    sent ? 'Retry only if the operation is idempotent.' : 'It was not sent. Retry, or use another node.',
   );
 
 export const aborted = (peer: string, sent: boolean): ClusterError =>
@@ -109,7 +116,7 @@ export const aborted = (peer: string, sent: boolean): ClusterError =>
     'caller',
     sent ? 'unsafe' : 'safe',
     `The call to ${peer} was aborted${sent ? ' after it was sent' : ' before it was sent'}.`,
-    'The caller asked for it.',
+    'The AbortSignal of the call fired.',
   );
 
 export const transportClosed = (sent = false): ClusterError =>
@@ -118,16 +125,16 @@ export const transportClosed = (sent = false): ClusterError =>
     'caller',
     sent ? 'unsafe' : 'safe',
     `The transport was closed${sent ? ': the message may have been delivered' : ''}.`,
-    'Start a new one.',
+    'Start a new transport.',
   );
 
 export function tooManyStreams(peer: string, max: number): ClusterError {
-  const message = `There are ${max} streams open to ${peer}, and it takes no more.`;
+  const message = `Cannot open a stream to ${peer}: its limit of ${max} open streams is reached.`;
   return error('TRANSPORT_TOO_MANY_STREAMS', 'caller', 'safe', message);
 }
 
 export function streamClosed(peer: string): ClusterError {
-  const message = `The stream to ${peer} has ended or was reset: nothing more can be written to it.`;
+  const message = `Cannot write to the stream to ${peer}: it has ended or was reset.`;
   return error('TRANSPORT_STREAM_CLOSED', 'caller', 'useless', message);
 }
 
@@ -140,7 +147,7 @@ export const writeAfterHandler = (peer: string): ClusterError =>
     'Await all writes in the handler, or pass { keepOpen: true } to handleStream.',
   );
 
-const overAdvice = 'What was written may have been read in part, or not at all.';
+const overAdvice = 'The peer may have received only part of the data.';
 
 /** The whole stream is over. */
 const streamOver = (code: string, fault: Fault, message: string): ClusterError =>
@@ -153,12 +160,12 @@ export const streamTimedOut = (peer: string, timeoutMs: number): ClusterError =>
   streamOver(
     'TRANSPORT_TIMEOUT',
     'environment',
-    `The stream with ${peer} was not over within ${timeoutMs} ms.`,
+    `The stream with ${peer} did not finish within ${timeoutMs} ms.`,
   );
 
 /** A stream is gone before both sides had ended it. `code` says why. @param byPeer the code is that of the peer. */
 export function streamReset(peer: string, { code, reason }: Refusal, byPeer = false): ClusterError {
-  const message = `The stream with ${peer} was reset: ${reason}.`;
+  const message = `The stream with ${peer} was reset: ${reason}${reason.endsWith('.') ? '' : '.'}`;
   if (!byPeer) return streamOver(code, faultOf(code), message);
   return new RemoteHandlerError(peer, code, reason, {
     code,
@@ -173,7 +180,7 @@ export const streamTorn = (peer: string): ClusterError =>
   streamOver(
     'TRANSPORT_BACKPRESSURE',
     'caller',
-    `The stream with ${peer} was reset instead of ended, because its last write had been refused.`,
+    `The stream with ${peer} was reset instead of ended, because its last write was rejected.`,
   );
 
 /** The peer has closed its half of reading. */
@@ -182,8 +189,8 @@ export const streamUnread = (peer: string): ClusterError =>
     'TRANSPORT_STREAM_CANCELLED',
     'peer',
     'useless',
-    `${peer} reads no more of the stream: what it had not read is dropped.`,
-    'Stop writing. What the peer sends can still be read.',
+    `${peer} has stopped reading the stream, and its unread data was dropped.`,
+    'Stop writing. You can still read from the stream.',
   );
 
 export const streamNotRead = (peer: string): ClusterError =>
@@ -191,14 +198,14 @@ export const streamNotRead = (peer: string): ClusterError =>
     'TRANSPORT_STREAM_CLOSED',
     'caller',
     'useless',
-    `The stream with ${peer} is not read any more: its reader was cancelled, or its handler has returned.`,
-    'Read all that you need before the handler returns.',
+    `Cannot read from the stream with ${peer}: reading was cancelled, or the handler has returned.`,
+    'Finish reading before the handler returns, or pass { keepOpen: true } to handleStream.',
   );
 
 /** Ends one wait; the stream goes on. @param taken the bytes were taken, and are sent all the same. */
 function waitOver(code: string, fault: Fault, message: string, taken: boolean): ClusterError {
-  const remark = taken ? ': what was written goes all the same' : '';
-  const advice = 'The stream goes on, and nothing of it is lost.';
+  const remark = taken ? ': the written bytes will still be sent' : '';
+  const advice = 'The stream is still open, and no data was lost.';
   return error(code, fault, taken ? 'useless' : 'safe', `${message}${remark}.`, advice);
 }
 
@@ -209,11 +216,11 @@ export const waitTimedOut = (peer: string, timeoutMs: number, taken: boolean): C
   waitOver(
     'TRANSPORT_TIMEOUT',
     'environment',
-    `The stream with ${peer} did not go on within ${timeoutMs} ms`,
+    `The stream with ${peer} made no progress within ${timeoutMs} ms`,
     taken,
   );
 
-/** The peer's handler failed, or has reset its stream. `remoteCode` is the code that it gave. */
+/** The remote handler failed or reset its stream. `remoteCode` is the code of its error. */
 export class RemoteHandlerError extends ClusterError {
   readonly remoteCode: string;
   readonly remoteMessage: string;
@@ -234,7 +241,7 @@ export class RemoteHandlerError extends ClusterError {
   }
 }
 
-/** What a handler threw, with a code: its own, or a general one. */
+/** Converts what a handler threw to a ClusterError. It keeps the error's own `code`, or else uses `HANDLER_FAILED`. */
 export function handlerError(error: unknown): ClusterError {
   if (ClusterError.is(error)) return error;
   const code = (error as { code?: unknown } | null)?.code;

@@ -16,16 +16,16 @@ export interface InboundRequest {
   onCancel: (() => void) | null;
 }
 
-/** Who has sent a message, and how. */
+/** The sender of a message, and the options it used. */
 export interface MessageContext {
-  /** The sender: a node's id, or `client/<id>`. Answers and posts to it go over its own connection. */
+  /** The sender: a node's id, or `client/<id>`. You can use it as `to`, also for a client. */
   readonly from: string;
   readonly role: PeerRole;
   readonly typeId: number;
   readonly priority: Priority;
-  /** Aborts when the caller has given up or its session is over; for one-way messages when the transport closes. */
+  /** Aborts when the caller cancels or times out, or the session ends. For one-way messages, it aborts when the transport stops. */
   readonly signal: AbortSignal;
-  /** W3C trace context, if the sender has given one. */
+  /** W3C trace context, if the sender passed one. */
   readonly traceparent: string | undefined;
 }
 
@@ -48,19 +48,18 @@ export type EngineHandler = (
   answer: Done<Uint8Array | undefined>,
 ) => void;
 
-/** Who may send a type of messages, and how often. */
+/** Authorization, rate limit and memory options of a handler. */
 export interface HandlerOptions {
-  /** Who may send it, by the role in the certificate. Default: nodes and clients. */
+  /** The certificate roles that may send this type. Default: nodes and clients. */
   readonly roles?: readonly PeerRole[] | undefined;
-  /** How often each peer may send it. Default: no limit. */
+  /** The rate limit per peer. Default: no limit. */
   readonly limit?: RateLimit | undefined;
   /**
-   * The handler may use its bytes only until it returns, even if it has not finished by then. After that their memory
-   * is reused. So messages leave no garbage at their receiver, which is much of their cost. Default: false, the handler
-   * may keep its bytes.
+   * Borrows the receive buffer instead of copying it, which avoids an allocation per message. The bytes are valid only until the
+   * handler returns or first awaits. Default: false.
    */
   readonly lent?: boolean | undefined;
-  /** Large answers are compressed, where both sides have compression on. A function says for which peers. Default: no. */
+  /** Compresses large responses if both sides enable compression. A function decides per peer. Default: false. */
   readonly compress?: boolean | ((peer: string) => boolean) | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** @packageDocumentation How nodes talk: mutually authenticated streams, priorities, reliable delivery. */
+/** @packageDocumentation Requests, messages and streams between nodes, with mTLS, priorities and reliable delivery. */
 export { ClusterError, type TransportErrorCode, transportErrors } from './error-codes.ts';
 export { type TransportConfig, transportConfigSchema } from './config.ts';
 export type { TransportConfigInput } from './generated/options.ts';

@@ -1,4 +1,4 @@
-/** @packageDocumentation What this package is made of, for tests and tools. It may change with every release. */
+/** @packageDocumentation Internals for tests and tools. They may change in any release. */
 export { type Attempt, dialPlace } from './staggered-dial.ts';
 export type { TransportCoreConfig } from './peer/lifecycle/state.ts';
 export type { Hello } from './wire/messages.ts';

@@ -2,7 +2,14 @@
  * What all parts of a node's transport share: its settings, ports, counters, memory and handlers, and the core that decides
  * about connections.
  */
-import { type ClusterError, type Clock, Driver, type DueTimes, type TraceView } from '@cluster/core';
+import {
+  type ClusterError,
+  type Clock,
+  Driver,
+  type DueTimes,
+  guardedLogger,
+  type TraceView,
+} from '@cluster/core';
 import { PayloadPool } from './buffers.ts';
 import {
   capabilitiesOf,
@@ -71,7 +78,7 @@ export class LocalNode {
     this.directory = guardDirectory(ports.directory, ports.logger);
     this.clock = ports.clock;
     this.metrics = new TransportMetrics(ports.metrics);
-    this.log = new EventLog(ports.clock, this.metrics, ports.logger);
+    this.log = new EventLog(ports.clock, this.metrics, guardedLogger(ports.logger));
     this.handlers = new Handlers(this.config, ports.logger);
     this.payloads = new PayloadPool(ports.allocate);
     this.compression = new Compression(compressionUse(config), this.config, ports.compressor, this.metrics);

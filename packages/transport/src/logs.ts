@@ -38,7 +38,7 @@ export class EventLog {
     // Not a fault: when two nodes dial each other at once, one closes its connection, and so does a check whether the
     // port is open.
     if (refusal.code === 'TRANSPORT_HANDSHAKE_CLOSED') return;
-    this.warn('a connection was rejected', refusal, peer === null ? {} : { peer });
+    this.warn('rejected incoming connection', refusal, peer === null ? {} : { peer });
   }
 
   /** Logs when a peer becomes unreachable, and when the reason changes. Dials in between are only counted. */
@@ -56,7 +56,7 @@ export class EventLog {
       if (this.#unreachable.size >= unreachableMax && oldest !== undefined) this.#unreachable.delete(oldest);
       this.#unreachable.set(name, { code, failures: 1 });
     }
-    this.logger.log('warn', 'a dial failed', { code, reason, ...(peer === null ? {} : { peer }) });
+    this.logger.log('warn', 'cannot connect to peer', { code, reason, ...(peer === null ? {} : { peer }) });
   }
 
   /** There is a connection to the peer, dialled by either side. */
@@ -64,6 +64,6 @@ export class EventLog {
     const known = this.#unreachable.get(peer);
     if (known === undefined) return;
     this.#unreachable.delete(peer);
-    this.logger.log('info', 'a peer is reached again', { peer, failures: known.failures });
+    this.logger.log('info', 'peer is reachable again', { peer, failures: known.failures });
   }
 }

@@ -35,59 +35,62 @@ class SeriesFactory {
 export class TransportMetrics extends SeriesFactory {
   readonly messagesSent = this.counter(
     'messages_sent',
-    'Messages, requests and answers given to a connection.',
+    'Messages, requests and responses written to a connection.',
   );
-  readonly messagesReceived = this.counter('messages_received', 'Messages, requests and answers delivered.');
+  readonly messagesReceived = this.counter(
+    'messages_received',
+    'Messages, requests and responses delivered.',
+  );
   readonly bytesSent = this.counter('bytes_sent', 'Bytes written to connections, headers included.');
   readonly bytesReceived = this.counter('bytes_received', 'Bytes read from connections.');
-  readonly #open = this.gauge('connections_open', 'Connections that carry a session.');
+  readonly #open = this.gauge('connections_open', 'Established connections.');
   readonly #active = this.gauge('active_connections', 'The same as connections_open.');
   readonly connectionErrors = this.counter(
     'connection_errors',
     'Dials, handshakes and connections that failed.',
   );
-  readonly failedSends = this.counter('failed_sends', 'Messages and requests that did not get through.');
+  readonly failedSends = this.counter('failed_sends', 'Messages and requests that could not be delivered.');
   readonly reconnects = this.counter('reconnects', 'Sessions resumed on a new connection.');
-  readonly resends = this.counter('resends', 'Messages sent again after a reconnect.');
-  readonly duplicatesDropped = this.counter('duplicates_dropped', 'Messages that arrived again.');
-  readonly #dropped = this.counter('messages_dropped', 'One-way messages given up.');
-  readonly handlerErrors = this.counter('handler_errors', 'Handlers that failed.');
-  readonly requestDuration = this.histogram('request_duration_ms', 'From the call to its answer.');
-  readonly streamsOpen = this.gauge('streams_open', 'Streams that are not over, all peers.');
+  readonly resends = this.counter('resends', 'Messages retransmitted after a reconnect.');
+  readonly duplicatesDropped = this.counter('duplicates_dropped', 'Duplicate messages that were discarded.');
+  readonly #dropped = this.counter('messages_dropped', 'One-way messages dropped by the sender.');
+  readonly handlerErrors = this.counter('handler_errors', 'Handler calls that threw or rejected.');
+  readonly requestDuration = this.histogram(
+    'request_duration_ms',
+    'Request latency, from the call to its response.',
+  );
+  readonly streamsOpen = this.gauge('streams_open', 'Open streams, over all peers.');
   readonly windowStalls = this.counter(
     'stream_window_stalls',
-    'Times a stream had to wait until its reader had read.',
+    'Times a stream was blocked by its flow control window.',
   );
-  readonly #compressed = this.counter('messages_compressed', 'Messages and answers that left compressed.');
-  readonly #saved = this.counter('compression_saved_bytes', 'Bytes that compression has kept from the wire.');
+  readonly #compressed = this.counter('messages_compressed', 'Messages and responses sent compressed.');
+  readonly #saved = this.counter('compression_saved_bytes', 'Bytes saved by compression.');
   readonly #useless = this.counter(
     'compression_useless',
-    'Messages and answers that would not have shrunk by an eighth, and went as they are.',
+    'Messages and responses sent uncompressed because compression saved less than an eighth.',
   );
   readonly messagesExpanded = this.counter(
     'messages_expanded',
-    'Compressed messages and answers that came in.',
+    'Compressed messages and responses received.',
   );
   readonly inFlightStalls = this.counter(
     'in_flight_stalls',
-    'Times messages had to wait until their peer had acknowledged others.',
+    'Times sending was blocked by the limit on unacknowledged bytes.',
   );
   readonly bulkLines = this.counter(
     'bulk_lines_opened',
-    'Times that Normal and Low were given a connection of their own to a peer.',
+    'Bulk connections opened for Normal and Low messages.',
   );
-  readonly queueDepth = this.gauge('queue_depth', 'Messages waiting to be written, all peers.');
-  readonly streamRefused = this.reasons('streams_refused', 'Streams of peers that were not taken.');
-  readonly postRefused = this.reasons(
-    'posts_refused',
-    'One-way messages that arrived, and that the peer did not handle.',
-  );
+  readonly queueDepth = this.gauge('queue_depth', 'Messages queued for sending, over all peers.');
+  readonly streamRefused = this.reasons('streams_refused', 'Incoming streams that were rejected.');
+  readonly postRefused = this.reasons('posts_refused', 'One-way messages that the receiver rejected.');
   readonly connectionRejected = this.reasons(
     'connections_rejected',
-    'Connections refused or failed before they were admitted.',
+    'Incoming connections that were rejected or failed during the handshake.',
   );
-  readonly dialFailed = this.reasons('dials_failed', 'Dials that led to no connection.');
-  readonly frameRejected = this.reasons('frames_rejected', 'Frames that could not be taken.');
+  readonly dialFailed = this.reasons('dials_failed', 'Failed connection attempts.');
+  readonly frameRejected = this.reasons('frames_rejected', 'Invalid frames received.');
 
   connectionsOpen(connections: number): void {
     this.#open.set(connections);

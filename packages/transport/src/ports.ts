@@ -1,4 +1,4 @@
-/** What the transport needs from outside. */
+/** The ports of the transport. */
 import type {
   Address,
   Clock,
@@ -16,26 +16,26 @@ import type {
 import type { Certified } from './peer/lifecycle/protocol.ts';
 import type { Refusal } from './peer/lifecycle/refusal.ts';
 
-/** A way to a node over another one. */
+/** A route to a node through another node. */
 export interface Relay {
-  /** The node that passes bytes on. */
+  /** The node that forwards the connection. */
   readonly through: string;
   /** The node that is dialled. */
   readonly to: string;
-  /** Use it instead of the direct path; else only when that does not answer soon. */
+  /** If true, the relay replaces the direct path. Otherwise it is tried when the direct dial is slow or fails. */
   readonly isPreferred: boolean;
 }
 
-/** Where a node listens. */
+/** The address of a node. */
 export interface Place extends Address {
-  /** Another way to the node, for transports whose setting `relay` is on. */
+  /** An alternative route, used if the `relay` setting is enabled. */
   readonly relay?: Relay | undefined;
 }
 
-/** Where nodes listen. Asked at every dial, so addresses may change. */
+/** Resolves node IDs to addresses, synchronously. It is asked at every dial, so addresses may change. */
 export interface PeerDirectory {
   lookup(nodeId: string): Place | undefined;
-  /** Told of each dial that did not find the node at an address, so that the next one may go to another. */
+  /** Called after each failed dial, so that the next lookup can return another address. */
   missed?(nodeId: string, address: Place): void;
 }
 
@@ -46,17 +46,17 @@ export interface SecureStream extends Duplex {
    * can be told; the engine refuses it.
    */
   readonly certified: Certified;
-  /** Of the certificate that the peer has shown: its SHA-256 fingerprint, if the stream knows one. */
+  /** The SHA-256 fingerprint of the peer's certificate, if known. */
   readonly certificate?: string | undefined;
   /**
-   * Bytes that were written and have not left; the writer may reuse the memory of those that have. Default: unknown. Then only `onDrain` shows that the peer reads, and no memory is reused.
+   * Bytes that are still buffered; the writer may reuse the memory of the others. If absent, only `onDrain` shows that the peer reads, and no memory is reused.
    */
   readonly unsentBytes?: number;
   /** `onData` may use its bytes until it returns; then their memory is read into again. Default: false. */
   readonly lendsReads?: boolean;
-  /** The node over which it goes; absent: none. */
+  /** The relay that carries the stream, if any. */
   readonly relay?: string | undefined;
-  /** Called when the peer's certificate is not accepted any more. The user of the stream sets it, tells the peer, and closes. */
+  /** Called when the peer's certificate is revoked. The owner of the stream sets it, and notifies the peer before closing. */
   onRevoked?: ((refusal: Refusal) => void) | undefined;
 }
 
@@ -73,11 +73,11 @@ export interface SecureStreamPort {
     done: Done<DuplexListener>,
   ): void;
   dial(remote: Place, handlers: DuplexHandlers, timeoutMs: number, done: Done<SecureStream>): void;
-  /** Refuses these certificates from now on, also on open streams; see `revoke` of the transport. */
+  /** Rejects these certificates from now on, also on open streams; see `revoke` of the transport. */
   revoke?(names: ReadonlySet<string>): void;
 }
 
-/** Raw DEFLATE (RFC 1951). It occupies the process for as long as it takes: configuration bounds what it is given. */
+/** Raw DEFLATE (RFC 1951). It blocks the event loop, so `compressionBytesMax` limits its input. */
 export interface Compressor {
   /** Null when it does not fit into `bytesMax`. */
   deflate(bytes: Uint8Array, bytesMax: number): Uint8Array | null;
@@ -85,7 +85,7 @@ export interface Compressor {
   inflate(bytes: Uint8Array, length: number): Uint8Array | null;
 }
 
-/** What a transport needs from outside. */
+/** The dependencies of a transport. */
 export interface TransportPorts {
   readonly clock: Clock;
   readonly streams: SecureStreamPort;
@@ -104,7 +104,7 @@ export interface TransportPorts {
   readonly markShared?: MarkShared;
   /** Needed where `compression` is on. */
   readonly compressor?: Compressor | undefined;
-  /** Called once when the transport has stopped by itself, on a bug (`TRANSPORT_BUG`). */
+  /** Called once if the transport stops because of a bug (`TRANSPORT_BUG`). */
   readonly onFailure?: ((error: ClusterError) => void) | undefined;
   readonly logger?: Logger | undefined;
   readonly metrics?: Metrics | undefined;
@@ -112,8 +112,8 @@ export interface TransportPorts {
   /** Backs `dumpTrace()` and `inspectUrl`. `startTransport` provides it. */
   readonly recording?: Recording | undefined;
   /**
-   * Whether a trace has every frame that is sent, received and acknowledged, and not only those that are sent again or given up. Default: yes.
-   * `startTransport` says no: a live node always records its last steps, and the usual frames would cost it time and push out everything else.
+   * Whether the trace includes every frame, or only retransmitted and dropped ones. Default: true. `startTransport` defaults to false,
+   * because ordinary frames would cost CPU time and evict all other steps from the ring.
    */
   readonly tracesFrames?: boolean | undefined;
 }

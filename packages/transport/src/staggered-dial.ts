@@ -1,4 +1,4 @@
-/** Ways to the same node that are tried one after another, or beside each other. */
+/** Staggered connection attempts: several routes to one node are tried with a delay between them, and the first success wins. */
 import type { Clock, ClusterError, Done, TimerHandle } from '@cluster/core';
 import type { Place, Relay } from './ports.ts';
 
@@ -6,9 +6,9 @@ import type { Place, Relay } from './ports.ts';
 export type Attempted<T, E> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: E };
-/** Gives up an attempt. What it reports afterwards is ignored. */
+/** Cancels an attempt. Its outcome is then ignored. */
 export type Stop = () => void;
-/** Begins an attempt. `done` gets its outcome, unless it is given up before. */
+/** Starts a connection attempt. `done` gets its outcome, unless it is cancelled first. */
 export type Attempt<T, E> = (done: (outcome: Attempted<T, E>) => void) => Stop;
 
 /**

@@ -7,7 +7,7 @@ import type { Peer } from './peer/peer.ts';
 import type { Connection } from './connection.ts';
 import type { Counts } from './traffic.ts';
 
-/** The connection to a peer has come or gone. */
+/** A peer has connected or disconnected. */
 export interface PeerEvent {
   readonly type: 'up' | 'down';
   readonly peer: string;
@@ -15,12 +15,12 @@ export interface PeerEvent {
   readonly reason: string;
 }
 
-/** The same of each of the connections to a peer. */
+/** A {@link PeerEvent} for one of the two connections to a peer. */
 export interface LineEvent extends PeerEvent {
   readonly line: Line;
 }
 
-/** The connection to a peer, and what waits for it. */
+/** The connection state and send queue of a peer. */
 export interface PeerStatus {
   readonly peer: string;
   /** A node may have two connections (see `Line`). Each is listed as a peer of its own. */
@@ -34,15 +34,15 @@ export interface PeerStatus {
   readonly session: string;
   readonly queued: number;
   readonly unacknowledged: number;
-  /** Bytes of both. */
+  /** The size of the queued and unacknowledged messages. */
   readonly queuedBytes: number;
-  /** Streams open to it, those included that are over and not read to the end. */
+  /** Open streams, including ended streams with unread data. */
   readonly streams: number;
-  /** Code of the last failure; null while all is well. */
+  /** Code of the last failure; null while the peer is healthy. */
   readonly lastFailure: string | null;
 }
 
-/** A connection, and what has gone over it. */
+/** A connection and its traffic counters. */
 export interface ConnectionStatus extends Counts {
   readonly id: number;
   /** This side has dialled. */
@@ -50,19 +50,19 @@ export interface ConnectionStatus extends Counts {
   /** By the transport's clock. */
   readonly openedMs: number;
   readonly lastHeardMs: number;
-  /** SHA-256 fingerprint of the certificate that the peer has shown on it: tells whether it has been renewed since a rotation. */
+  /** SHA-256 fingerprint of the certificate that the peer presented. It shows whether a rotation has reached this connection. */
   readonly certificate: string | null;
   readonly remote: Address | null;
-  /** Another node passes it on. */
+  /** Whether the connection goes through a relay. */
   readonly isRelayed: boolean;
-  /** That node, where this side has dialled; null: there is none, or only the other side knows. */
+  /** The ID of the relay. Only the dialling side knows it; otherwise null. */
   readonly relay: string | null;
   readonly keepalivesSent: number;
-  /** Written and not taken by the network yet, where that is known. */
+  /** Bytes in the socket's write buffer, if known. */
   readonly unsentBytes: number | null;
 }
 
-/** A stream, and what has gone through it. */
+/** A stream and its traffic counters. */
 export interface StreamStatus extends Counts {
   readonly id: number;
   /** This side has opened it. */
@@ -74,13 +74,13 @@ export interface StreamStatus extends Counts {
   /** Sent, and not read by the peer; received, and not read here. */
   readonly outstandingBytes: number;
   readonly unreadBytes: number;
-  /** How much more the peer takes, unless all streams together have reached their limit. */
+  /** The remaining send window, subject to the limit for all streams. */
   readonly roomBytes: number;
-  /** The window of the stream now: how much the peer may send before this side has read it. */
+  /** The current receive window. */
   readonly windowBytes: number;
 }
 
-/** What has gone to and from a peer. */
+/** The traffic counters of a peer. */
 export interface ChannelStatus extends Counts {
   readonly peer: string;
   readonly line: Line;
@@ -103,9 +103,9 @@ export interface ChannelStatus extends Counts {
   /** By priority: bytes of messages that the handlers of the peer have not finished with. Their limit is `windowBytes`. */
   readonly windowUsedBytes: Readonly<Record<Priority, number>>;
   readonly windowBytes: number;
-  /** In all, since the session began. */
+  /** The total since the session started. */
   readonly acknowledgedBytes: number;
-  /** Written and not acknowledged; how much that may be now; and the shortest round trip of late, null until one has been measured. */
+  /** Unacknowledged bytes, their current limit, and the recent minimum round-trip time (null until measured). */
   readonly inFlightBytes: number;
   readonly inFlightBytesMax: number;
   readonly roundTripMs: number | null;

@@ -5,12 +5,12 @@ import { floatZero } from './float-zero.ts';
  * not for each message.
  */
 export interface Counts {
-  /** Messages, requests, answers and parts of them; acknowledgements and pings are none. */
+  /** Messages, requests, responses and their chunks, without acknowledgements and pings. */
   readonly framesSent: number;
   readonly framesReceived: number;
   readonly bytesSent: number;
   readonly bytesReceived: number;
-  /** When the last of them left and came, by the transport's clock; null: never. */
+  /** When the last frame was sent and received, on the transport's clock; null if there was none. */
   readonly lastSentMs: number | null;
   readonly lastReceivedMs: number | null;
 }

@@ -1,5 +1,5 @@
 /**
- * The transport without promises: it finds peers for messages, and carries out what the core decides about connections.
+ * The callback API of the transport: it routes messages to peers, and executes the effects of the connection state machines.
  * The simulator uses it directly; `Transport` wraps it for applications.
  *
  * A message is sent like this: `post` finds the peer, whose session queues the frame (`PeerSession.send`). The
@@ -147,7 +147,7 @@ export class TransportEngine {
   }
 
   /**
-   * Sends a one-way message, in order and without completion. False: it was dropped. The bytes are copied at once. It goes to all processes of a
+   * Sends a one-way message, in order and without completion. False: it was dropped. The bytes are copied immediately. It goes to all processes of a
    * client.
    */
   post(
@@ -358,7 +358,8 @@ export class TransportEngine {
   #whyUnreachable(to: string, priority: number): ClusterError {
     if (this.#local.phase !== 'running') return transportClosed();
     const known = this.#get(this.#keyOf(to, priority));
-    if (known?.isLeaving === true) return refusalError(to, { code: peerLeft.code, reason: 'it is closing' });
+    if (known?.isLeaving === true)
+      return refusalError(to, { code: peerLeft.code, reason: 'it is shutting down' });
     return known?.session.refusal == null ? peerUnknown(to) : refusalError(to, known.session.refusal);
   }
 
@@ -452,7 +453,10 @@ export class TransportEngine {
     if (connection === undefined) return;
     const peer = this.#getOrAdd(attachment.peer);
     if (!peer.attach(connection, attachment)) {
-      const refusal = { code: 'TRANSPORT_PROTOCOL_ERROR', reason: 'it has received what was never sent' };
+      const refusal = {
+        code: 'TRANSPORT_PROTOCOL_ERROR',
+        reason: 'the peer reports receiving frames that were never sent',
+      };
       this.#local.dispatch({ type: 'BROKEN', connection: connection.id, refusal });
       return;
     }

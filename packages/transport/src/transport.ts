@@ -7,6 +7,7 @@ import {
   type DumpTraceOptions,
   EventHub,
   type EventsOverflow,
+  guardedLogger,
   isPromise,
   type Logger,
   noRecording,
@@ -34,8 +35,8 @@ import {
 } from './stream.ts';
 
 /**
- * Called in the order of arrival within a priority, without waiting for the last one to finish. What it returns is the answer;
- * what it throws goes to the caller as TRANSPORT_REMOTE_ERROR. The handler may keep `bytes`, unless it takes them `lent`. Its answer is copied at once.
+ * Handlers start in arrival order within a priority, and run concurrently. The return value is the response, and is copied immediately.
+ * A thrown error reaches the caller as `TRANSPORT_REMOTE_ERROR`. The handler may keep `bytes` unless it is registered with `lent`.
  */
 export type MessageHandler = (
   bytes: Uint8Array,
@@ -44,15 +45,15 @@ export type MessageHandler = (
 
 const noOptions: SendOptions = {};
 
-/** The engine of a transport, for callers that need neither promises nor checks of their arguments. */
+/** The engine of a transport, for callers that need neither promises nor argument validation. */
 export let engineOf: (transport: Transport) => TransportEngine;
 
-/** Every call checks its arguments first: `TRANSPORT_ARGUMENT_INVALID` says that one is wrong, and that nothing was sent. */
+/** Requests, messages and streams between nodes. An invalid argument fails with `TRANSPORT_ARGUMENT_INVALID`, and nothing is sent. */
 export class Transport {
   readonly #engine: TransportEngine;
   readonly #clock: Clock;
   readonly #events: EventHub<PeerEvent, EventsOverflow>;
-  readonly #logger: Logger | undefined;
+  readonly #logger: Logger;
   readonly #recording: Recording;
   #local: Address | null = null;
 
@@ -64,7 +65,7 @@ export class Transport {
   constructor(config: TransportConfigInput, ports: TransportPorts) {
     this.#engine = new TransportEngine(config, ports);
     this.#clock = ports.clock;
-    this.#logger = ports.logger;
+    this.#logger = guardedLogger(ports.logger);
     this.#recording = ports.recording ?? noRecording;
     this.#events = new EventHub({
       logger: ports.logger,
@@ -75,7 +76,7 @@ export class Transport {
     });
   }
 
-  /** Listens, if there is an address to bind. */
+  /** Starts listening, unless `bind` is null. */
   start(): Promise<this> {
     return toPromise((done) => {
       this.#engine.start((outcome) => {
@@ -85,17 +86,17 @@ export class Transport {
     });
   }
 
-  /** Where others reach this node. A transport that only dials has no address: host `''`, port 0. */
+  /** The listen address. A transport that only dials has none: host `''`, port 0. */
   get local(): Address {
     return this.#local ?? { host: '', port: 0 };
   }
 
-  /** Deadline of a call that names none, in ms. */
+  /** The default timeout of a call, in ms. */
   get requestTimeoutMs(): number {
     return this.#engine.config.requestTimeoutMs;
   }
 
-  /** Sets the handler of a message type (1–65,535). @param options who may send it, and how often. */
+  /** Registers the handler of a message type (1–65,535). */
   handle(
     typeId: number,
     handler: (bytes: Uint8Array<ArrayBuffer>, context: MessageContext) => ReturnType<MessageHandler>,
@@ -118,8 +119,8 @@ export class Transport {
   }
 
   /**
-   * Sends a request, and resolves to the answer of the remote handler. The bytes are copied at once. @throws ClusterError; its `retry`
-   * says whether repeating is safe.
+   * Sends a request and resolves to the response. The bytes are copied immediately.
+   * @throws ClusterError whose `retry` says whether a retry is safe.
    */
   request(
     to: string,
@@ -155,8 +156,8 @@ export class Transport {
   }
 
   /**
-   * Sends a message, and promises nothing. Returns false when it was dropped: the queue is full, or the peer is unknown or
-   * unreachable. The bytes are copied at once.
+   * Sends a one-way message without confirmation. Returns false if it was dropped: the queue is full, or the peer is unknown or
+   * unreachable. The bytes are copied immediately.
    */
   post(
     to: string,
@@ -171,16 +172,16 @@ export class Transport {
   }
 
   /**
-   * Whether little waits for this peer. Stop sending at false, and await `ready()`: then at most `readyBytes` and a message wait. Also
-   * false for a peer that is unknown or cannot be reached.
+   * Whether fewer than `readyBytes` are queued for this peer. When it is false, await `ready()` before you post more. It is also false
+   * for an unknown or unreachable peer.
    */
   isReady(to: string): boolean {
     return this.#engine.isReady(to);
   }
 
   /**
-   * Resolves when little waits for this peer. A loop of `post`, with `await ready` now and then, is as fast as the peer, and takes
-   * little memory. @throws ClusterError when the peer is unknown or cannot be reached, or `timeoutMs` (default: none) is over.
+   * Resolves when fewer than `readyBytes` are queued for this peer. Use it as backpressure for `post`.
+   * @throws ClusterError if the peer is unknown or unreachable, or after `timeoutMs` (default: none).
    */
   ready(to: string, options: Pick<SendOptions, 'signal' | 'timeoutMs'> = noOptions): Promise<void> {
     const mistake = calls.mistake('ready', { to }, options);
@@ -196,8 +197,8 @@ export class Transport {
   }
 
   /**
-   * Opens a stream of bytes in both directions. The peer's handler of the type gets the other end.
-   * @throws ClusterError when the peer is unknown, unreachable or closing, or takes no more streams.
+   * Opens a bidirectional byte stream to the peer's handler of this type.
+   * @throws ClusterError when the peer is unknown, unreachable or shutting down, or has reached `streamsMax`.
    */
   openStream(to: string, typeId: number, options: StreamOptions = noOptions): TransportStream {
     calls.check('openStream', { to, typeId }, options);
@@ -208,12 +209,12 @@ export class Transport {
     );
   }
 
-  /** Sets the handler of streams of a type (1-65,535), numbered apart from messages. @param options who may open them, and how often. */
+  /** Registers the handler of a stream type (1–65,535). Stream types are separate from message types. */
   handleStream(typeId: number, handler: StreamHandler, options: StreamHandlerOptions = {}): void {
     calls.check('handleStream', { handler }, options);
     checkType(typeId, this.#engine.streams.handles(typeId), options);
     const onLateWrite = ({ code, advice }: ClusterError): void =>
-      this.#logger?.log('error', 'write to a stream after its handler returned', { typeId, code, advice });
+      this.#logger.log('error', 'write to a stream after its handler returned', { typeId, code, advice });
     const accept = (of: ByteStream): StreamHandlers => {
       let streamHandlers: StreamHandlers | undefined;
       const stream = new TransportStream((handlers) => {
@@ -249,7 +250,7 @@ export class Transport {
     this.#engine.streams.handle(typeId, accept, options);
   }
 
-  /** Round trip in ms. */
+  /** Measures the round-trip time to a peer, in ms. */
   ping(to: string, options: Pick<SendOptions, 'timeoutMs' | 'signal'> = {}): Promise<number> {
     const mistake = calls.mistake('ping', { to }, options);
     if (mistake !== null) return Promise.reject(mistake);
@@ -257,14 +258,14 @@ export class Transport {
     return this.#call(options, to, (done) => this.#engine.ping(to, timeoutMs, done));
   }
 
-  /** Peers whose connection comes or goes, from now on. A reader more than 1,024 behind meets one `Overflow` in place of what it missed. */
+  /** Connection events from now on. A reader that falls 1,024 events behind gets one `Overflow` in place of the dropped events. */
   events(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncIterableIterator<PeerEvent | EventsOverflow> {
     return this.#events.subscribe(options);
   }
 
-  /** Calls the listener when a peer's connection comes or goes. @returns a function that ends it. */
+  /** Calls the listener when a peer connects or disconnects. Its errors are logged. @returns a function that removes it. */
   onEvent(listener: (event: PeerEvent) => void): () => void {
     return this.#events.listen(listener);
   }
@@ -274,6 +275,7 @@ export class Transport {
     return this.onEvent(listener);
   }
 
+  /** The connection state and queue sizes of each known peer. */
   peers(): readonly PeerStatus[] {
     return this.#engine.peers();
   }
@@ -284,8 +286,8 @@ export class Transport {
   }
 
   /**
-   * Replaces every connection to a node by a new one. Calls and streams go on there. A client makes its own anew.
-   * @param to only those to this node, for example when the directory knows a better way.
+   * Replaces the connections to other nodes with new ones, on which calls and streams continue. Clients reconnect by themselves.
+   * @param to limits it to one node, for example after its address has changed.
    */
   renew(to?: string): void {
     if (to !== undefined) calls.check('renew', { to });
@@ -293,8 +295,8 @@ export class Transport {
   }
 
   /**
-   * Refuses these certificates from now on, and closes their connections.
-   * @param names all that are revoked: `node/<id>`, `client/<id>`, or `certificate/<SHA-256 fingerprint>` in lower case without colons.
+   * Rejects these certificates from now on, and closes their connections.
+   * @param names the complete revocation list: `node/<id>`, `client/<id>`, or `certificate/<SHA-256 fingerprint>` in lower case without colons.
    */
   revoke(names: ReadonlySet<string>): void {
     this.#engine.revoke(names);
@@ -313,7 +315,7 @@ export class Transport {
     return this.#recording.dump(path, options);
   }
 
-  /** Tells the peers, lets handlers finish within `drainTimeoutMs`, and closes everything. You may call it more than once. */
+  /** Notifies the peers, waits up to `drainTimeoutMs` for running handlers, and closes all connections. Idempotent. */
   stop(): Promise<void> {
     // A class that extends this one may know the old name only.
     return this.close();
@@ -382,15 +384,15 @@ function checkType(typeId: number, isHandled: boolean, { limit }: HandlerOptions
     throw new ClusterError({
       code: 'TRANSPORT_TYPE_INVALID',
       fault: 'caller',
-      message: `The message type ${typeId} cannot be handled: it is not 1 to 65535, or has a handler already.`,
-      advice: 'Give each message type one handler; 1-15 are raft, 16-63 the manager, 64 and up are free.',
+      message: `Cannot register message type ${typeId}: ${isHandled ? 'it already has a handler' : 'it must be an integer from 1 to 65535'}.`,
+      advice: 'Register one handler per type. Use types from 64: Raft uses 1-15, and the manager 16-63.',
     });
   }
   if (limit === undefined || (limit.perSecond > 0 && (limit.burst ?? 1) >= 1)) return;
   throw new ClusterError({
     code: 'TRANSPORT_CONFIG_INVALID',
     fault: 'caller',
-    message: `The limit of message type ${typeId} lets nothing through.`,
-    advice: 'Give perSecond above 0, and burst of at least 1.',
+    message: `The rate limit of message type ${typeId} would reject every message.`,
+    advice: 'Set perSecond above 0 and burst to at least 1.',
   });
 }

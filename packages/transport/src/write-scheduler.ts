@@ -134,7 +134,7 @@ export class WriteScheduler {
     if (messages === 0) return;
     session.unacknowledged.givenUpPosts = 0;
     metrics.dropped(messages);
-    log.warn('one-way messages were given up', resentTooOften, { peer: session.peer, messages });
+    log.warn('dropped one-way messages', resentTooOften, { peer: session.peer, messages });
   }
 
   readonly #endOfTurn = (): void => {

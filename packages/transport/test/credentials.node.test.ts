@@ -68,7 +68,7 @@ describe('certificates are judged at the start as peers will judge them', () => 
     expect(fault(tls)).toBe('none');
     const [leaf = '', between = ''] = certificatesOf(tls.cert);
     expect(fault({ ...tls, ca: between })).toMatch(
-      /^TRANSPORT_CERTIFICATE_UNTRUSTED: .*only an intermediate authority.*is missing/,
+      /^TRANSPORT_CERTIFICATE_UNTRUSTED: .*contains the intermediate CA.*but not its issuer/,
     );
     expect(fault({ ...tls, cert: leaf })).toMatch(/^TRANSPORT_CERTIFICATE_UNTRUSTED: .*not issued by any/);
     // The same as peers see it: what is between may come from either side.
@@ -78,11 +78,11 @@ describe('certificates are judged at the start as peers will judge them', () => 
   it('by the dates of every link', async () => {
     const old = await TestAuthority.create('old', -1);
     expect(fault(await old.issue('n1'))).toMatch(
-      /^TRANSPORT_CERTIFICATE_EXPIRED: The authority "CN=old" expired on/,
+      /^TRANSPORT_CERTIFICATE_EXPIRED: The CA "CN=old" expired on/,
     );
     const ended = await authority.intermediate('ended', -1);
     expect(fault(await ended.issue('n1'))).toMatch(
-      /^TRANSPORT_CERTIFICATE_EXPIRED: The intermediate authority "CN=ended"/,
+      /^TRANSPORT_CERTIFICATE_EXPIRED: The intermediate CA "CN=ended"/,
     );
     // Beside one that is good, an old one does no harm.
     const tls = await authority.issue('n1');
@@ -92,7 +92,7 @@ describe('certificates are judged at the start as peers will judge them', () => 
   it('by the curve of the key', () => {
     const [cert = '', key = ''] = certificatesOf(onKoblitzCurve);
     expect(fault({ ca: cert, cert, key })).toMatch(
-      /^TRANSPORT_CERTIFICATE_UNSUITABLE: .*secp256k1, which TLS 1.3 does not take/,
+      /^TRANSPORT_CERTIFICATE_UNSUITABLE: .*secp256k1, which TLS 1.3 does not support/,
     );
   });
 });
@@ -111,14 +111,14 @@ describe('a handshake with itself finds what no check names', () => {
   it('in a certificate that may only encrypt keys, which no one who dials does', async () => {
     const extensions = [new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyEncipherment, true)];
     expect(await start(await authority.issue('n1', 'prod', { extensions }))).toMatch(
-      /^TRANSPORT_CERTIFICATE_UNSUITABLE: Peers would refuse tls.cert where this node dials \(INVALID_PURPOSE\)\. .*README/,
+      /^TRANSPORT_CERTIFICATE_UNSUITABLE: Peers would reject tls.cert when this node dials \(INVALID_PURPOSE\)\. .*guide/,
     );
   });
 
   it('in one with an extension that must be understood, and is not', async () => {
     const extensions = [new x509.Extension('1.2.3.4', true, Uint8Array.of(5, 0))];
     expect(await start(await authority.issue('n1', 'prod', { extensions }))).toMatch(
-      /^TRANSPORT_CERTIFICATE_UNSUITABLE: Peers would refuse tls.cert where this node accepts/,
+      /^TRANSPORT_CERTIFICATE_UNSUITABLE: Peers would reject tls.cert when this node accepts/,
     );
   });
 });
@@ -170,7 +170,7 @@ describe('two authorities of one name', () => {
   it('are warned of, unless the one is the other, renewed with its key', async () => {
     const [other, namesake] = [await TestAuthority.create('other'), await TestAuthority.create()];
     expect(await warnings([authority.ca, namesake.ca, other.ca])).toEqual([
-      'two authorities have one name: CN=test authority',
+      'two CAs have the same subject: CN=test authority',
     ]);
     expect(await warnings([authority.ca, authority.ca, other.ca])).toEqual([]);
   });

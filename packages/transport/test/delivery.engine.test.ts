@@ -271,7 +271,7 @@ describe('a peer that starts anew', () => {
     expect(a.metrics.value('messages_dropped')).toBe(1);
     expect(a.logged).toContainEqual(
       expect.objectContaining({
-        message: 'one-way messages were given up',
+        message: 'dropped one-way messages',
         code: 'TRANSPORT_MAYBE_DELIVERED',
       }),
     );

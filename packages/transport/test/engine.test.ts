@@ -87,8 +87,10 @@ describe('a handshake that is refused', () => {
     const outcomes = call(a, 'b');
     world.run(5000);
     expect(outcomes).toMatchObject(failure(code));
-    expect(a.logged).toContainEqual(expect.objectContaining({ message: 'a dial failed', code }));
-    expect(b.logged).toContainEqual(expect.objectContaining({ message: 'a connection was rejected', code }));
+    expect(a.logged).toContainEqual(expect.objectContaining({ message: 'cannot connect to peer', code }));
+    expect(b.logged).toContainEqual(
+      expect.objectContaining({ message: 'rejected incoming connection', code }),
+    );
     expect(b.metrics.value('connections_rejected', { reason: label })).toBeGreaterThan(0);
     expect([...a.events, ...b.events]).toEqual([]);
     expect(world.network.live).toBe(0);
@@ -633,7 +635,10 @@ describe('answers', () => {
     expect(b.events.map((event) => event.type)).toEqual(['up', 'down']);
     expect(b.metrics.value('frames_rejected', { reason: 'backpressure' })).toBe(1);
     expect(b.logged).toContainEqual(
-      expect.objectContaining({ message: 'a peer does not read answers', code: 'TRANSPORT_BACKPRESSURE' }),
+      expect.objectContaining({
+        message: 'closing connection: peer does not read responses',
+        code: 'TRANSPORT_BACKPRESSURE',
+      }),
     );
     const [peer] = b.engine.peers();
     expect((peer?.queued ?? 0) + (peer?.unacknowledged ?? 0)).toBeLessThanOrEqual(1000);
@@ -1141,7 +1146,7 @@ describe('what a peer may send', () => {
     expect(client.metrics.value('posts_refused', { reason: 'not_authorized' })).toBe(1);
     expect(client.logged).toContainEqual(
       expect.objectContaining({
-        message: 'a peer refused a one-way message',
+        message: 'peer rejected a one-way message',
         code: 'TRANSPORT_NOT_AUTHORIZED',
       }),
     );

@@ -45,7 +45,9 @@ describe('a peer that says', () => {
     });
     world.run(50);
     expect(heard.codes).toEqual([code]);
-    expect(b.logged).toContainEqual(expect.objectContaining({ message: 'a connection was rejected', code }));
+    expect(b.logged).toContainEqual(
+      expect.objectContaining({ message: 'rejected incoming connection', code }),
+    );
     expect(b.metrics.value('connections_rejected', { reason: label(code) })).toBe(1);
     expect(b.events).toEqual([]);
   });
@@ -67,7 +69,7 @@ describe('a peer that says', () => {
     world.run(500);
     expect(outcomes).toMatchObject([{ ok: false, error: { code, retry: 'safe' } }]);
     expect(heard.codes).toEqual([code]);
-    expect(a.logged).toContainEqual(expect.objectContaining({ message: 'a dial failed', code }));
+    expect(a.logged).toContainEqual(expect.objectContaining({ message: 'cannot connect to peer', code }));
     expect(a.metrics.value('dials_failed', { reason: label(code) })).toBe(1);
     expect(a.events).toEqual([]);
   });
@@ -86,7 +88,9 @@ describe('a peer that says', () => {
     });
     world.run(50);
     expect(heard.codes).toEqual([code]);
-    expect(b.logged).toContainEqual(expect.objectContaining({ message: 'a connection was rejected', code }));
+    expect(b.logged).toContainEqual(
+      expect.objectContaining({ message: 'rejected incoming connection', code }),
+    );
     expect(b.metrics.value('connections_rejected', { reason: label(code) })).toBe(1);
   });
 
@@ -98,7 +102,7 @@ describe('a peer that says', () => {
     a.engine.call('b', type, number(1), {}, (outcome) => void outcomes.push(outcome));
     world.run(500);
     expect(outcomes).toMatchObject([{ ok: false, error: { code: 'TRANSPORT_IDENTITY_MISMATCH' } }]);
-    for (const message of ['a dial failed', 'a connection was rejected'])
+    for (const message of ['cannot connect to peer', 'rejected incoming connection'])
       expect(a.logged).toContainEqual(
         expect.objectContaining({ message, code: 'TRANSPORT_IDENTITY_MISMATCH' }),
       );

@@ -318,7 +318,7 @@ describe('duplicated and replayed frames', () => {
     expect(replay(stage, 'session_ended')).toBe(1);
     expect(stage.handled).toEqual([1, 2, 3]);
     expect(stage.b.logged).toContainEqual(
-      expect.objectContaining({ message: 'a connection was rejected', code: 'TRANSPORT_SESSION_ENDED' }),
+      expect.objectContaining({ message: 'rejected incoming connection', code: 'TRANSPORT_SESSION_ENDED' }),
     );
     // The same process begins another session whenever it likes.
     expect(stage.say(hello({ sessionId: 'p1', proposedId: 'p2' }), ...said).ended).toBe(false);

@@ -124,10 +124,10 @@ describe('a peer whose certificate is not good', () => {
   it.each(cases)('%s: dialler and listener both log and surface %s', async (_name, code, make) => {
     const { dialler, listener } = await make();
     expect(await ask(dialler, 'b')).toBe(code);
-    expect(dialler.logged).toContainEqual({ message: 'a dial failed', code });
+    expect(dialler.logged).toContainEqual({ message: 'cannot connect to peer', code });
     const reason = code.slice('TRANSPORT_'.length).toLowerCase();
     await until(() => listener.metrics.value('connections_rejected', { reason }) === 1, 'it is counted');
-    expect(listener.logged).toContainEqual({ message: 'a connection was rejected', code });
+    expect(listener.logged).toContainEqual({ message: 'rejected incoming connection', code });
     expect(listener.metrics.value('connections_open')).toBe(0);
   });
 
@@ -143,7 +143,7 @@ describe('a peer whose certificate is not good', () => {
     socket.write(encodeFrame(frameTypes.hello, greeting({ nodeId: 'a' })));
     const code = 'TRANSPORT_IDENTITY_MISMATCH';
     await until(() => heard.includes(code), 'it is told so');
-    expect(listener.logged).toContainEqual({ message: 'a connection was rejected', code });
+    expect(listener.logged).toContainEqual({ message: 'rejected incoming connection', code });
     expect(listener.metrics.value('connections_rejected', { reason: 'identity_mismatch' })).toBe(1);
     expect(listener.metrics.value('connections_open')).toBe(0);
     socket.destroy();
@@ -168,15 +168,15 @@ describe('a peer whose certificate is not good', () => {
       turns.transport.rotate({ ...(await foreign.issue(isListener ? 'b' : 'a')), ca: foreign.ca });
       await until(() => ends.length === 2, 'the connection ends on both sides');
       expect(ends).toEqual([code, code]);
-      expect(turns.logged).toContainEqual({ message: 'a peer was cut off', code });
+      expect(turns.logged).toContainEqual({ message: 'disconnected peer', code });
       await until(() => stays.logged.some((line) => line.code === code), 'the peer hears why');
-      expect(stays.logged).toContainEqual({ message: 'a peer ended the connection', code });
+      expect(stays.logged).toContainEqual({ message: 'connection closed by peer', code });
       const untrusted = 'TRANSPORT_CERTIFICATE_UNTRUSTED';
       expect(await ask(dialler, 'b')).toBe(untrusted);
       const listener = isListener ? turns : stays;
       const isRejected = (): boolean =>
         listener.logged.some(
-          ({ message, code: why }) => message === 'a connection was rejected' && why === untrusted,
+          ({ message, code: why }) => message === 'rejected incoming connection' && why === untrusted,
         );
       await until(isRejected, 'the listener logs it, too');
     },

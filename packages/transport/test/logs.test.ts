@@ -27,11 +27,11 @@ describe('failed dials', () => {
     log.peerReached('b');
     fail('b', 'NET_REFUSED');
     expect(lines).toEqual([
-      'warn a dial failed: b NET_REFUSED',
-      'warn a dial failed: c NET_REFUSED',
-      'warn a dial failed: b NET_TIMEOUT',
-      'info a peer is reached again: b 110',
-      'warn a dial failed: b NET_REFUSED',
+      'warn cannot connect to peer: b NET_REFUSED',
+      'warn cannot connect to peer: c NET_REFUSED',
+      'warn cannot connect to peer: b NET_TIMEOUT',
+      'info peer is reachable again: b 110',
+      'warn cannot connect to peer: b NET_REFUSED',
     ]);
     const counted = /^[a-z_]*dials_failed\w*\{[^}]*\} (\d+)/gm;
     const sum = [...metrics.prometheus().matchAll(counted)].reduce((total, [, n]) => total + Number(n), 0);
@@ -44,7 +44,7 @@ describe('failed dials', () => {
     lines.length = 0;
     fail('p1024', 'NET_REFUSED');
     fail('p0', 'NET_REFUSED');
-    expect(lines).toEqual(['warn a dial failed: p0 NET_REFUSED']);
+    expect(lines).toEqual(['warn cannot connect to peer: p0 NET_REFUSED']);
   });
 
   it('of a dead peer give one line, and one more when it is back', () => {
@@ -56,10 +56,13 @@ describe('failed dials', () => {
       send();
       world.run(5000);
     }
-    expect(a.logged.map(({ message }) => message)).toEqual(['a dial failed']);
+    expect(a.logged.map(({ message }) => message)).toEqual(['cannot connect to peer']);
     world.boot('b');
     send();
     world.run(60_000);
-    expect(a.logged.map(({ message }) => message)).toEqual(['a dial failed', 'a peer is reached again']);
+    expect(a.logged.map(({ message }) => message)).toEqual([
+      'cannot connect to peer',
+      'peer is reachable again',
+    ]);
   });
 });

@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { format } from 'node:util';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { readCredentials, startTransport } from '@cluster/transport/node';
-import { TestAuthority } from './certificates.ts';
 
 const blocks = (page: string, language: string): string[] => {
   const text = readFileSync(join(import.meta.dirname, page), 'utf8');
@@ -19,7 +19,7 @@ beforeEach(() => {
 });
 afterEach(() => {
   vi.restoreAllMocks();
-  vi.unstubAllGlobals();
+  vi.unstubAllEnvs();
   rmSync(folder, { recursive: true });
 });
 
@@ -32,28 +32,16 @@ async function run(example: string): Promise<unknown[][]> {
   return log.mock.calls;
 }
 
-test('the examples of the README run', async () => {
-  const [example = ''] = blocks('../README.md', 'ts');
-  expect(example.trim().split('\n').length).toBeLessThanOrEqual(12);
-  const authority = await TestAuthority.create();
-  vi.stubGlobal('addresses', new Map());
-  vi.stubGlobal('tls', { n1: await authority.issue('n1'), n2: await authority.issue('n2') });
-  // The second goes on where the first stops its nodes.
-  const [begin = '', stop = ''] = example.split(/^(?=await Promise.all)/m);
-  const [imports = '', upload = ''] = (blocks('../README.md', 'ts')[1] ?? '').split('\n\n');
-  const file = join(folder, 'report');
-  writeFileSync(file, Buffer.alloc(1_000_000, 'report'));
-  vi.stubGlobal('file', file);
-  vi.stubGlobal('folder', folder);
-  expect(await run([imports, begin, upload, stop].join('\n'))).toEqual([['n1 said 3 bytes'], ['stored']]);
-  expect(readFileSync(join(folder, 'from-n1')).equals(readFileSync(file))).toBe(true);
-});
-
-test('its codec carries an object', async () => {
-  const [, , example = ''] = blocks('../README.md', 'ts');
-  vi.stubGlobal('base', {});
-  expect(await run(example)).toEqual([['a']]);
-});
+test.each(blocks('../README.md', 'ts').map((code, i) => [i + 1, code] as const))(
+  'example %i of the README prints what it says',
+  { timeout: 60_000 },
+  async (_number, code) => {
+    vi.stubEnv('XDG_CACHE_HOME', folder);
+    const expected = [...code.matchAll(/\/\/ → (.*)$/gm)].map(([, line]) => line);
+    expect(expected).not.toEqual([]);
+    expect((await run(code)).map((line) => format(...line))).toEqual(expected);
+  },
+);
 
 const hasOpenssl = (() => {
   try {

@@ -166,7 +166,7 @@ describe('a relay', () => {
     ofB.set('c', await closedPort());
     const stream = a.openStream('b', 63);
     await stream.write(Uint8Array.of(1, 99));
-    await expect(stream.read()).rejects.toThrow('the relay does not reach the node: connect ECONNREFUSED');
+    await expect(stream.read()).rejects.toThrow('the relay cannot reach the node: connect ECONNREFUSED');
     expect(missed).toEqual(['c', 'c']);
   });
 
@@ -183,13 +183,13 @@ describe('a relay', () => {
         return describeError(error);
       }
     };
-    expect(await refusal()).toContain('serves 1 connections');
+    expect(await refusal()).toContain('limit of 1 connections. ');
     // The place is free again soon after the connection has moved.
     ofA.set('c', direct);
     await until(() => relayTo(a, 'c') === null);
     let last = '';
     do last = await refusal();
-    while (last.includes('serves 1 connections'));
-    expect(last).toContain('no node is named');
+    while (last.includes('limit of 1 connections. '));
+    expect(last).toContain('the target node ID is invalid');
   });
 });

@@ -135,7 +135,7 @@ describe('a stream', () => {
     far.reads = false;
     expect(near.stream?.write(new Uint8Array(65_536))).toBe(true);
     expect(near.stream?.write(new Uint8Array(262_144))).toBe(false);
-    expect(() => near.stream?.write(new Uint8Array(1))).toThrow(/bytes wait in the stream/);
+    expect(() => near.stream?.write(new Uint8Array(1))).toThrow(/send queue of the stream to b is full/);
     world.run(500);
     expect(far.bytes).toBe(65_536);
     expect(a.metrics.value('stream_window_stalls')).toBeGreaterThan(0);
@@ -173,7 +173,7 @@ describe('a stream', () => {
     const near = Array.from({ length: 256 }, () => open());
     world.run(100);
     for (const end of near) end.send(pattern(5000, 7));
-    expect(() => open()).toThrow(/takes no more/);
+    expect(() => open()).toThrow(/open streams is reached/);
     world.run(500);
     expect(accepted).toHaveLength(256);
     for (const end of accepted) expect(Buffer.compare(end.whole, pattern(5000, 7))).toBe(0);
@@ -221,7 +221,7 @@ describe('a stream', () => {
     world.run(1000);
     expect(heard).toBe(streamsMax);
     expect(b.engine.peers()).toMatchObject([{ streams: streamsMax }]);
-    expect(() => a.engine.streams.open('b', type, silent)).toThrow(/takes no more/);
+    expect(() => a.engine.streams.open('b', type, silent)).toThrow(/open streams is reached/);
   });
 
   it('is refused by a peer that takes fewer than this side could know', () => {
@@ -525,7 +525,10 @@ describe('hostile frames of streams', () => {
     ]);
     expect(b.metrics.value('frames_rejected', { reason: 'control_flood' })).toBe(1);
     expect(b.logged).toContainEqual(
-      expect.objectContaining({ message: 'a peer broke the protocol', code: 'TRANSPORT_CONTROL_FLOOD' }),
+      expect.objectContaining({
+        message: 'closing connection: protocol violation by peer',
+        code: 'TRANSPORT_CONTROL_FLOOD',
+      }),
     );
     // Four are open; each of the others is a reset, up to the bound and one more.
     expect(b.metrics.value('streams_refused', { reason: 'too_many_streams' })).toBe(64 + 7 * 4 + 1);

@@ -163,7 +163,7 @@ describe('calls over TLS', () => {
     await a.send('b', 64, bytes(''), { ack: 'received' });
     expect(await codeOf(a.send('b', 66, bytes(''), { ack: 'received' }))).toBe('TRANSPORT_REMOTE_ERROR');
     expect(await codeOf(a.send('b', 66, bytes('')))).toBe('TRANSPORT_REMOTE_ERROR');
-    expect(() => b.handle(64, () => undefined)).toThrow('handler already');
+    expect(() => b.handle(64, () => undefined)).toThrow('already has a handler');
   });
 
   it('keep the order of 20,000 posts, and none is lost', async () => {
@@ -281,7 +281,7 @@ describe('certificates', () => {
     const trusting = { ...foreign, ca: [foreign.ca, authority.ca].flat() };
     const listener = await dial({ tls: trusting });
     expect(listener.code).toBe('TRANSPORT_CERTIFICATE_UNTRUSTED');
-    expect(listener.message).toContain('the peer refused it');
+    expect(listener.message).toContain('rejected by the peer');
     expect(listener.nodes.metrics.value('connections_rejected', { reason: 'certificate_untrusted' })).toBe(1);
     // Neither knows the other's.
     const dialler = await dial({ tls: foreign });
@@ -344,7 +344,7 @@ describe('certificates', () => {
     nodes.addresses.set('b', c.local);
     const error: unknown = await a.request('b', 64, bytes('')).catch((cause: unknown) => cause);
     expect(error).toMatchObject({ code: 'TRANSPORT_IDENTITY_MISMATCH' });
-    expect(String(error)).toContain('the certificate is of node c');
+    expect(String(error)).toContain('the certificate identifies node c');
     await until(
       () => nodes.metrics.value('connections_rejected', { reason: 'identity_mismatch' }) === 1,
       'the listener counts it, too',
@@ -549,7 +549,7 @@ describe('certificates that are replaced while all runs', () => {
     const nodes = new Nodes();
     const a = await nodes.start('a', { tls: await authority.issue('a', 'prod', { until: 3 }) });
     const warnings = (): number =>
-      nodes.logged.filter(({ message }) => message === 'the certificate expires soon').length;
+      nodes.logged.filter(({ message }) => message === 'node certificate expires soon').length;
     expect(warnings()).toBe(1);
     expect(nodes.metrics.value('certificate_expires_seconds')).toBeGreaterThan(2 * 86_400);
     a.rotate(await authority.issue('a'));
@@ -564,7 +564,7 @@ describe('certificates that are replaced while all runs', () => {
     const dying = await TestAuthority.create('dying', 3);
     const middle = await dying.intermediate('middle', 2);
     const a = await nodes.start('a', { tls: await middle.issue('a') });
-    expect(warned()).toEqual(['a certificate of the chain expires soon', 'an authority expires soon']);
+    expect(warned()).toEqual(['intermediate certificate expires soon', 'CA certificate expires soon']);
     expect(nodes.logged.map(({ fields }) => fields?.['subject'])).toEqual(['CN=middle', 'CN=dying']);
     const daySeconds = 86_400;
     expect(nodes.metrics.value('authority_expires_seconds')).toBeGreaterThan(1 * daySeconds);

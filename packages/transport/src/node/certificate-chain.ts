@@ -41,17 +41,17 @@ export function inOrder(
 }
 
 /** @param chain as peers will get it. @param authorities those that the peers know. @returns null for a good chain. */
-export function judgeChain(
+export function validateChain(
   chain: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
   nowMs: number,
 ): ChainFault | null {
   const [leaf, ...intermediates] = chain;
   if (leaf === undefined) return null;
-  return judgeLink(leaf, intermediates, authorities, nowMs, depthMax);
+  return validateLink(leaf, intermediates, authorities, nowMs, depthMax);
 }
 
-function judgeLink(
+function validateLink(
   certificate: X509Certificate,
   intermediates: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
@@ -62,33 +62,33 @@ function judgeLink(
     (authority) => isSelfSigned(authority) && isIssuedBy(certificate, authority),
   );
   // A root that was renewed under its name and key is there twice. One valid copy is enough.
-  const faults = roots.map((root) => judgeTime(root, 'The authority', nowMs));
+  const faults = roots.map((root) => validatePeriod(root, 'The CA', nowMs));
   if (faults.includes(null)) return null;
   const issuers = [...intermediates, ...authorities].filter(
     (other) => !isSelfSigned(other) && other !== certificate && isIssuedBy(certificate, other),
   );
   for (const issuer of depth > 0 ? issuers : []) {
     const fault =
-      judgeTime(issuer, 'The intermediate authority', nowMs) ??
-      judgeLink(issuer, intermediates, authorities, nowMs, depth - 1);
+      validatePeriod(issuer, 'The intermediate CA', nowMs) ??
+      validateLink(issuer, intermediates, authorities, nowMs, depth - 1);
     if (fault === null) return null;
     faults.push(fault);
   }
   return faults[0] ?? unknownIssuer(certificate, authorities);
 }
 
-function judgeTime(certificate: X509Certificate, what: string, nowMs: number): ChainFault | null {
+function validatePeriod(certificate: X509Certificate, what: string, nowMs: number): ChainFault | null {
   const name = nameOf(certificate.subject);
   if (nowMs > Date.parse(certificate.validTo))
     return {
       code: 'TRANSPORT_CERTIFICATE_EXPIRED',
-      reason: `${what} ${name} expired on ${certificate.validTo}, and all certificates under it with it`,
-      advice: 'Make a new authority, and new certificates for all nodes.',
+      reason: `${what} ${name} expired on ${certificate.validTo}, which invalidates every certificate that it issued`,
+      advice: 'Create a new CA, and issue new certificates for all nodes.',
     };
   if (nowMs < Date.parse(certificate.validFrom))
     return {
       code: 'TRANSPORT_CERTIFICATE_NOT_YET_VALID',
-      reason: `${what} ${name} is valid from ${certificate.validFrom} on`,
+      reason: `${what} ${name} is not valid before ${certificate.validFrom}`,
       advice: "Check this machine's clock.",
     };
   return null;
@@ -99,14 +99,13 @@ function unknownIssuer(certificate: X509Certificate, authorities: readonly X509C
   if (authorities.some(({ fingerprint256 }) => fingerprint256 === certificate.fingerprint256))
     return {
       code,
-      reason: `tls.ca holds ${nameOf(certificate.subject)}, which is only an intermediate authority: ${nameOf(certificate.issuer)}, which has issued it, is missing`,
-      advice:
-        'Put the root into tls.ca on all nodes, and the intermediate behind the certificate in tls.cert.',
+      reason: `tls.ca contains the intermediate CA ${nameOf(certificate.subject)}, but not its issuer ${nameOf(certificate.issuer)}`,
+      advice: 'Put the root CA in tls.ca on all nodes, and append the intermediate CA to tls.cert.',
     };
   return {
     code,
-    reason: `tls.cert was not issued by any authority in tls.ca: it names ${nameOf(certificate.issuer)}`,
-    advice: 'Give the authority that issued it, and the same one on all nodes.',
+    reason: `tls.cert was not issued by any CA in tls.ca: its issuer is ${nameOf(certificate.issuer)}`,
+    advice: 'Pass the issuing CA as tls.ca, on all nodes.',
   };
 }
 
@@ -118,14 +117,14 @@ const [serverAuth, clientAuth] = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
  * Checks that the certificate may be used as this node will use it.
  * @param listens the node accepts connections, and dials as well.
  */
-export function judgeUse(certificate: X509Certificate, listens: boolean): ChainFault | null {
+export function validateUsage(certificate: X509Certificate, listens: boolean): ChainFault | null {
   const code = 'TRANSPORT_CERTIFICATE_UNSUITABLE';
   const { namedCurve } = certificate.publicKey.asymmetricKeyDetails ?? {};
   if (namedCurve !== undefined && !curves.has(namedCurve))
     return {
       code,
-      reason: `the key of tls.cert is on the curve ${namedCurve}, which TLS 1.3 does not take`,
-      advice: 'Make a key on P-256 (prime256v1), and a certificate for it.',
+      reason: `The key of tls.cert uses the curve ${namedCurve}, which TLS 1.3 does not support`,
+      advice: 'Create a P-256 (prime256v1) key, and issue a certificate for it.',
     };
   // A certificate without the extension may be used for everything. Node's types claim that the extension is always there.
   const usages = certificate.keyUsage as readonly string[] | undefined;
@@ -134,7 +133,7 @@ export function judgeUse(certificate: X509Certificate, listens: boolean): ChainF
   if (missing.length === 0) return null;
   return {
     code,
-    reason: `tls.cert lacks the extended key usage ${missing.map(([name]) => name).join(' and ')}: ${listens ? 'a node both accepts connections and dials, and' : ''} its peers would refuse it`,
+    reason: `tls.cert lacks the extended key usage ${missing.map(([name]) => name).join(' and ')}: ${listens ? 'a node both accepts connections and dials, and' : ''} its peers would reject it`,
     advice: `Issue it with extendedKeyUsage=${Object.keys(needed).join(',')}.`,
   };
 }

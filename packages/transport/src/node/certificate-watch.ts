@@ -38,10 +38,10 @@ export class CertificateWatch {
   /** Watches these certificates from now on, in place of earlier ones. */
   watch({ chain: [own, ...intermediates], authorities }: ReadTls): void {
     for (const subject of sharedNames(authorities)) {
-      this.#options.logger?.log('warn', 'two authorities have one name', {
+      this.#options.logger?.log('warn', 'two CAs have the same subject', {
         subject,
-        why: 'certificates without a key identifier of their authority are judged by one of the two only, and refused where it is the wrong one',
-        advice: 'issue certificates with authorityKeyIdentifier=keyid, or name the new authority otherwise',
+        why: 'a certificate without an authority key identifier is verified against only one of them, and may be rejected',
+        advice: 'issue certificates with authorityKeyIdentifier=keyid, or give the new CA another subject',
       });
     }
     const issuer = (what: string) => (certificate: X509Certificate) => ({
@@ -51,8 +51,8 @@ export class CertificateWatch {
     });
     this.expiresAtMs = own === undefined ? 0 : endOf(own);
     this.#issuers = [
-      ...intermediates.map(issuer('a certificate of the chain')),
-      ...authorities.map(issuer('an authority')),
+      ...intermediates.map(issuer('intermediate certificate')),
+      ...authorities.map(issuer('CA certificate')),
     ];
     this.#check();
   }
@@ -65,16 +65,16 @@ export class CertificateWatch {
 
   readonly #check = (): void => {
     const { clock, metrics } = this.#options;
-    const leftMs = this.#judge('the certificate', this.expiresAtMs, { advice: 'rotate it' });
+    const leftMs = this.#warnIfExpiring('node certificate', this.expiresAtMs, { advice: 'rotate it' });
     const issuersLeftMs = this.#issuers.map(({ what, subject, expiresAtMs }) =>
-      this.#judge(what, expiresAtMs, { subject, advice: 'rotate to another' }),
+      this.#warnIfExpiring(what, expiresAtMs, { subject, advice: 'rotate to a new CA' }),
     );
     metrics
       ?.gauge('certificate_expires_seconds', { help: "Seconds until this node's certificate expires." })
       .set(Math.floor(leftMs / 1000));
     metrics
       ?.gauge('authority_expires_seconds', {
-        help: 'Seconds until the first authority, or certificate between one and that of this node, expires.',
+        help: 'Seconds until the first CA or intermediate certificate expires.',
       })
       .set(Math.floor(Math.min(...issuersLeftMs) / 1000));
     this.#timer?.cancel();
@@ -82,7 +82,7 @@ export class CertificateWatch {
   };
 
   /** Warns of a certificate that expires soon. @returns the time that is left. */
-  #judge(what: string, expiresAtMs: number, about: Readonly<Record<string, string>>): number {
+  #warnIfExpiring(what: string, expiresAtMs: number, about: Readonly<Record<string, string>>): number {
     const { wallClock, logger = silentLogger, warnMs } = this.#options;
     const leftMs = expiresAtMs - wallClock.nowMs();
     const message = `${what} ${leftMs > 0 ? 'expires soon' : 'has expired'}`;

@@ -3,7 +3,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import * as z from 'zod';
 import { parseConfig, type WallClock } from '@cluster/core';
 import { certificateError } from './certificate-error.ts';
-import { inOrder, judgeChain, judgeUse } from './certificate-chain.ts';
+import { inOrder, validateChain, validateUsage } from './certificate-chain.ts';
 import {
   identityOf,
   identityUri,
@@ -12,9 +12,9 @@ import {
   type PeerRole,
 } from '../peer/lifecycle/identity.ts';
 
-/** The authorities, the certificate of a node, and its private key. */
+/** The trusted CAs, and the certificate and private key of a node. */
 export interface TlsCredentials {
-  /** Authorities that peers may be certified by, PEM. Several while one replaces another. */
+  /** The trusted CA certificates, PEM. Pass several during a CA rotation. */
   readonly ca: string | readonly string[];
   /** The certificate of this node, PEM; intermediates may follow. */
   readonly cert: string;
@@ -22,7 +22,7 @@ export interface TlsCredentials {
   readonly key: string;
 }
 
-const pem = z.string('PEM as text');
+const pem = z.string('must be a PEM string');
 const shape = z.object({ tls: z.object({ ca: z.union([pem, z.array(pem)]), cert: pem, key: pem }) });
 
 const newCertificate = 'Issue a new certificate for this node.';
@@ -41,7 +41,7 @@ export interface Expected {
   readonly listens: boolean;
 }
 
-/** @returns the identity in the certificate. @throws ClusterError with what is wrong and what to do. */
+/** @returns the identity in the certificate. @throws ClusterError if peers would reject the certificate. */
 export const checkCredentials = (
   tls: TlsCredentials,
   expected: Expected,
@@ -63,8 +63,8 @@ export function inspectCredentials(
   if (authorities.length === 0) {
     throw certificateError(
       'TRANSPORT_CERTIFICATE_UNREADABLE',
-      'tls.ca holds no certificate.',
-      'Give the authority as PEM.',
+      'tls.ca contains no certificate.',
+      'Pass the CA certificate as PEM text.',
     );
   }
   const nowMs = wallClock.nowMs();
@@ -78,19 +78,19 @@ export function inspectCredentials(
   if (nowMs < Date.parse(certificate.validFrom)) {
     throw certificateError(
       'TRANSPORT_CERTIFICATE_NOT_YET_VALID',
-      `The certificate of ${expected.nodeId} is valid from ${certificate.validFrom} on.`,
+      `The certificate of ${expected.nodeId} is not valid before ${certificate.validFrom}.`,
       "Check this machine's clock.",
     );
   }
   if (!certificate.checkPrivateKey(privateKey)) {
     throw certificateError(
       'TRANSPORT_CERTIFICATE_KEY_MISMATCH',
-      'tls.key is not the key of tls.cert.',
-      'Give the key that was made with this certificate.',
+      'tls.key does not match tls.cert.',
+      'Pass the key that was created with this certificate.',
     );
   }
   const identity = checkIdentity(certificate, expected);
-  const fault = judgeUse(certificate, expected.listens) ?? judgeChain(chain, authorities, nowMs);
+  const fault = validateUsage(certificate, expected.listens) ?? validateChain(chain, authorities, nowMs);
   if (fault !== null) throw certificateError(fault.code, `${fault.reason}.`, fault.advice);
   return { identity, chain, authorities };
 }
@@ -108,21 +108,21 @@ function checkIdentity(
     throw certificateError(
       'TRANSPORT_IDENTITY_MISMATCH',
       `tls.cert cannot be used: ${identity.reason}.`,
-      `It must name ${wanted}.`,
+      `It must have the SAN URI ${wanted}.`,
     );
   }
   if (identity.clusterName !== clusterName) {
     throw certificateError(
       'TRANSPORT_CLUSTER_MISMATCH',
-      `tls.cert is of cluster ${identity.clusterName}, not ${clusterName}.`,
-      `It must name ${wanted}.`,
+      `tls.cert belongs to cluster ${identity.clusterName}, not ${clusterName}.`,
+      `It must have the SAN URI ${wanted}.`,
     );
   }
   if (identity.id !== nodeId || identity.role !== role) {
     throw certificateError(
       'TRANSPORT_IDENTITY_MISMATCH',
-      `tls.cert is of ${identity.role} ${identity.id}, not of ${role} ${nodeId}.`,
-      `It must name ${wanted}.`,
+      `tls.cert identifies ${identity.role} ${identity.id}, not ${role} ${nodeId}.`,
+      `It must have the SAN URI ${wanted}.`,
     );
   }
   return identity;
@@ -168,8 +168,8 @@ function readCertificate(pem: string, name: string): X509Certificate {
   } catch (error) {
     throw certificateError(
       'TRANSPORT_CERTIFICATE_UNREADABLE',
-      `${name} is not a certificate in PEM.`,
-      'Give the text of the file, from -----BEGIN CERTIFICATE----- on.',
+      `${name} is not a PEM certificate.`,
+      'Pass the contents of the file, starting with -----BEGIN CERTIFICATE-----.',
       error,
     );
   }
@@ -181,8 +181,8 @@ function readKey(pem: string): KeyObject {
   } catch (error) {
     throw certificateError(
       'TRANSPORT_CERTIFICATE_UNREADABLE',
-      'tls.key is not a private key in PEM.',
-      'Give the text of the file, without a passphrase.',
+      'tls.key is not a PEM private key.',
+      'Pass the contents of an unencrypted key file.',
       error,
     );
   }

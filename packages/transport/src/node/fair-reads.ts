@@ -1,11 +1,11 @@
 /**
- * Lets sockets take turns. Node hands over all that has arrived at a socket, up to two megabytes, within one turn of the event loop. With thousands of
- * small requests in it, all other sockets would wait for seconds. So a socket whose bytes take long to handle pauses until the next turn.
+ * Fair scheduling of socket reads. Node delivers up to 2 MB from one socket in a single event loop turn. With thousands of small requests,
+ * that would starve all other sockets for seconds. A socket that has used up its time slice is therefore paused until the next turn.
  */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 
-/** After so much time for the bytes of one socket, it is the turn of others. Few reads take a tenth of it. */
+/** The time slice of one socket. Most reads take less than a tenth of it. */
 const turnMs = 20;
 
 /**

@@ -1,5 +1,5 @@
 /**
- * Connects to the address of a host that answers first (RFC 8305, "Happy Eyeballs").
+ * Happy Eyeballs (RFC 8305): connects to whichever address of a host responds first.
  *
  * Node's own implementation drops an attempt after 250 ms and tries the next address. So it never reaches a host with two
  * addresses over a path that is slower than that. Here a slow attempt continues while the next one begins.

@@ -1,4 +1,4 @@
-import type { WallClock } from '@cluster/core';
+import { guardedLogger, type WallClock } from '@cluster/core';
 import type { TransportConfig } from '../config.ts';
 import type { TransportConfigInput } from '../generated/options.ts';
 import type { TransportPorts } from '../ports.ts';
@@ -38,7 +38,8 @@ export class NodeTransport extends Transport {
     this.#expected = { nodeId, clusterName, listens: bind !== null };
     this.#streams = streams;
     this.#wallClock = wallClock;
-    const { clock, logger, metrics } = ports;
+    const { clock, metrics } = ports;
+    const logger = guardedLogger(ports.logger);
     this.#watch = new CertificateWatch({ warnMs: certificateWarnMs, clock, wallClock, logger, metrics });
     this.#watch.watch('chain' in tls ? tls : readTls(tls));
   }
@@ -49,14 +50,12 @@ export class NodeTransport extends Transport {
   }
 
   /**
-   * Replaces certificate, key and authorities for all future connections. A new connection replaces each existing one,
-   * and continues its session and streams. Only a peer that none of the new authorities has certified is disconnected
-   * at once, and needs another certificate.
+   * Replaces the certificate, key and trusted CAs without downtime. Each peer that can be dialled gets a new connection, which continues its
+   * session and streams. A peer whose CA is no longer trusted is disconnected immediately.
    *
-   * To change the authority of a cluster, first give both authorities to all nodes, then new certificates. When all
-   * connections have been renewed, give only the new authority.
+   * To rotate the CA of a cluster, first trust both CAs on all nodes, then install new certificates, and finally remove the old CA.
    *
-   * @throws ClusterError as `startTransport`; then nothing has changed.
+   * @throws ClusterError as `startTransport`; nothing has changed in that case.
    */
   rotate(tls: TlsCredentials): void {
     const read = inspectCredentials(tls, this.#expected, this.#wallClock);
@@ -65,7 +64,7 @@ export class NodeTransport extends Transport {
     this.renew();
   }
 
-  /** As `rotate`, but first finds out what peers would refuse, by a handshake of the node with itself. */
+  /** Like `rotate`, but first tests the credentials with an in-memory TLS handshake. */
   async rehearseAndRotate(tls: TlsCredentials): Promise<void> {
     const { chain } = inspectCredentials(tls, this.#expected, this.#wallClock);
     const { server, context } = secureSetupWithServer(tls, chain, this.#handshakeTimeoutMs);

@@ -1,5 +1,5 @@
 /**
- * Makes a TLS socket read into one buffer again and again, instead of a fresh one for each record. At a gigabyte a second, Node
+ * Makes a TLS socket reuse one read buffer instead of allocating one per record. At a gigabyte a second, Node
  * would allocate sixty thousand buffers a second, and V8 runs a full collection for every few megabytes of them.
  *
  * The option `onread` of node:net does the same, but only for sockets that dial. Sockets that a server has accepted

@@ -50,7 +50,7 @@ export function serveRelays(
   transport.handleStream(
     relayStreamType,
     async (stream) => {
-      if (open >= relaysMax) throw refused(`the relay serves ${relaysMax} connections already`);
+      if (open >= relaysMax) throw refused(`the relay has reached its limit of ${relaysMax} connections`);
       open++;
       try {
         await relay(stream);
@@ -69,13 +69,14 @@ async function readName(
   let bytes: Uint8Array = new Uint8Array(0);
   for (;;) {
     const length = bytes[0];
-    if (length !== undefined && (length === 0 || length > nameBytesMax)) throw refused('no node is named');
+    if (length !== undefined && (length === 0 || length > nameBytesMax))
+      throw refused('the target node ID is invalid');
     if (length !== undefined && bytes.length > length) {
       const name = new TextDecoder().decode(bytes.subarray(1, length + 1));
       return { name, remainder: bytes.subarray(length + 1) };
     }
     const more = await stream.read({ timeoutMs: connectTimeoutMs });
-    if (more === null) throw refused('it ended before a node was named');
+    if (more === null) throw refused('the stream ended before the target node ID');
     bytes = Buffer.concat([bytes, more]);
   }
 }
@@ -83,7 +84,7 @@ async function readName(
 /** Tries a second address, if the directory has one after it was told that the first failed. */
 async function connectToNode(directory: PeerDirectory, name: string): Promise<Socket> {
   const first = directory.lookup(name);
-  if (first === undefined) throw refused(`the relay knows no node ${JSON.stringify(name)}`);
+  if (first === undefined) throw refused(`the relay has no address for ${JSON.stringify(name)}`);
   const { host, port } = first;
   try {
     return await connectTo(host, port);
@@ -102,7 +103,7 @@ async function connectTo(host: string, port: number): Promise<Socket> {
     return socket;
   } catch (error) {
     socket.destroy();
-    throw refused(`the relay does not reach the node: ${describeError(error)}`);
+    throw refused(`the relay cannot reach the node: ${describeError(error)}`);
   }
 }
 
@@ -146,6 +147,6 @@ const refused = (reason: string): ClusterError =>
   new ClusterError({
     code: 'TRANSPORT_RELAY_REFUSED',
     fault: 'environment',
-    message: `No connection over a relay: ${reason}.`,
-    advice: 'Another relay may do it.',
+    message: `Cannot connect through a relay: ${reason}.`,
+    advice: 'Try another relay.',
   });

@@ -98,7 +98,7 @@ export const unsuitable = (message: string, cause?: unknown): ClusterError =>
     code: 'TRANSPORT_CERTIFICATE_UNSUITABLE',
     fault: 'caller',
     message,
-    advice: 'Look at it with `openssl x509 -noout -text`, and issue it as the README of the transport does.',
+    advice: 'Inspect it with `openssl x509 -noout -text`, and compare it with the certificates guide.',
     retry: 'useless',
     cause,
   });

@@ -1,7 +1,6 @@
 /**
- * Recognises certificates of the most common form: on P-256, signed with SHA-256 directly by a root, with the usual extensions only. Our own
- * authority issues such certificates. The checks of `certificate-chain.ts` find every fault that they can have, so they need no trial
- * handshake, which is a tenth of the work of a start.
+ * Recognises certificates of the standard form that our own CA issues: P-256, signed with SHA-256 directly by a root CA, with only the
+ * usual extensions. `certificate-chain.ts` validates these completely, so they skip the TLS self-test, which is a tenth of the startup cost.
  */
 import type { X509Certificate } from 'node:crypto';
 import type { ReadTls } from './credentials.ts';

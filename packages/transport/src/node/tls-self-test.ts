@@ -1,14 +1,13 @@
 /**
- * A TLS handshake of a node with itself, in memory. It shows how OpenSSL will judge the node's certificate at its peers. That
- * includes faults for which there is no check of our own: a use that the certificate forbids, a constraint of its authority, an
- * unknown critical extension.
+ * An in-memory TLS handshake of a node with itself, which shows whether OpenSSL on its peers will accept its certificate. It finds
+ * problems that our own checks miss: a forbidden key usage, a CA constraint, an unknown critical extension.
  */
 import { duplexPair } from 'node:stream';
 import type { SecureContext, Server, TLSSocket } from 'node:tls';
 import { ClusterError, describeError } from '@cluster/core';
 import { connectSecurely, unsuitable } from './secure-context.ts';
 
-/** Faults of dates are ignored here: they have been checked already, with the caller's clock. */
+/** Validity periods were already checked against the caller's clock. */
 const dateFaults: ReadonlySet<string> = new Set(['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID']);
 
 /**
@@ -35,11 +34,11 @@ export async function selfTestHandshake(
   try {
     const [accepted] = await Promise.all([accepting, dialling]);
     // Each socket holds the verdict on the certificate of the other side.
-    if (listens) judge(dialler, 'accepts a connection');
-    judge(accepted, 'dials');
+    if (listens) assertAccepted(dialler, 'accepts a connection');
+    assertAccepted(accepted, 'dials');
   } catch (error) {
     if (ClusterError.is(error)) throw error;
-    throw unsuitable(`No TLS 1.3 connection can be made with tls.cert: ${describeError(error)}.`, error);
+    throw unsuitable(`A TLS 1.3 handshake with tls.cert failed: ${describeError(error)}.`, error);
   } finally {
     stopAccepting();
     dialler.on('error', () => undefined).destroy();
@@ -48,9 +47,9 @@ export async function selfTestHandshake(
   }
 }
 
-function judge({ authorizationError: fault }: TLSSocket, role: string): void {
+function assertAccepted({ authorizationError: fault }: TLSSocket, role: string): void {
   // Node types it as an Error, but it is OpenSSL's name of the fault, or null.
   const reason = fault instanceof Error ? fault.message : String(fault ?? '');
   if (reason !== '' && !dateFaults.has(reason))
-    throw unsuitable(`Peers would refuse tls.cert where this node ${role} (${reason}).`);
+    throw unsuitable(`Peers would reject tls.cert when this node ${role} (${reason}).`);
 }

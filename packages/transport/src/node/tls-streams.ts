@@ -32,7 +32,7 @@ import { isCertified, readAuthorities, readChain, sansOf, type TlsCredentials } 
 import { withTimeSlices } from './fair-reads.ts';
 import { connectSecurely, type SecureSetup, secureServer, secureSetupWithServer } from './secure-context.ts';
 
-/** How TLS connections are made. */
+/** The handshake limits of {@link TlsStreams}. */
 export interface TlsStreamOptions {
   readonly handshakeTimeoutMs: number;
   /** Accepted sockets whose TLS handshake is not finished. */
@@ -72,7 +72,7 @@ export class TlsStreams implements SecureStreamPort {
     this.#setup = this.#setupOf(credentials);
     for (const server of this.#servers) server.setSecureContext(this.#setup.settings);
     const authorities = readAuthorities(credentials);
-    for (const stream of this.#open) stream.judge(authorities);
+    for (const stream of this.#open) stream.revokeIfUntrusted(authorities);
   }
 
   revoke(names: ReadonlySet<string>): void {
@@ -92,8 +92,8 @@ export class TlsStreams implements SecureStreamPort {
     const certificate = socket.getPeerX509Certificate();
     const certified = certify(socket, certificate);
     const refusal = revocationOf({ certified, certificate: certificate?.fingerprint256 }, this.#revoked);
-    const judged = refusal === null ? certified : { identity: null, refusal };
-    const stream = new TlsStream(socket, certificate, judged, handlers, relay);
+    const verified = refusal === null ? certified : { identity: null, refusal };
+    const stream = new TlsStream(socket, certificate, verified, handlers, relay);
     this.#open.add(stream);
     socket.once('close', () => this.#open.delete(stream));
     return stream;
@@ -127,7 +127,7 @@ export class TlsStreams implements SecureStreamPort {
       surplus.destroy();
       reject({
         code: 'TRANSPORT_TOO_MANY_CONNECTIONS',
-        reason: `${handshakesMax} handshakes are under way`,
+        reason: `the limit of ${handshakesMax} concurrent handshakes is reached`,
       });
     });
     server.on('secureConnection', (socket: TLSSocket) => {
@@ -172,7 +172,7 @@ export class TlsStreams implements SecureStreamPort {
       (open: NonNullable<typeof openRelayed>) =>
       (relay: Relay): Attempt<SecureStream, ClusterError> => {
         const plan = {
-          where: `${relay.to} over ${relay.through}`,
+          where: `${relay.to} via ${relay.through}`,
           timeoutMs,
           handlers,
           relay: relay.through,
@@ -322,9 +322,9 @@ class TlsStream implements SecureStream {
   }
 
   /** Ends the stream unless one of these authorities has certified its peer. */
-  judge(authorities: readonly X509Certificate[]): void {
+  revokeIfUntrusted(authorities: readonly X509Certificate[]): void {
     if (this.#certificate !== undefined && isCertified(this.#certificate, authorities)) return;
-    this.revoke(revoked('no authority of ours certifies the peer any more'));
+    this.revoke(revoked('the CA of the peer is no longer trusted'));
   }
 
   /** Ends the stream, and tells the peer why. */
@@ -379,10 +379,10 @@ function revocationOf(
 /** The identity of the peer, if its chain is valid. */
 function certify(socket: TLSSocket, certificate: X509Certificate | undefined): Certified {
   if (socket.isSessionReused()) {
-    return refused('TRANSPORT_CERTIFICATE_MISSING', 'a resumed TLS session proves no certificate');
+    return refused('TRANSPORT_CERTIFICATE_MISSING', 'a resumed TLS session presents no certificate');
   }
   if (certificate === undefined)
-    return refused('TRANSPORT_CERTIFICATE_MISSING', 'the peer showed no certificate');
+    return refused('TRANSPORT_CERTIFICATE_MISSING', 'the peer presented no certificate');
   if (!socket.authorized) {
     const why = String(socket.authorizationError);
     return refused(chainCode(why), `the certificate of the peer was not accepted (${why})`);
@@ -413,7 +413,7 @@ const dialError = (code: string, message: string, cause?: unknown): ClusterError
     code,
     fault: 'environment',
     message,
-    advice: 'Check that the peer is up and its address right.',
+    advice: 'Check that the peer is running and that its address is correct.',
     cause,
   });
 
@@ -427,8 +427,8 @@ function listenError({ host, port }: Address, error: NodeJS.ErrnoException): Clu
       ? `The address ${where} is in use.`
       : `Cannot listen on ${where}: ${describeError(error)}.`,
     advice: inUse
-      ? 'Stop what listens there, or choose another port (0 takes a free one).'
-      : 'Choose an address of this machine, and a port it may use.',
+      ? 'Stop the process that uses the port, or choose another port (0 picks a free one).'
+      : 'Choose an address of this host, and a port that this user may bind.',
     cause: error,
   });
 }

@@ -200,7 +200,7 @@ export class ByteStream implements StreamOpening {
   }
 
   /** Gives the stream up in both directions; the peer is told why. Idempotent. */
-  reset(code = 'TRANSPORT_STREAM_CANCELLED', reason = 'the other side has given it up'): void {
+  reset(code = 'TRANSPORT_STREAM_CANCELLED', reason = 'the peer cancelled it'): void {
     this.hasStoppedReading = true;
     this.owner.tell(this, { type: 'RESET', refusal: { code, reason } });
     this.consume(this.unread);

@@ -22,17 +22,17 @@ import type { SessionEnd } from './lifecycle/session.machine.ts';
 import { empty, type FrameListener, type OutgoingFrame, type Priority } from './outgoing.ts';
 import type { PeerSession } from './session.ts';
 
-/** How a message is sent. */
+/** Options of `request`, `send` and `post`. */
 export interface SendOptions {
   readonly priority?: Priority | undefined;
   /** Default: `requestTimeoutMs` of the configuration. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** W3C trace context: the remote handler finds it in its context. One that is not valid is left out. */
+  /** W3C trace context, passed to the remote handler. An invalid value is omitted. */
   readonly traceparent?: string | undefined;
   /**
-   * Compress it, if it is large and both sides have compression on. Default: no. Not where a stranger's text and a secret come
-   * together in one message: how much it shrinks tells of the secret.
+   * Compresses a large message if both sides enable compression. Default: false. Do not use it for a message that mixes secrets with
+   * attacker-controlled data: its length leaks the secret.
    */
   readonly compress?: boolean | undefined;
 }
@@ -63,7 +63,7 @@ export class Call implements FrameListener, Expiring {
   /** Its frame, until the peer has it; null for a ping. */
   frame: OutgoingFrame | null = null;
   /** Why its frame was abandoned, for its error. `Peer.lose` sets this when the session ends. */
-  lossReason: SessionEnd | 'it was resent too often' = 'it was resent too often';
+  lossReason: SessionEnd | 'retries' = 'retries';
   readonly dueMs: number;
   place = -1;
   readonly #local: LocalNode;

@@ -31,10 +31,10 @@ export type Compress = (bytes: Uint8Array) => Uint8Array | null;
 
 const refused = (label: string, reason: string): Violation =>
   violation(label, reason, 'TRANSPORT_COMPRESSION_REFUSED');
-const notAgreed = refused('compression', 'a compressed message, which was not agreed on');
-const notSmaller = refused('compression', 'a compressed message that is no smaller than before');
-const overWindow = refused('credit', 'a compressed message that is larger than it may be');
-const notWhatItSays = refused('compression', 'a compressed message that is not what it says');
+const notAgreed = refused('compression', 'compression was not negotiated');
+const notSmaller = refused('compression', 'a compressed message is not smaller than its original');
+const overWindow = refused('credit', 'a compressed message exceeds the flow control window');
+const notWhatItSays = refused('compression', 'a compressed message is corrupt or has the wrong length');
 
 export class Compression {
   readonly use: Use;
@@ -56,8 +56,8 @@ export class Compression {
       throw new ClusterError({
         code: 'TRANSPORT_CONFIG_INVALID',
         fault: 'caller',
-        message: 'compression is on, and the port compressor is missing.',
-        advice: 'Give the port, or leave compression off.',
+        message: 'Compression is enabled, but the compressor port is missing.',
+        advice: 'Pass ports.compressor, or disable compression.',
       });
     this.#compressor = use === 'never' ? null : (compressor ?? null);
     this.use = this.#compressor === null ? 'never' : use;
@@ -89,7 +89,7 @@ export class Compression {
     if (plainLength > this.#config.messageBytesMax)
       return refused(
         'expanded_oversized',
-        `a compressed message of ${plainLength} bytes, which is too large`,
+        `a compressed message expands to ${plainLength} bytes, which exceeds the limit`,
       );
     if (!charge(plainLength)) return overWindow;
     const plain = this.#compressor.inflate(bytes.subarray(lengthBytes), plainLength);

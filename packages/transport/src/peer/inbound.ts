@@ -292,13 +292,13 @@ export class InboundMessages {
     const why = label.replaceAll('_', ' ');
     return encodeRemoteError({
       code,
-      message: `message type ${typeId} of ${role} ${peer} was not handled: ${why}`,
+      message: `message type ${typeId} from ${role} ${peer} was not handled: ${why}`,
     });
   }
 
   #failed(typeId: number, error: ClusterError): void {
     this.#local.metrics.handlerErrors.add();
-    this.#local.log.logger.log('debug', 'a message handler failed', {
+    this.#local.log.logger.log('debug', 'message handler failed', {
       peer: this.#session.peer,
       typeId,
       error: describeError(error),

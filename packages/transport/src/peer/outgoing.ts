@@ -3,7 +3,7 @@ import { flagBits, type FrameType, frameTypes } from '../wire/frame.ts';
 
 /** The priorities, the most urgent first. The frame header has the index. */
 export const priorities = ['Critical', 'High', 'Normal', 'Low'] as const;
-/** Which messages go first. */
+/** The scheduling priority of a message or stream. */
 export type Priority = (typeof priorities)[number];
 export const priorityIndex: Readonly<Record<Priority, number>> = { Critical: 0, High: 1, Normal: 2, Low: 3 };
 export const priorityOf = (flags: number): Priority => priorities[flags & flagBits.priority] as Priority;

@@ -5,7 +5,14 @@
  */
 import type { ClusterError, Done, TimerHandle } from '@cluster/core';
 import type { ConnectedPeer, Connection } from '../connection.ts';
-import { maybeDelivered, refusalError, RemoteHandlerError, reasonLabel, timedOut } from '../errors.ts';
+import {
+  lossReasons,
+  maybeDelivered,
+  refusalError,
+  RemoteHandlerError,
+  reasonLabel,
+  timedOut,
+} from '../errors.ts';
 import type { LocalNode } from '../local-node.ts';
 import {
   chunkBytes,
@@ -46,15 +53,15 @@ export interface PeerParts {
   readonly progressed: (peer: Peer) => void;
 }
 
-const gap = violation('sequence', 'a message is missing in the sequence');
-const neverSent = violation('ack', 'it acknowledges what was never sent');
-const neverConsumed = violation('credit', 'it has consumed what was never sent');
-const outOfPlace = violation('out_of_place', 'a handshake frame out of place');
-const doNotAddUp = violation('chunk', 'chunks that do not add up');
-const badBatch = violation('batch', 'a frame of messages that is none');
-const overWindow = violation('credit', 'it sends more than it may');
-const oversized = violation('oversized', 'a message too large');
-const tooCheap = violation('credit', 'it gives up less than it has begun');
+const gap = violation('sequence', 'gap in the sequence numbers');
+const neverSent = violation('ack', 'acknowledgement of a frame that was never sent');
+const neverConsumed = violation('credit', 'credit for bytes that were never sent');
+const outOfPlace = violation('out_of_place', 'unexpected handshake frame');
+const doNotAddUp = violation('chunk', 'chunk lengths do not match the message length');
+const badBatch = violation('batch', 'malformed BATCH frame');
+const overWindow = violation('credit', 'flow control window exceeded');
+const oversized = violation('oversized', 'message exceeds messageBytesMax');
+const tooCheap = violation('credit', 'VOID frame is smaller than the chunks already sent');
 const asItIs = (payload: Uint8Array): Uint8Array => payload;
 const isAnswerType = (type: FrameType): boolean => type === frameTypes.response || type === frameTypes.error;
 
@@ -255,11 +262,17 @@ export class Peer implements ConnectedPeer {
   lose(why: SessionEnd, keepQueued: boolean, refusal: Refusal | null): void {
     const { session, calls } = this;
     for (const call of calls.all()) call.lossReason = why;
-    this.#local.metrics.dropped(session.abandonSent());
+    let dropped = session.abandonSent();
+    this.#local.metrics.dropped(dropped);
     this.inbound.cancelAll();
     for (const call of calls.all()) if (call.sent) call.fail(maybeDelivered(session.peer, why, refusal));
-    if (!keepQueued) this.#abandon(refusal ?? sessionOver);
-    this.streams.lost({ code: 'TRANSPORT_SESSION_LOST', reason: `the session ended (${why})` });
+    if (!keepQueued) dropped += this.#abandon(refusal ?? sessionOver);
+    // An orderly shutdown of the peer is routine, and would log a warning for every heartbeat that was still queued.
+    if (dropped > 0 && why !== 'the peer left') {
+      const loss = { code: 'TRANSPORT_SESSION_LOST', reason: lossReasons[why] };
+      this.#local.log.warn('dropped one-way messages', loss, { peer: session.peer, messages: dropped });
+    }
+    this.streams.lost({ code: 'TRANSPORT_SESSION_LOST', reason: `the session ended (${lossReasons[why]})` });
   }
 
   /** The peer cannot be reached, and there is no session: everything that waits for it fails. */
@@ -278,18 +291,21 @@ export class Peer implements ConnectedPeer {
     session.refusal = refusal;
     for (const call of this.calls.all()) {
       if (!call.sent) call.withdraw(refusalError(session.peer, refusal));
-      else if (isProbablyDead) call.fail(maybeDelivered(session.peer, 'the peer cannot be reached', refusal));
+      else if (isProbablyDead) call.fail(maybeDelivered(session.peer, 'unreachable', refusal));
     }
     this.#tellWaiting(refusalError(session.peer, refusal));
   }
 
-  #abandon(refusal: Refusal): void {
+  /** Fails everything that is queued. @returns the number of dropped one-way messages. */
+  #abandon(refusal: Refusal): number {
     const { session } = this;
     const error = refusalError(session.peer, refusal);
     session.refusal = refusal;
-    this.#local.metrics.dropped(session.abandonQueued());
+    const dropped = session.abandonQueued();
+    this.#local.metrics.dropped(dropped);
     for (const call of this.calls.all()) call.fail(error);
     this.#tellWaiting(error);
+    return dropped;
   }
 
   /** The transport closes: what this side waits for fails with `error`. */
@@ -415,7 +431,7 @@ export class Peer implements ConnectedPeer {
     if (call?.plan.until === 'arrival') call.fail(new RemoteHandlerError(peer, code, reason));
     if (stream !== 0) return;
     this.#local.metrics.postRefused(reasonLabel(code));
-    this.#local.log.warn('a peer refused a one-way message', { code, reason }, { peer, typeId });
+    this.#local.log.warn('peer rejected a one-way message', { code, reason }, { peer, typeId });
   }
 
   /** A numbered frame that has not come before. Null, or what about it breaks the protocol. */

@@ -45,9 +45,9 @@ const framesOfStream = 7;
 const waitingBytesMaxDefault = 40 * 1024 * 1024;
 
 const ignore: StreamHandlers = { onData: () => undefined, onEnd: () => undefined, onReset: () => undefined };
-const unfitting = violation('stream', 'a frame that fits no stream, or no room of one');
+const unfitting = violation('stream', 'frame for an unknown stream, or beyond its window');
 const overWindow = violation('credit', unfitting.reason);
-export const noTrace = violation('trace', 'a trace context that is not there');
+export const noTrace = violation('trace', 'missing trace context');
 
 /** The type field of a frame tells whether the sender of the frame has opened the stream. */
 const bySender = 1;
@@ -316,7 +316,7 @@ export class PeerStreams implements StreamOwner {
     if (phase !== 'running') return peerLeft;
     const places = this.#theirs.size + load.streams.size;
     if (places >= config.streamsMax || load.streamBytes >= config.streamsBufferBytes) {
-      const reason = `no more than ${config.streamsMax} are taken, those included that are over and hold something`;
+      const reason = `the limit of ${config.streamsMax} streams is reached, including ended streams with unread data or a running handler`;
       return { code: 'TRANSPORT_TOO_MANY_STREAMS', reason };
     }
     if (found.handler !== null) return found.handler;

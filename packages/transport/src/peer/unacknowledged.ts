@@ -28,7 +28,7 @@ export class UnacknowledgedFrames {
   messages = 0;
   /** Since the session began. */
   acknowledgedBytes = floatZero;
-  /** How many one-way messages were given up since the session last set this to 0. */
+  /** How many dropped one-way messages since the session last set this to 0. */
   givenUpPosts = 0;
   readonly #limits: ResendLimits;
   readonly #release: (frame: OutgoingFrame) => void;

@@ -119,7 +119,7 @@ export function decodeRemoteError(bytes: Uint8Array): RemoteError {
   return (
     parse(remoteErrorSchema, bytes) ?? {
       code: 'UNKNOWN',
-      message: 'the peer sent an error that cannot be read',
+      message: 'the peer sent a malformed error',
     }
   );
 }

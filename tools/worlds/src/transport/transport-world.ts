@@ -327,7 +327,7 @@ class TransportRun {
     return {
       log: (level, message, fields) => {
         if (level === 'error') this.#world.fail('no node stops by itself', `${name}: ${message}`);
-        if (message === 'a peer broke the protocol')
+        if (message === 'closing connection: protocol violation by peer')
           this.#world.fail('nobody breaks the protocol', `${name}: ${String(fields?.['reason'])}`);
       },
     };

@@ -70,7 +70,7 @@ export const breakerMachine = setup({
   initial: 'closed',
   states: {
     closed: {
-      description: 'The peer is dialled whenever it is needed.',
+      description: 'The circuit is closed: the peer is dialled on demand.',
       on: {
         FAILED: [
           {
@@ -88,7 +88,7 @@ export const breakerMachine = setup({
     },
     open: {
       description:
-        'Dials have failed too often, or for good: until the wait is over nobody dials, and callers are told at once.',
+        'Dials have failed repeatedly or permanently. Calls fail fast, and no dial starts until the backoff ends.',
       entry: ['forgetAsked', 'giveUp'],
       after: {
         cooldown: [
@@ -102,8 +102,7 @@ export const breakerMachine = setup({
       },
     },
     halfOpen: {
-      description:
-        'The wait is over: one dial decides, whether the peer is dialled again or left alone for longer.',
+      description: 'The backoff has ended. One trial dial decides whether the circuit closes or opens again.',
       initial: 'ready',
       on: {
         FAILED: { target: 'open', actions: 'countFailure' },
@@ -111,12 +110,12 @@ export const breakerMachine = setup({
       },
       states: {
         ready: {
-          description: 'Nobody has asked for the peer; who asks now waits for the verdict.',
+          description: 'No call needs the peer yet. The next call starts the trial dial and waits for it.',
           on: { ASKED: { target: 'trying', actions: 'probe' } },
         },
-        trying: { description: 'A dial is under way, and those who asked wait for it.' },
+        trying: { description: 'The trial dial is in flight, and calls wait for it.' },
         probing: {
-          description: 'A dial is under way that nobody waits for: callers are told at once, as before.',
+          description: 'A background dial is in flight. Calls still fail fast.',
         },
       },
     },

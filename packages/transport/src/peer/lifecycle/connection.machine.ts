@@ -117,14 +117,14 @@ export const connectionMachine = setup({
   initial: 'new',
   states: {
     new: {
-      description: 'Nothing has happened yet: the stream is to be dialled, or has just come in.',
+      description: 'The socket is about to be dialled, or has just been accepted.',
       on: {
         DIAL: 'dialing',
         ACCEPT: whenAccepted('awaitingHello'),
       },
     },
     dialing: {
-      description: 'The stream is being opened; the port bounds the time it may take.',
+      description: 'The TCP and TLS handshakes are in flight, limited by dialTimeoutMs.',
       entry: 'openStream',
       on: {
         STREAM_OPENED: whenAccepted('greeting'),
@@ -135,7 +135,7 @@ export const connectionMachine = setup({
     },
     greeting: {
       description:
-        "Our HELLO is out. The listener's certificate is good; whether it wants ours, only HELLO_ACK tells.",
+        "HELLO was sent. The listener's certificate is valid; HELLO_ACK confirms that it accepts ours.",
       entry: 'sendHello',
       after: {
         handshakeTimeout: endsWith('refusing', handshakeTimedOut),
@@ -150,7 +150,8 @@ export const connectionMachine = setup({
       },
     },
     awaitingHello: {
-      description: "A stream came in with a good certificate; the dialler's HELLO has to follow in time.",
+      description:
+        'A socket with a valid certificate was accepted. Its HELLO must arrive within handshakeTimeoutMs.',
       after: {
         handshakeTimeout: endsWith('refusing', handshakeTimedOut),
       },
@@ -179,7 +180,7 @@ export const connectionMachine = setup({
       },
       states: {
         live: {
-          description: 'Bytes have come in within the keepalive time.',
+          description: 'Data was received within the keepalive interval.',
           on: {
             QUIET: 'probing',
             UNUSED: endsWith('#refusing', connectionIdle),
@@ -187,7 +188,7 @@ export const connectionMachine = setup({
         },
         probing: {
           description:
-            'Nothing was heard for the keepalive time; a ping is out, and any byte at all answers it.',
+            'Nothing was received for the keepalive interval, and a ping was sent. Any received data counts as its response.',
           entry: 'sendPing',
           after: {
             pingTimeout: endsWith('#closed', peerSilent),
@@ -198,7 +199,7 @@ export const connectionMachine = setup({
     },
     draining: {
       description:
-        'One side has said GOAWAY: what is under way finishes, nothing begins, then the stream closes.',
+        'One side has sent GOAWAY. Calls in flight finish, no new call starts, and then the socket closes.',
       entry: 'drain',
       after: {
         drainTimeout: endsWith('closed', drainTimedOut),
@@ -207,22 +208,21 @@ export const connectionMachine = setup({
     },
     retired: {
       description:
-        'The next connection carries the session. The peer closes this one when it has heard of that: the other way round it would see a break.',
+        'A newer connection carries the session. The peer closes this one, so that it does not mistake the close for a failure.',
       entry: ['finish', 'retire'],
       after: { linger: 'closed' },
       on: { CLOSED: 'closed' },
     },
     refusing: {
       id: 'refusing',
-      description:
-        'The peer has been told why the connection is not wanted (any more); the stream lingers so that the words arrive.',
+      description: 'REFUSED was sent with the reason. The socket lingers so that the frame arrives.',
       entry: ['sendRefused', 'finish'],
       after: { linger: 'closed' },
       on: { CLOSED: 'closed' },
     },
     closed: {
       id: 'closed',
-      description: 'The stream is gone, and with it this connection.',
+      description: 'The socket is closed.',
       entry: ['finish', 'closeStream'],
     },
   },

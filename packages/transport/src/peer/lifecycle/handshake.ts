@@ -15,11 +15,11 @@ const versions = { min: 1, max: 1 } as const;
 
 export const outOfPlace = (frame: string): Refusal => ({
   code: 'TRANSPORT_PROTOCOL_ERROR',
-  reason: `a ${frame} frame out of place`,
+  reason: `unexpected ${frame} frame`,
 });
 export const tooManyPeers = (peers: number): Refusal => ({
   code: 'TRANSPORT_TOO_MANY_PEERS',
-  reason: `this node already knows ${peers} peers`,
+  reason: `the limit of ${peers} peers is reached`,
 });
 const otherCluster = (reason: string): Refusal => ({ code: 'TRANSPORT_CLUSTER_MISMATCH', reason });
 const otherIdentity = (reason: string): Refusal => ({ code: 'TRANSPORT_IDENTITY_MISMATCH', reason });
@@ -31,14 +31,14 @@ export function judgeIdentity(
   expected: string | null,
 ): Refusal | null {
   if (peer === null)
-    return { code: 'TRANSPORT_CERTIFICATE_MISSING', reason: 'the peer showed no certificate' };
+    return { code: 'TRANSPORT_CERTIFICATE_MISSING', reason: 'the peer presented no certificate' };
   const { clusterName, role, id } = peer;
   if (clusterName !== local.clusterName)
     return otherCluster(
-      `the certificate of ${role} ${id} is of cluster ${clusterName}, not ${local.clusterName}`,
+      `the certificate of ${role} ${id} belongs to cluster ${clusterName}, not ${local.clusterName}`,
     );
   if (expected !== null && (role !== 'node' || id !== expected))
-    return otherIdentity(`node ${expected} was dialled, but the certificate is of ${role} ${id}`);
+    return otherIdentity(`node ${expected} was dialled, but the certificate identifies ${role} ${id}`);
   return null;
 }
 
@@ -48,27 +48,27 @@ function judgeHello(hello: Hello, peer: PeerIdentity, local: LocalParty): Refusa
   if (hello.versionMin > versions.max || hello.versionMax < versions.min)
     return {
       code: 'TRANSPORT_VERSION_MISMATCH',
-      reason: `${peer.id} speaks versions ${hello.versionMin} to ${hello.versionMax}, ${nodeId} ${versions.min} to ${versions.max}`,
+      reason: `${peer.id} supports protocol versions ${hello.versionMin} to ${hello.versionMax}, ${nodeId} ${versions.min} to ${versions.max}`,
     };
   if (hello.clusterName !== clusterName)
     return otherCluster(`${peer.id} belongs to cluster ${hello.clusterName}, ${nodeId} to ${clusterName}`);
   if (hello.nodeId !== peer.id)
     return otherIdentity(
-      `the peer calls itself ${hello.nodeId}, but its certificate is of ${peer.role} ${peer.id}`,
+      `the peer claims to be ${hello.nodeId}, but its certificate identifies ${peer.role} ${peer.id}`,
     );
   if (hello.expectedId !== nodeId)
-    return otherIdentity(`${peer.id} wants to talk to ${hello.expectedId}, but this is ${nodeId}`);
+    return otherIdentity(`${peer.id} dialled ${hello.expectedId}, but this is ${nodeId}`);
   if (peer.role === 'node' && peer.id === nodeId)
     return hello.bootId === local.bootId
       ? { code: 'TRANSPORT_SELF_DIALLED', reason: `${nodeId} has dialled itself` }
-      : { code: 'TRANSPORT_NAME_IN_USE', reason: `two processes use the name ${nodeId}` };
+      : { code: 'TRANSPORT_NAME_IN_USE', reason: `two processes use the node ID ${nodeId}` };
   // A codec that only one side has is no conflict: a client need not have the codecs that nodes use among themselves.
   for (const [codec, hash] of Object.entries(local.codecHashes)) {
     const theirs = Object.hasOwn(hello.codecHashes, codec) ? hello.codecHashes[codec] : hash;
     if (theirs !== hash)
       return {
         code: 'TRANSPORT_CODEC_MISMATCH',
-        reason: `the codec ${codec} is ${theirs ?? ''} at ${peer.id} and ${hash} at ${nodeId}: two releases that do not mix`,
+        reason: `the codec ${codec} has the hash ${theirs ?? ''} on ${peer.id} and ${hash} on ${nodeId}: the schemas are incompatible`,
       };
   }
   return null;
@@ -155,18 +155,21 @@ export function judgeAdmission(
   // Only a node may open a connection for bulk, and only if this side has announced that it accepts them.
   const isBulk = hello.line === 'bulk';
   if (isBulk && (identity.role !== 'node' || !party.capabilities.includes(bulkCapability)))
-    return outOfPlace('HELLO for bulk');
+    return outOfPlace('bulk HELLO');
   if (peer === undefined && party.isFull) return tooManyPeers(party.peers);
   if (!party.hasShare)
     return {
       code: 'TRANSPORT_TOO_MANY_PEERS',
-      reason: `client ${identity.id} has too many processes, and the rest of the connections is for others`,
+      reason: `client ${identity.id} has too many processes, and the remaining connections are reserved for other peers`,
     };
   // The peer sent this HELLO before it accepted the connection that this side had dialled. A session for it would end
   // the one that has just begun.
   if (peer?.open != null && hello.proposedId !== null && hello.proposedId === peer.outdatedId)
     return { code: duplicateCode, reason: `${identity.id} has a newer connection` };
   if (party.isGreeting && party.nodeId < identity.id)
-    return { code: duplicateCode, reason: `${party.nodeId} has dialled too, and the lower node id wins` };
+    return {
+      code: duplicateCode,
+      reason: `${party.nodeId} dialled simultaneously, and the lower node ID wins`,
+    };
   return null;
 }

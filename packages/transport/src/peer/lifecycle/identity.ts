@@ -6,10 +6,10 @@
  */
 import type { Refusal } from './refusal.ts';
 
-/** A node is part of the cluster; a client only asks it. */
+/** A node is a member of the cluster; a client only dials nodes. */
 export type PeerRole = 'node' | 'client';
 
-/** Who a certificate is of. */
+/** The identity in a certificate. */
 export interface PeerIdentity {
   readonly clusterName: string;
   readonly role: PeerRole;
@@ -23,7 +23,7 @@ export function identityUri({ clusterName, role, id }: PeerIdentity): string {
   return `spiffe://${clusterName}/${role}/${id}`;
 }
 
-/** Null for anything that is not exactly of the form. */
+/** Parses a SPIFFE URI of a node or client. Returns null for any other string. */
 export function parseIdentityUri(uri: string): PeerIdentity | null {
   const match = pattern.exec(uri);
   if (match === null) return null;
@@ -57,13 +57,13 @@ export function identityOf(
       code: 'TRANSPORT_IDENTITY_MISMATCH',
       reason:
         names.length === 0
-          ? 'the certificate names no node: it has no SAN URI spiffe://<cluster>/node/<id>, nor a SAN DNS name <id>.node.<cluster>'
-          : `the certificate names no single node: its SANs are ${names.slice(0, 3).join(', ').slice(0, 300)}`,
+          ? 'the certificate has no identity: it needs a SAN URI spiffe://<cluster>/node/<id> or a SAN DNS name <id>.node.<cluster>'
+          : `the certificate must have exactly one valid identity: its SANs are ${names.slice(0, 3).join(', ').slice(0, 300)}`,
     }
   );
 }
 
-/** Whether the certificate names nobody who may come in. */
+/** Whether the certificate has no valid identity. */
 export const isRefusal = (value: PeerIdentity | Refusal): value is Refusal => 'code' in value;
 
 /**
@@ -85,7 +85,7 @@ export const isClient = (key: string): boolean => key.startsWith(clientPrefix);
 
 /**
  * Two nodes may have two connections. `control` is always made first. `bulk` is for Normal and Low messages, once they
- * crowd the first one. The core treats the two as two peers.
+ * congest the first one. The core treats the two as two peers.
  */
 export type Line = 'control' | 'bulk';
 

@@ -54,10 +54,10 @@ export class PastSessions {
     if (isPast(nameOf(peer, bootId)))
       return {
         code: 'TRANSPORT_BOOT_ENDED',
-        reason: `the boot ${bootId} of ${peer} was followed by another: two processes use the name, or it is a replay`,
+        reason: `process ${bootId} of ${peer} was replaced by a newer one: two processes use this node ID, or this is a replay`,
       };
     if (proposedId === null || !isPast(nameOf(peer, bootId, proposedId))) return null;
-    return { code: 'TRANSPORT_SESSION_ENDED', reason: `the session ${proposedId} of ${peer} is over` };
+    return { code: 'TRANSPORT_SESSION_ENDED', reason: `the session ${proposedId} of ${peer} has ended` };
   }
 
   /** Maps keep the order in which keys were added: the first is the oldest. */

@@ -62,11 +62,11 @@ export const poolEntryMachine = setup({
   initial: 'idle',
   states: {
     idle: {
-      description: 'No connection, and nothing asks for one.',
+      description: 'There is no connection, and none is needed.',
       on: { NEEDED: 'dialing', ATTACHED: 'connected' },
     },
     dialing: {
-      description: 'A dial, or its handshake, is under way.',
+      description: 'A dial or its handshake is in flight.',
       entry: 'dial',
       on: {
         ATTACHED: 'connected',
@@ -83,7 +83,7 @@ export const poolEntryMachine = setup({
       },
     },
     yielding: {
-      description: 'The peer has dialled too, and its dial wins; it should be admitted any moment.',
+      description: 'Both sides dialled simultaneously and the peer wins. This side waits for its connection.',
       after: { yieldTimeout: 'dialing' },
       on: { ATTACHED: 'connected' },
     },
@@ -97,7 +97,7 @@ export const poolEntryMachine = setup({
     },
     renewing: {
       description:
-        'The next connection is being made while the last still carries the session; it is closed when the next is admitted.',
+        'A replacement connection is being dialled. The old one carries the session until the new one is established.',
       entry: 'dial',
       on: {
         ATTACHED: 'connected',
@@ -108,7 +108,8 @@ export const poolEntryMachine = setup({
       },
     },
     retrying: {
-      description: 'The connection was lost or a dial failed; the next dial comes after a jittered wait.',
+      description:
+        'The connection was lost or a dial failed; the next dial follows after a jittered backoff.',
       after: { backoff: 'dialing' },
       on: { ATTACHED: 'connected' },
       // NEEDED is ignored here: the next dial is already scheduled.

@@ -1,77 +1,80 @@
-/** Why a connection is not wanted: a stable error code and a sentence without its full stop. It travels in REFUSED frames. */
+/** Why a connection is rejected or closed: a stable error code and a lower-case phrase. REFUSED frames carry it. */
 export interface Refusal {
   readonly code: string;
   readonly reason: string;
-  /** The machine of the peer answers, but no process listens at the address: it may be starting again. */
+  /** The host refused the TCP connection, so the peer may be restarting. */
   readonly isPortClosed?: boolean;
 }
 
 export const handshakeTimedOut: Refusal = {
   code: 'TRANSPORT_HANDSHAKE_TIMEOUT',
-  reason: 'the handshake did not finish in time',
+  reason: 'the handshake timed out',
 };
 export const peerSilent: Refusal = {
   code: 'TRANSPORT_PEER_SILENT',
-  reason: 'the peer sent nothing, not even an answer to a ping',
+  reason: 'the peer did not answer a keepalive ping',
 };
 export const writeStalled: Refusal = {
   code: 'TRANSPORT_WRITE_STALLED',
-  reason: 'the peer reads nothing: what waits for it has not moved for too long',
+  reason: 'the peer read nothing within writeTimeoutMs',
 };
 export const connectionIdle: Refusal = {
   code: 'TRANSPORT_CONNECTION_IDLE',
-  reason: 'nobody has used it for a while',
+  reason: 'the connection was idle for idleCloseMs',
 };
 export const keysExhausted: Refusal = {
   code: 'TRANSPORT_KEYS_EXHAUSTED',
-  reason: 'its keys have protected as many records as they may, and no other has taken its place',
+  reason: 'the TLS keys reached their record limit, and no replacement connection could be opened',
 };
 export const superseded: Refusal = {
   code: 'TRANSPORT_CONNECTION_REPLACED',
-  reason: 'another connection to the same peer has taken its place',
+  reason: 'a newer connection to the same peer replaced it',
 };
 export const shutDown: Refusal = { code: 'TRANSPORT_CLOSED', reason: 'the transport was closed' };
 export const drainTimedOut: Refusal = {
   code: 'TRANSPORT_DRAIN_TIMEOUT',
-  reason: 'what was under way did not finish before the drain deadline',
+  reason: 'calls in flight did not finish within drainTimeoutMs',
 };
 /** The peer reads less than it causes, and the session would grow without bound. So both sides end it. */
 export const controlFlood: Refusal = {
   code: 'TRANSPORT_CONTROL_FLOOD',
-  reason: 'the peer makes more answers about streams and pings necessary than it takes',
+  reason: 'the peer triggers control frames faster than it reads them',
 };
 export const answersUnread: Refusal = {
   code: 'TRANSPORT_BACKPRESSURE',
-  reason: 'it asks more than it reads answers',
+  reason: 'the peer sends requests faster than it reads responses',
 };
 export const resentTooOften: Refusal = {
   code: 'TRANSPORT_MAYBE_DELIVERED',
   reason: 'the connection broke each time they were sent: they may have been delivered',
 };
-export const peerLeft: Refusal = { code: 'TRANSPORT_PEER_LEFT', reason: 'the peer has said goodbye' };
+export const peerLeft: Refusal = { code: 'TRANSPORT_PEER_LEFT', reason: 'the peer shut down' };
 
 export const sessionOver: Refusal = {
   code: 'TRANSPORT_PEER_UNREACHABLE',
-  reason: 'the session is over',
+  reason: 'the session has ended',
 };
 
 /** In TLS 1.3 the dialler's handshake is complete before the listener has checked its certificate. */
 export const closedInHandshake: Refusal = {
   code: 'TRANSPORT_HANDSHAKE_CLOSED',
   reason:
-    'the peer closed the connection before it had answered; with TLS 1.3 that is all one sees when the peer does not take ' +
-    "one's certificate (another authority, expired), or when what listens there is not a cluster node",
+    'the peer closed the connection during the handshake; it may have rejected our certificate (untrusted CA, expired), ' +
+    'or it may not be a cluster node',
 };
 export const noAddress: Refusal = {
   code: 'TRANSPORT_PEER_UNKNOWN',
-  reason: 'the directory has no address for it',
+  reason: 'no address is known for it',
 };
 export const tooManyConnections: Refusal = {
   code: 'TRANSPORT_TOO_MANY_CONNECTIONS',
-  reason: 'there are as many connections as may be',
+  reason: 'connectionsMax is reached',
 };
 
-export const unreachable: Refusal = { code: 'TRANSPORT_PEER_UNREACHABLE', reason: 'it could not be dialled' };
+export const unreachable: Refusal = {
+  code: 'TRANSPORT_PEER_UNREACHABLE',
+  reason: 'all connection attempts failed',
+};
 
 /** Refused because both sides dialled each other at once. This is no fault: the other connection is used. */
 export const duplicateCode = 'TRANSPORT_DUPLICATE_CONNECTION';

@@ -45,7 +45,7 @@ export const sessionMachine = setup({
   initial: 'absent',
   states: {
     absent: {
-      description: 'There is no session: none has begun, or the last one is over.',
+      description: 'There is no session: none has started, or the last one has ended.',
       on: { STARTED: { target: 'up', actions: 'begin' } },
     },
     up: {
@@ -64,7 +64,7 @@ export const sessionMachine = setup({
     },
     interrupted: {
       description:
-        'The connection is gone; what is unacknowledged waits for the next one. Failed dials do not end the session: the peer may be able to dial where this side cannot.',
+        'The connection is lost, and unacknowledged frames wait for the next one. Failed dials do not end the session, because the peer may still be able to dial in.',
       after: {
         resumeTimeout: {
           target: 'absent',

@@ -43,7 +43,7 @@ export const streamMachine = setup({
   initial: 'live',
   states: {
     live: {
-      description: 'Some direction still carries bytes (RFC 9113, 5.1).',
+      description: 'At least one direction is open (RFC 9113, 5.1).',
       initial: 'open',
       on: {
         RESET: closes('sendReset'),
@@ -59,11 +59,11 @@ export const streamMachine = setup({
           },
         },
         endedHere: {
-          description: 'We have said our last; the peer goes on: half-closed (local).',
+          description: 'Half-closed (local): this side has sent END, and the peer may still send.',
           on: { PEER_ENDED: { target: '#closed', actions: 'tellEnd' } },
         },
         endedThere: {
-          description: 'The peer has said its last; we go on: half-closed (remote).',
+          description: 'Half-closed (remote): the peer has sent END, and this side may still send.',
           on: { ENDED: { target: '#closed', actions: 'sendEnd' } },
         },
       },
@@ -72,7 +72,7 @@ export const streamMachine = setup({
       id: 'closed',
       type: 'final',
       description:
-        'Both have ended, or one has reset it. What the reader has not taken yet is still there after an end.',
+        'Both sides have ended the stream, or one has reset it. After a normal end, buffered data can still be read.',
       entry: 'release',
     },
   },

@@ -1,0 +1,33 @@
+import { ClusterError, Driver, ListRecorder, type ProtocolCore, replay, Tracer } from '@cluster/core';
+import { expect, it } from 'vitest';
+import { VirtualClock } from './virtual-clock.ts';
+
+/** A core that answers every input with one effect. */
+const coreThatEmits = (detail: unknown): ProtocolCore<{ type: 'GO' }, { type: 'fail'; detail: unknown }> => ({
+  handle: (_input, _nowMs, out) => out.emit({ type: 'fail', detail }),
+  checkpoint: () => new Uint8Array(0),
+  restore: () => undefined,
+});
+const error = (code: string, message: string): ClusterError =>
+  new ClusterError({ code, fault: 'peer', message, advice: message });
+
+it.each([
+  [{ code: 'A', reason: 'old' }, { code: 'A', reason: 'new' }, false],
+  [error('A', 'old'), error('A', 'new'), false],
+  [{ code: 'A', reason: 'old' }, { code: 'B', reason: 'old' }, true],
+  [error('A', 'old'), error('B', 'old'), true],
+  [{ reason: 'old' }, { reason: 'new' }, true],
+])('replaying %o as %o diverges: %s', (recorded, replayed, diverges) => {
+  const sink = new ListRecorder();
+  new Driver({
+    node: 'n1',
+    name: 'toy',
+    core: coreThatEmits(recorded),
+    clock: new VirtualClock(),
+    tracer: new Tracer({ sink }),
+    execute: () => undefined,
+    onBug: () => expect.unreachable(),
+  }).dispatch({ type: 'GO' });
+  const { steps, divergence } = replay(sink.records, 'n1', 'toy', () => coreThatEmits(replayed));
+  expect([steps, divergence !== null]).toEqual([1, diverges]);
+});
