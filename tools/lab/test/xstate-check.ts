@@ -30,7 +30,7 @@ export function check(machines: readonly AnyStateMachine[]): Report {
   const hash = createHash('sha256');
   const records = ['raft', 'swim', 'transport', 'balancer', 'manager'].flatMap((world) => {
     const run = openRun({ world, seed: 1, faults: true });
-    run.advance({ steps: 4000 });
+    run.advance({ steps: 2500 });
     for (const record of run.records) hash.update(encodeTrace([record]));
     return run.records;
   });

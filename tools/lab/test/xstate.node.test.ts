@@ -49,6 +49,6 @@ test(
       expect.arrayContaining(['raft.role', 'swim.member', 'transport.connection']),
     );
     for (const xstate of ['xstate-oldest', 'xstate-newest'])
-      expect(await checkWith(xstate), xstate).toEqual(current);
+      expect({ xstate, ...(await checkWith(xstate)) }).toEqual({ xstate, ...current });
   },
 );
