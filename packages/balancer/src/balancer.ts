@@ -36,7 +36,7 @@ import { placeIn, routeId, usesIn } from './core/open-routes.ts';
 import type { PickRequest } from './core/pickers.ts';
 import { type Demand, DemandMeter } from './demand.ts';
 import { aborted, balancerBroken, balancerStopped, endpointInvalid, tooManyEndpoints } from './errors.ts';
-import { type Ask, hedge, Hedging } from './hedging.ts';
+import { type Ask, hedge, type HedgeOptions, Hedging } from './hedging.ts';
 import { HotKeys } from './hot-keys.ts';
 import { type HotKeyRelief, type HotspotEvent, Hotspots } from './hotspots.ts';
 import { BalancerMetrics, type TotalName, totalNames } from './metrics.ts';
@@ -333,7 +333,10 @@ export class Balancer {
 
   /** Reports the `demand()` of an endpoint, to detect hot spots and hot keys across all balancers. Strategies do not use it. */
   reportDemand(nodeId: string, demand: Demand): void {
-    if (!this.#hotspots.reported(nodeId, demand, this.#nowMs())) this.#ignoredReport(nodeId);
+    const nowMs = this.#nowMs();
+    // A process that serves its requests itself picks nothing, so reports must drive the detection too.
+    this.#hotspotsChanged(this.#hotspots.advance(nowMs));
+    if (!this.#hotspots.reported(nodeId, demand, nowMs)) this.#ignoredReport(nodeId);
   }
 
   /** The most requested keys of the last few seconds, hottest first. */
@@ -370,7 +373,7 @@ export class Balancer {
     sendToAnother: () => Ask<T> | null,
     nodeId?: string,
     statement?: string,
-    options?: Pick<RunOptions, 'signal'>,
+    options?: HedgeOptions,
   ): Promise<T> {
     calls.check('hedge', {}, options);
     const signal = options?.signal;
@@ -381,7 +384,7 @@ export class Balancer {
       return second;
     };
     return abortable(signal, aborted, () =>
-      hedge(this.#hedging, this.#clock, send, another, isHeavy ? undefined : nodeId, signal),
+      hedge(this.#hedging, this.#clock, send, another, isHeavy ? undefined : nodeId, options),
     );
   }
 

@@ -23,6 +23,17 @@ export interface HedgingOptions {
 /** Sends the request to one endpoint. The signal aborts when another endpoint has responded. */
 export type Ask<T> = (signal: AbortSignal) => Promise<T>;
 
+/** Options of one hedged request. */
+export interface HedgeOptions {
+  /** Aborts the requests in flight. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Hedges after this time even without latency history or beyond `hedging.ratio`, unless requests usually take that long. The caller must
+   * limit such requests itself.
+   */
+  readonly stuckMs?: number | undefined;
+}
+
 /** Second requests that may be made at once after a quiet time. */
 const budgetMax = 20;
 /** With a smaller factor on the percentile, large requests alone would make many answers late, and their nodes suspect. */
@@ -97,7 +108,6 @@ export class Hedging {
 /**
  * @param nodeId the node that `ask` asks, where it is known.
  * @param askAnother called when the first answer is late; null = there is no other node to ask. It runs in a timer, and must not throw.
- * @param signal aborts the requests in flight.
  * @returns the first answer. An error that is the caller's fault counts as an answer: every node would return it.
  */
 export function hedge<T>(
@@ -106,7 +116,7 @@ export function hedge<T>(
   ask: Ask<T>,
   askAnother: () => Ask<T> | null,
   nodeId?: string,
-  signal?: AbortSignal,
+  { signal, stuckMs }: HedgeOptions = {},
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const open = new Set<AbortController>();
@@ -149,10 +159,18 @@ export function hedge<T>(
     const delayMs = hedging.delayMs(nodeId);
     void start(ask);
     // A request that throws at once has ended already.
-    if (delayMs === null || open.size === 0) return;
+    if (open.size === 0) return;
+    const hedgeIfStuck = (afterMs: number): void => {
+      if (stuckMs === undefined) return;
+      timer = clock.setTimer(Math.max(0, stuckMs - afterMs), () => {
+        const another = askAnother();
+        if (another !== null) void start(another);
+      });
+    };
+    if (delayMs === null) return hedgeIfStuck(0);
     timer = clock.setTimer(delayMs, () => {
       const another = hedging.hasBudget ? askAnother() : null;
-      if (another === null) return;
+      if (another === null) return hedgeIfStuck(delayMs);
       hedging.withdraw();
       void start(another);
     });

@@ -18,6 +18,7 @@ export type { RouteReason } from './core/explanation.ts';
 export type { EndpointChange } from './core/messages.ts';
 export type { PickRequest } from './core/pickers.ts';
 export type { HotKeyRelief, HotspotEvent } from './hotspots.ts';
+export type { HedgeOptions } from './hedging.ts';
 export type { BalancerPorts, ReplicaMap } from './ports.ts';
 export { type Outcome, Route } from './route.ts';
 export type { Attempt, RunOptions } from './run.ts';

@@ -71,16 +71,22 @@ const routing = {
   group,
   readOnly: rules.flag,
 };
+const isNodeAddress = (one: { readonly nodeId?: unknown; readonly address?: unknown } | null): boolean =>
+  rules.name.accepts(one?.nodeId) &&
+  (rules.name.accepts(one?.address) || (typeof one?.address === 'object' && one.address !== null));
 const nodes: ValueRule = {
   accepts: (value) =>
-    Array.isArray(value) &&
-    value.every(
-      (one: { readonly nodeId?: unknown; readonly address?: unknown } | null) =>
-        rules.name.accepts(one?.nodeId) &&
-        (rules.name.accepts(one?.address) || (typeof one?.address === 'object' && one.address !== null)),
-    ),
-  expected: 'an array of { nodeId, address }',
+    rules.name.accepts(value) ||
+    (Array.isArray(value) && value.every((one) => rules.name.accepts(one) || isNodeAddress(one))),
+  expected: 'an array of { nodeId, address } or host:port strings, or one such string',
 };
+const strategy = rules.oneOf([
+  'round-robin',
+  'least-connections',
+  'weighted-round-robin',
+  'locality-aware',
+  'adaptive',
+]);
 
 export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
   arguments: {
@@ -101,13 +107,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     path: rules.name,
     seeds,
     sql: rules.text,
-    strategy: rules.oneOf([
-      'round-robin',
-      'least-connections',
-      'weighted-round-robin',
-      'locality-aware',
-      'adaptive',
-    ]),
+    strategy,
     value: rules.text,
   },
   options: {
@@ -144,6 +144,10 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
       clusterName: rules.name,
       tls: rules.any,
       nodes,
+      datacenter: rules.text,
+      rack: rules.text,
+      strategy,
+      balancer: rules.any,
       connectTimeoutMs: rules.timeoutMs,
       queryTimeoutMs: rules.timeoutMs,
       attemptTimeoutMs: rules.timeoutMs,
@@ -151,6 +155,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     },
     'client.query': { ...querying, local: rules.flag },
     'client.rows': { signal: rules.signal, params: rules.any },
+    'client.explainRoute': { key: rules.text, sessionId: rules.text },
     'client.openSession': waitRules,
     'client.paths': waitRules,
   },

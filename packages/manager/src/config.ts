@@ -289,10 +289,14 @@ export const managerConfigSchema = z
       }),
     ),
     attemptTimeoutMs: milliseconds(10, 600_000, 2_000).meta(
-      meta('Timeout of one attempt, after which the request is retried on another node.', {
-        unit: 'ms',
-        advice: 'Keep it above the duration of the slowest expected query.',
-      }),
+      meta(
+        'How long a node may be unresponsive before a query is retried on another one. A read on a responsive node continues, and may be hedged.',
+        {
+          unit: 'ms',
+          advice:
+            'Keep it above the longest expected process pause, and above the time that a write needs to commit.',
+        },
+      ),
     ),
     maxStalenessMs: milliseconds(0, 3_600_000, 10_000).meta(
       meta('Maximum staleness of a stale read; 0 = unlimited.', {

@@ -199,7 +199,7 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Explains in one line which node `routeQuery` would choose now, for example `n3: 0 ms wait, 210 ms run, 12 ms
+   * Explains in one line which node would serve the query now, for example `n3: 0 ms wait, 210 ms run, 12 ms
    * spreading`.
    * @throws ClusterError as `routeQuery`.
    */
@@ -208,7 +208,10 @@ export class PortableManager implements AsyncDisposable {
     calls.check('explainRoute', { sql }, options);
     const { queries } = this.#runtime.running('explainRoute');
     throwIfAborted(options.signal);
-    return queries.routing.main.explain(queries.routeRequest(sql, options)) ?? noEndpoint();
+    return (
+      (await queries.routing.main.explain(queries.routeRequest(sql, options), this.#runtime.own)) ??
+      noEndpoint()
+    );
   }
 
   /**

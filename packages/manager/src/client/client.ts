@@ -1,5 +1,5 @@
 /**
- * A client outside the cluster. It sends each request to one node and fails over to the next. A write carries the same
+ * A client outside the cluster. It balances reads over the replicas, and sends writes to the leader. A write carries the same
  * client ID and sequence number on every retry, so it is applied exactly once.
  */
 import type { CallOptions, Clock, ClusterError } from '@cluster/core';
@@ -21,12 +21,14 @@ import { OwnWrites } from '../queries/own-writes.ts';
 import type { QueryOptions } from '../queries/query-service.ts';
 import { type RemotePort, RemoteQueries } from '../queries/remote.ts';
 import { type RowsOptions, rowsOfNodes } from '../queries/row-streams.ts';
-import type { PathMatrix } from '../types.ts';
+import type { PathMatrix, RoutingStrategy } from '../types.ts';
+import type { MetricValues } from '../base/metrics.ts';
+import { ClientReads, type ClientRouting } from './client-reads.ts';
 import { ClientSender } from './client-sender.ts';
 
 /** Options of a client's query. */
 export interface ClientQueryOptions extends QueryOptions {
-  /** Executes the query on the receiving node, without forwarding. Default false. */
+  /** Executes the query on one of the configured nodes, without load balancing or forwarding. Default false. */
   readonly local?: boolean;
 }
 
@@ -39,6 +41,8 @@ export interface ClusterClientParts {
   readonly nodes: readonly string[];
   readonly queryTimeoutMs: number;
   readonly attemptTimeoutMs: number;
+  /** Default: the `adaptive` strategy. */
+  readonly routing?: ClientRouting;
 }
 
 // A client tracks its session calls for at least this long. By default, a session that is idle for longer has expired.
@@ -50,18 +54,30 @@ export class PortableClient implements AsyncDisposable {
   /** Calls sessions that the nodes serve. */
   readonly sessions: Pick<Sessions, 'call' | 'end' | 'listen'>;
   readonly #remote: RemoteQueries;
+  readonly #reads: ClientReads;
   readonly #own = new OwnWrites();
   #closed = false;
 
   /** @internal Applications call `connect()` of `@cluster/manager/node`. */
   constructor(parts: ClusterClientParts) {
     this.#parts = parts;
-    this.#remote = new RemoteQueries({
-      clock: parts.clock,
-      attemptTimeoutMs: parts.attemptTimeoutMs,
-      port: remotePort(parts),
+    const {
+      clock,
+      messenger,
+      attemptTimeoutMs,
+      queryTimeoutMs: timeoutMs,
+      routing = { settings: {}, seed: 0 },
+    } = parts;
+    const port = remotePort(parts);
+    this.#remote = new RemoteQueries({ clock, attemptTimeoutMs, port });
+    this.#reads = new ClientReads({
+      ...routing,
+      clock,
+      messenger,
+      attemptTimeoutMs,
+      nodes: () => parts.nodes,
+      send: (...query) => port.query(...query),
     });
-    const { clock, messenger, attemptTimeoutMs, queryTimeoutMs: timeoutMs } = parts;
     const sender = new ClientSender({ clock, messenger, attemptTimeoutMs, targets: () => parts.nodes });
     const shared = { clock, caller: randomCaller(), send: sender.send };
     const requests = new SessionCalls({ ...shared, timeoutMs, idleMs: sessionIdleMs });
@@ -105,14 +121,46 @@ export class PortableClient implements AsyncDisposable {
 
   async #query(text: string, options: ClientQueryOptions): Promise<QueryResult> {
     const { sql, params } = withNumbers(text, options.params, 'query(options.params)');
-    const { consistency = 'read-your-writes', key = null, minIndex = 0, local = false } = options;
-    const { session, priority } = options;
+    const { consistency = 'read-your-writes', key, minIndex = 0, local = false } = options;
+    const { session, sessionId, priority } = options;
     const deadline = this.#deadline(options);
     const needs = consistency === 'read-your-writes' ? this.#own.needs(minIndex) : { consistency, minIndex };
-    const query = { sql, params, key, ...needs, routed: local, actor: null };
-    const result = session === undefined ? await this.#remote.read(query, priority, deadline) : null;
-    if (result === null) return this.#own.write(() => this.#remote.write(query, session, priority, deadline));
+    const read = { sql, params, key, ...needs, priority, sessionId };
+    const result = session === undefined ? await this.#reads.read(read, local, deadline) : null;
+    if (result === null) {
+      const write = { sql, params, key: key ?? null, ...needs, routed: local, actor: null };
+      return this.#own.write(() => this.#remote.write(write, session, priority, deadline));
+    }
     return consistency === 'read-your-writes' && minIndex === 0 ? { ...result, index: null } : result;
+  }
+
+  /**
+   * Explains in one line which node would get this read now, like `manager.explainRoute()`.
+   * @throws ClusterError `MANAGER_NO_ENDPOINT`
+   */
+  async explainRoute(sql: string, options: Pick<QueryOptions, 'key' | 'sessionId'> = {}): Promise<string> {
+    calls.check('client.explainRoute', { sql }, options);
+    this.assertOpen();
+    const explanation = this.#reads.explain({ ...options, sql, readOnly: true });
+    if (explanation === null) throw managerError('MANAGER_NO_ENDPOINT', 'The client knows no node address.');
+    return explanation;
+  }
+
+  /** Changes the load balancing strategy for subsequent reads. */
+  setRoutingStrategy(strategy: RoutingStrategy): void {
+    calls.check('setRoutingStrategy', { strategy });
+    this.assertOpen();
+    this.#reads.balancer.setStrategy(strategy);
+  }
+
+  /** The main load balancing metrics, as in `manager.getAllMetrics().loadBalancer`. */
+  getAllMetrics(): { readonly loadBalancer: MetricValues } {
+    return { loadBalancer: this.#reads.metrics() };
+  }
+
+  /** The metrics of the load balancer and the transport, in the Prometheus text format. */
+  prometheus(): string {
+    return this.#reads.registry.prometheus();
   }
 
   /**
@@ -124,7 +172,14 @@ export class PortableClient implements AsyncDisposable {
     const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
     this.assertOpen();
     const { messenger, nodes } = this.#parts;
-    yield* rowsOfNodes(messenger, nodes, { sql, params, signal: options.signal });
+    this.#reads.view.refresh();
+    const route = this.#reads.balancer.pick({ candidates: this.#reads.view.candidates() });
+    route?.done({ ok: null });
+    yield* rowsOfNodes(messenger, [...new Set([...(route ? [route.nodeId] : []), ...nodes])], {
+      sql,
+      params,
+      signal: options.signal,
+    });
   }
 
   /**
@@ -190,6 +245,7 @@ export class PortableClient implements AsyncDisposable {
   /** Closes the connections; idempotent. */
   async stop(): Promise<void> {
     this.#closed = true;
+    this.#reads.balancer.stop();
     await this.#parts.messenger.close();
   }
 
@@ -200,6 +256,11 @@ export class PortableClient implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
+  }
+
+  /** Loads the topology from the first node that has responded. @internal */
+  protected connected(nodeId: string): Promise<void> {
+    return this.#reads.view.connected(nodeId);
   }
 
   /** @throws ClusterError `MANAGER_STOPPED` @internal */

@@ -35,12 +35,18 @@ export function announceAddresses(
 }
 
 /** At a client. @returns a function that ends it. */
-export function followAddresses(transport: Transport, directory: MemberDirectory, clock: Clock): () => void {
+export function followAddresses(
+  transport: Transport,
+  directory: MemberDirectory,
+  clock: Clock,
+  rediscover?: () => Promise<void>,
+): () => void {
   const follower = new AddressFollower({
     clock,
     ask: (nodeId) => transport.request(nodeId, controlTypeIds.nodeAddresses, new Uint8Array(0)),
     connect: (nodeId) => transport.ping(nodeId),
     nodes: () => directory.nodes,
+    rediscover,
     learn: (addresses) => directory.learnAddresses(addresses),
   });
   transport.handle(controlTypeIds.nodeAddresses, (bytes) => follower.received(bytes), { roles: ['node'] });

@@ -12,7 +12,7 @@ import { splitAddress } from '../config.ts';
 import { tagNames } from './node-info.ts';
 
 export class MemberDirectory {
-  readonly #configured: Readonly<Record<string, Address>>;
+  #configured: Readonly<Record<string, Address>>;
   readonly #prefersConfigured: boolean;
   readonly #learned = new Map<string, Address>();
   readonly #datacenters = new Map<string, string>();
@@ -33,6 +33,12 @@ export class MemberDirectory {
   /** All nodes with an address, those of the configuration first. */
   get nodes(): readonly string[] {
     return [...new Set([...Object.keys(this.#configured), ...this.#learned.keys()])];
+  }
+
+  /** Adds a node that was found at a configured address. */
+  configure(nodeId: string, address: Address): void {
+    this.#configured = { ...this.#configured, [nodeId]: address };
+    this.#atOther.delete(nodeId);
   }
 
   /** `''`: not known. */

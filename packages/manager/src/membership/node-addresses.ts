@@ -93,6 +93,8 @@ export interface FollowerPorts {
   readonly connect: (nodeId: string) => Promise<unknown>;
   /** Nodes that may be connected to. */
   readonly nodes: () => readonly string[];
+  /** Resolves the configured DNS names again, since all nodes may have moved. */
+  readonly rediscover?: (() => Promise<void>) | undefined;
   readonly learn: (addresses: ReadonlyMap<string, Address>) => void;
 }
 
@@ -143,7 +145,9 @@ export class AddressFollower {
     this.#timer = this.#ports.clock.setTimer(this.#waitMs, () => {
       this.#timer = null;
       this.#waitMs = Math.min(reconnectMaxMs, this.#waitMs * 2);
-      const { connect, nodes } = this.#ports;
+      const { connect, nodes, rediscover } = this.#ports;
+      // The next round connects to what it finds.
+      rediscover?.().catch(() => undefined);
       void Promise.any(nodes().map(connect)).catch(() => {
         if (this.#connected.size === 0) this.#reconnectLater();
       });

@@ -137,6 +137,11 @@ export class Dispatcher {
     this.#serve = serve;
   }
 
+  /** Whether the application handles this kind of message itself. */
+  hasHandler(kind: MessageKind): boolean {
+    return this.#handlers.has(kind);
+  }
+
   /** Sets the handler of a kind for which the application has registered none. */
   setBuiltIn<K extends MessageKind>(kind: K, handler: MessageHandler<K>): void {
     this.#builtIn.set(kind, handler as unknown as AnyHandler);

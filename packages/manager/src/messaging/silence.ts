@@ -3,9 +3,6 @@ import { type Clock, type TimerHandle, withFirstAbort } from '@cluster/core';
 import type { MessengerComponent } from './ports.ts';
 import { managerError } from '../errors.ts';
 
-/** After this time without an answer, the node is pinged, and again as often. */
-const pauseMs = 1000;
-const pingTimeoutMs = 1000;
 /** Waits that begin within this time share their pings and their signal, which cost more than a message. */
 const sharedMs = 50;
 
@@ -20,9 +17,12 @@ interface Waits {
 export class Silence {
   readonly #clock: Clock;
   readonly #messenger: Pick<MessengerComponent, 'ping'>;
+  readonly #halfMs: number;
   readonly #latest = new Map<string, Waits>();
 
-  constructor(clock: Clock, messenger: Pick<MessengerComponent, 'ping'>) {
+  /** @param limitMs how long a node may be unresponsive: it is pinged after half of it, and has the other half to respond. */
+  constructor(clock: Clock, messenger: Pick<MessengerComponent, 'ping'>, limitMs = 2000) {
+    this.#halfMs = limitMs / 2;
     this.#clock = clock;
     this.#messenger = messenger;
   }
@@ -66,12 +66,12 @@ export class Silence {
   #pingLater(nodeId: string, waits: Waits): void {
     const ping = async (): Promise<void> => {
       try {
-        await this.#messenger.ping(nodeId, { timeoutMs: pingTimeoutMs });
+        await this.#messenger.ping(nodeId, { timeoutMs: Math.ceil(this.#halfMs) });
         if (waits.count > 0) this.#pingLater(nodeId, waits);
       } catch (error) {
         waits.silent.abort(error);
       }
     };
-    waits.timer = this.#clock.setTimer(pauseMs, () => void ping());
+    waits.timer = this.#clock.setTimer(this.#halfMs, () => void ping());
   }
 }

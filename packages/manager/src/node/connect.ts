@@ -1,5 +1,7 @@
 /** The client on Node. It connects with a certificate of role `client`, and opens no listening socket. */
 import { randomInt } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import { parseBalancerConfig } from '@cluster/balancer';
 import { type Address, type ClusterError, type Logger, MetricsRegistry, silentLogger } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
 import { startTransport } from '@cluster/transport/node';
@@ -12,6 +14,9 @@ import { PortableClient } from '../client/client.ts';
 import { parseAddress } from '../config.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
+import type { BalancerSettings } from '../queries/balancer-adapter.ts';
+import type { RoutingStrategy } from '../types.ts';
+import { discoverNodes } from './discover.ts';
 import { checkParts } from './given-parts.ts';
 import { CertificateRenewal } from './renewal.ts';
 import { hasFiles, identityIn, type LoadedTls, loadTls, type TlsInput } from './tls.ts';
@@ -21,13 +26,26 @@ export interface ConnectOptions {
   readonly clusterName: string;
   /** CA, client certificate and key, as PEM text or paths of PEM files. */
   readonly tls: TlsInput;
-  /** The nodes to connect to, with their transport addresses (`host:port` or `{ host, port }`). */
-  readonly nodes: readonly { readonly nodeId: string; readonly address: string | Address }[];
+  /**
+   * Transport addresses of some nodes; the client learns the others from them. A string is `host:port`, where a DNS name stands for all
+   * its addresses, or `dns+srv:name`. `{ nodeId, address }` also pins the identity of the node at that address.
+   */
+  readonly nodes:
+    | string
+    | readonly (string | { readonly nodeId: string; readonly address: string | Address })[];
+  /** Datacenter of this client: reads prefer replicas there. Default: measured latency decides. */
+  readonly datacenter?: string;
+  /** Rack of this client, within its datacenter. */
+  readonly rack?: string;
+  /** Load balancing strategy for reads. Default `adaptive`. */
+  readonly strategy?: RoutingStrategy;
+  /** Further settings of `@cluster/balancer`, such as `ejection` and `hedging`. */
+  readonly balancer?: BalancerSettings;
   /** Timeout of the initial connection. Default 5,000 ms. */
   readonly connectTimeoutMs?: number;
   /** Default timeout of a query. Default 10,000 ms. */
   readonly queryTimeoutMs?: number;
-  /** Timeout of one attempt, after which the next node is tried. Default 2,000 ms. */
+  /** How long a node may be unresponsive before a query is retried on another one. Default 2,000 ms. */
   readonly attemptTimeoutMs?: number;
   readonly logger?: Logger;
 }
@@ -46,14 +64,23 @@ export class ClusterClient extends PortableClient {
     calls.check('connect', { clusterName: options?.clusterName, nodes: options?.nodes }, options);
     const { clusterName, connectTimeoutMs = 5000, logger = silentLogger } = options;
     checkParts('connect', { logger });
-    const addresses = new Map(
-      options.nodes.map(({ nodeId, address }) => [
-        nodeId,
-        typeof address === 'string' ? parseAddress(address) : address,
-      ]),
+    const { datacenter, rack, strategy, queryTimeoutMs = 10_000, attemptTimeoutMs = 2000 } = options;
+    const given = Object.entries({ datacenter, rack, strategy }).filter(
+      ([, value]) => value !== undefined && value !== '',
     );
+    const settings: BalancerSettings = { ...Object.fromEntries(given), ...options.balancer };
+    parseBalancerConfig(settings);
+    const entries = typeof options.nodes === 'string' ? [options.nodes] : options.nodes;
+    const seeds = entries.filter((entry) => typeof entry === 'string');
+    for (const seed of seeds) if (!seed.startsWith('dns+srv:')) parseAddress(seed.replace(/^dns:/, ''));
+    const addresses = entries
+      .filter((entry) => typeof entry !== 'string')
+      .map(
+        ({ nodeId, address }) =>
+          [nodeId, typeof address === 'string' ? parseAddress(address) : address] as const,
+      );
     const directory = new MemberDirectory(Object.fromEntries(addresses), true);
-    if (addresses.size === 0)
+    if (entries.length === 0)
       throw managerError('MANAGER_CONNECT_FAILED', '`nodes` must list at least one node.', {
         retry: 'useless',
       });
@@ -81,7 +108,21 @@ export class ClusterClient extends PortableClient {
       { directory, logger, metrics: registry },
     );
     const messenger = messengerComponent(transport, registry, {});
-    const stopFollowing = followAddresses(transport, directory, systemClock);
+    const closed = new AbortController();
+    setMaxListeners(0, closed.signal);
+    const discover = (): Promise<void> =>
+      discoverNodes(seeds, {
+        tls,
+        timeoutMs: attemptTimeoutMs,
+        signal: closed.signal,
+        onFound: (nodeId, address) => directory.configure(nodeId, address),
+      });
+    const stopFollowing = followAddresses(
+      transport,
+      directory,
+      systemClock,
+      seeds.length > 0 ? discover : undefined,
+    );
     const renewal = new CertificateRenewal({
       what: 'of this client',
       load: () => loadTls(options.tls),
@@ -92,15 +133,25 @@ export class ClusterClient extends PortableClient {
     });
     renewal.start((renewed) => transport.rehearseAndRotate(renewed));
     const close = async (): Promise<void> => {
+      closed.abort();
       stopFollowing();
       renewal.stop();
       await messenger.close();
     };
     const deadline = new Deadline(systemClock, connectTimeoutMs, undefined);
+    const ping = (ids: readonly string[]): Promise<string>[] =>
+      ids.map((id) => messenger.ping(id, { timeoutMs: Math.max(1, deadline.leftMs) }).then(() => id));
+    const pingDiscovered = async (): Promise<string> => {
+      await deadline.limit(discover(), 'MANAGER_CONNECT_FAILED');
+      return Promise.any(ping(directory.nodes));
+    };
+    let firstNode: string;
     for (;;) {
       try {
-        const timeoutMs = Math.max(1, deadline.leftMs);
-        await Promise.any(directory.nodes.map((id) => messenger.ping(id, { timeoutMs })));
+        firstNode = await Promise.any([
+          ...ping(addresses.map(([id]) => id)),
+          ...(seeds.length > 0 ? [pingDiscovered()] : []),
+        ]);
         break;
       } catch (error) {
         const failure = connectFailed(error);
@@ -113,9 +164,8 @@ export class ClusterClient extends PortableClient {
         throw failure;
       }
     }
-    const { queryTimeoutMs = 10_000, attemptTimeoutMs = 2000 } = options;
-    // Clients with the same list should not all ask the same node first.
-    const first = randomInt(addresses.size);
+    // Clients with the same list should not all send their first write or session call to the same node.
+    const first = randomInt(directory.nodes.length);
     const client = new ClusterClient({
       clock: systemClock,
       messenger: { ...messenger, close },
@@ -125,8 +175,10 @@ export class ClusterClient extends PortableClient {
       },
       queryTimeoutMs,
       attemptTimeoutMs,
+      routing: { settings, seed: randomInt(2 ** 32), logger, metrics: registry },
     });
     client.#renewal = renewal;
+    await client.connected(firstNode);
     return client;
   }
 
@@ -143,8 +195,11 @@ export class ClusterClient extends PortableClient {
   }
 }
 
+const causesOf = (error: unknown): readonly unknown[] =>
+  error instanceof AggregateError ? error.errors.flatMap(causesOf) : [error];
+
 function connectFailed(error: unknown): ClusterError {
-  const errors = (error instanceof AggregateError ? error.errors : [error]).map((one) => asClusterError(one));
+  const errors = causesOf(error).map((one) => asClusterError(one, 'MANAGER_CONNECT_FAILED'));
   const [first] = errors;
   // An error that all nodes return is the cause. Refused certificates have a code of their own.
   if (first !== undefined && first.fault === 'peer' && errors.every(({ code }) => code === first.code))

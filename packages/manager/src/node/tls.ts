@@ -65,7 +65,13 @@ export async function loadPem(name: string, value: string): Promise<string> {
 
 /** The identity in the certificate of this key; null when it has none. The transport checks the rest. */
 export function identityIn({ cert, key }: Pick<LoadedTls, 'cert' | 'key'>): CertifiedIdentity | null {
-  const names = leafOf(cert, key).subjectAltName ?? '';
+  return identityOfCertificate(leafOf(cert, key));
+}
+
+/** The identity in the subject alternative names of a certificate; null if it has none. */
+export function identityOfCertificate({
+  subjectAltName: names = '',
+}: X509Certificate): CertifiedIdentity | null {
   const match = /URI:spiffe:\/\/([A-Za-z0-9._-]+)\/(node|client)\/([A-Za-z0-9._-]+)(?:,|$)/.exec(names);
   if (match !== null)
     return { clusterName: match[1] as string, role: match[2] as 'node' | 'client', id: match[3] as string };

@@ -1,4 +1,4 @@
-import { type Balancer, explanationLine } from '@cluster/balancer';
+import { Balancer, type BalancerConfigInput, type BalancerPorts, explanationLine } from '@cluster/balancer';
 import type { Clock } from '@cluster/core';
 import type { BalancerComponent, Endpoint, PathQuality } from './ports.ts';
 
@@ -9,6 +9,13 @@ const failingQuality = 0.1;
 
 const qualityOf = ({ score, work }: PathQuality): number | null =>
   work === 'failing' ? failingQuality : score;
+
+/** The settings of `@cluster/balancer`. */
+export type BalancerSettings = BalancerConfigInput;
+
+/** A balancer for a client, which measures no paths. @throws ClusterError `BALANCER_CONFIG_INVALID` */
+export const clientBalancer = (settings: BalancerSettings, ports: BalancerPorts): BalancerComponent =>
+  balancerComponent(new Balancer(settings, ports), { paths: () => [] }, ports.clock);
 
 /** @param paths the measured paths to the nodes. */
 export function balancerComponent(

@@ -4,6 +4,8 @@ import type { QueryResult } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import { Deadline } from '../deadline.ts';
 import { askAnother, managerError } from '../errors.ts';
+import { toNodeInfo } from '../membership/node-info.ts';
+import type { MembershipComponent } from '../membership/ports.ts';
 import type { Callers } from '../messaging/callers.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
 import { type ClusterMessageInput, controlTypeIds, type MessageOf } from '../messaging/messages.ts';
@@ -18,8 +20,10 @@ import type { QueryOptions } from './query-service.ts';
 import type { RouteRequest } from './replica-choice.ts';
 import { ReplicaReads } from './replica-reads.ts';
 import { RowStreams } from './row-streams.ts';
+import { encodeTopology } from './topology.ts';
 
 export interface NodeQueriesOptions extends QueryRoutingOptions {
+  readonly membership: Pick<MembershipComponent, 'members'>;
   readonly guard: ClientGuard;
   readonly callers: Callers;
   readonly inFlight: InFlightCalls;
@@ -167,6 +171,21 @@ export class NodeQueries {
     messenger.handle(controlTypeIds.leader, ['node', 'client'], async (_bytes, { role, from }) => {
       const replica = this.#replicaFor(identityOf(role, from)) ?? replicas.data;
       return new TextEncoder().encode(replica?.log.status().leaderId ?? '');
+    });
+    messenger.handle(controlTypeIds.topology, ['client'], async () => {
+      const hosts = this.#hasDatabase && !dispatcher.hasHandler('Query') ? replicas.hosts() : [];
+      const nodes = this.#options.membership
+        .members()
+        .filter(({ id }) => hosts.includes(id))
+        .map((member) => toNodeInfo(member, member.state, 0));
+      return encodeTopology({
+        replicas: nodes.map(({ id, capacity, datacenter, rack }) => ({
+          nodeId: id,
+          weight: capacity,
+          datacenter,
+          rack,
+        })),
+      });
     });
     messenger.handle(controlTypeIds.rows, ['node', 'client'], async (bytes, peer) => {
       const refusal = guard.refusalOfQuery(peer, 'read');

@@ -88,6 +88,7 @@ export class QueryRouting {
       balancer,
       metrics,
       send,
+      ping: (to, call) => messenger.ping(to, call),
       budget: new RetryBudget(
         { ratio: config.retryRatio, perSecond: config.retriesPerSecond },
         clock.nowMs(),

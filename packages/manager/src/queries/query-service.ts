@@ -5,54 +5,56 @@
  * it cannot loop. Every response carries the load of the serving node, since load reports by gossip would be a second
  * old.
  */
-import { type CallOptions, type Clock, ClusterError, failureOf, notBegun, Shares } from '@cluster/core';
+import { type CallOptions, type Clock, type ClusterError, failureOf, notBegun, Shares } from '@cluster/core';
 import type { Database, QueryResult, SessionMark, SqlParams, SqlValue } from '@cluster/transactions';
 import { withNumbers } from '@cluster/transactions/database';
 import type { BalancerComponent, Route } from './ports.ts';
 import type { Committed, LogComponent } from '../replication/ports.ts';
-import type { PeerContext } from '../messaging/ports.ts';
+import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import { Deadline } from '../deadline.ts';
-import { asClusterError, askAnother, managerError } from '../errors.ts';
+import { askAnother, managerError } from '../errors.ts';
 import type { ReplicaReport } from './heartbeat-wire.ts';
 import type { LoadMeter } from './load.ts';
 import type { ManagerMetrics } from '../base/metrics.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
-import type { LoadReport, Priority } from '../types.ts';
+import type { Priority } from '../types.ts';
 import { AppliedWatch } from '../replication/applied-watch.ts';
 import type { OwnWrites, ReadNeeds } from './own-writes.ts';
 import type { Proposer } from '../replication/proposer.ts';
 import { RecentMaximum } from './recent-maximum.ts';
-import { queryMessage, type RemotePort, type RemoteQueries } from './remote.ts';
+import { databaseError, rowsToSend } from './database-error.ts';
+import { type ReadRequest, ReadRouter } from './read-router.ts';
+import type { RemotePort, RemoteQueries } from './remote.ts';
 import { ReplicaChoice, type RouteRequest } from './replica-choice.ts';
 import { WriteQueue } from './write-queue.ts';
 
-/** How fresh a read is; see {@link QueryOptions.consistency}. */
+/** The consistency level of a read; see {@link QueryOptions.consistency}. */
 export type Consistency = 'read-your-writes' | 'linearizable' | 'stale';
 
 /** Options of a query. */
 export interface QueryOptions extends CallOptions {
-  /** Values for `?`, as a list, or for `:name`, as an object. */
+  /** Positional parameters (`?`) as an array, or named parameters (`:name`) as an object. */
   readonly params?: SqlParams;
   /**
-   * How fresh a read is:
+   * The consistency level of a read:
    *
-   * - `read-your-writes` (default): it sees every write that this manager or client has finished, on whichever replica. Writes of others may be
-   *   missing, at most those of the last `maxStalenessMs`.
-   * - `linearizable`: it sees every write that any client has finished. It asks the leader for the end of the log, and waits for it.
-   * - `stale`: any replica as it is, at most `maxStalenessMs` old.
+   * - `read-your-writes` (default): it sees every write that this manager or client has completed, on any replica. It may miss the writes
+   *   of others from the last `maxStalenessMs`.
+   * - `linearizable`: it sees every acknowledged write. It gets a read index from the leader, and waits until the replica has applied it.
+   * - `stale`: the current state of any replica, at most `maxStalenessMs` old.
    *
    * A write is always linearizable.
    */
   readonly consistency?: Consistency;
-  /** The read waits until its replica has applied this log index. Give the `index` of a write of another process. */
+  /** The read waits until its replica has applied this log index. Pass the `index` of another process's write to read that write. */
   readonly minIndex?: number;
-  /** Exactly-once mark of a write; default: the manager keeps one. */
+  /** The client session and sequence number that make a retried write idempotent. Default: the manager's own session. */
   readonly session?: SessionMark;
-  /** The data that the query concerns: it goes to a node that holds it (`replicas`), and is relieved when the key is hot. */
+  /** The key that the query accesses. It selects the `replicas` of the key, and enables hot key mitigation. */
   readonly key?: string;
-  /** Reads go to the node of the other queries of this session, as long as that node answers. */
+  /** Sticky session: reads with the same ID go to the same node while it responds. */
   readonly sessionId?: string;
   /** Default `Normal`. */
   readonly priority?: Priority;
@@ -85,14 +87,7 @@ export interface QueryServiceOptions {
   /** Waits for the outcome of the transaction that is being decided, so that others see it. Undefined: there is none. */
   readonly decided?: (deadline: Deadline) => Promise<void> | undefined;
   readonly send: RemotePort['query'];
-}
-
-interface ReadRequest extends ReadNeeds, Pick<RouteRequest, 'sessionId' | 'ownerId' | 'key'> {
-  readonly sql: string;
-  readonly params: readonly SqlValue[];
-  readonly priority: Priority | undefined;
-  /** For whom it is. */
-  readonly caller: string;
+  readonly ping: MessengerComponent['ping'];
 }
 
 /** Where a query comes from. It stays apart from the options, because to copy them takes longer than a short query. */
@@ -109,6 +104,8 @@ interface Origin extends Pick<RouteRequest, 'ownerId'> {
 
 interface LocalRead extends Pick<ReadRequest, 'sql' | 'params' | 'consistency' | 'minIndex' | 'caller'> {
   readonly key?: string | null | undefined;
+  /** Limits the wait for a leader, so that the sender can retry on the other side of a partition. */
+  readonly barrierMs?: number;
 }
 
 /** The errors of calls that this node cannot finish because it stops. */
@@ -118,8 +115,6 @@ const applyPollMs = 2;
 const seekQuickest: ReadonlySet<unknown> = new Set(['adaptive', 'locality-aware']);
 /** @param identity as in a certificate. */
 const isClient = (identity: string): boolean => identity.startsWith('client/');
-/** Pause before replicas are asked again when all are behind. */
-const allBehindPauseMs = 10;
 
 const overloaded = (why: string): Promise<never> => Promise.reject(managerError('MANAGER_OVERLOADED', why));
 
@@ -138,6 +133,7 @@ async function readWithConsistency(
 export class QueryService {
   readonly #options: QueryServiceOptions;
   readonly #choice: ReplicaChoice;
+  readonly #router: ReadRouter;
   readonly #waits = new RecentMaximum();
   readonly #self: string;
   /** Queries in flight, by sender. */
@@ -153,6 +149,16 @@ export class QueryService {
     this.#applying = new AppliedWatch(options.clock, applyPollMs, () => options.log);
     this.#writes = options.log && new WriteQueue(options.clock, options.log);
     this.#choice = new ReplicaChoice({ ...options, hasDatabase: options.database !== null });
+    this.#router = new ReadRouter({
+      ...options,
+      choice: this.#choice,
+      pick: (request) => this.pick(request),
+      local: {
+        nodeId: options.nodeId,
+        read: (request, deadline) => this.#readHere(request, deadline),
+        load: () => options.load.report(),
+      },
+    });
   }
 
   get pending(): number {
@@ -239,7 +245,7 @@ export class QueryService {
       return {
         kind: 'QueryResult',
         columns: [...result.columns],
-        rows: result.rows.map((row) => [...row]),
+        rows: rowsToSend(result),
         rowsAffected: result.rowsAffected,
         lastInsertRowid: result.lastInsertRowid,
         nodeId: result.nodeId,
@@ -248,7 +254,7 @@ export class QueryService {
         load: load.report(),
       };
     } catch (error) {
-      const failure = asClusterError(error, 'MANAGER_QUERY_FAILED');
+      const failure = databaseError(error);
       return {
         kind: 'QueryResult',
         nodeId,
@@ -270,8 +276,21 @@ export class QueryService {
     return route;
   }
 
-  /** The node that would get the query now, and why. */
-  explain(request: RouteRequest): string | null {
+  /** The node that would serve the query now, and why. */
+  async explain(request: RouteRequest, own: OwnWrites): Promise<string | null> {
+    const { database, nodeId } = this.#options;
+    if (
+      request.readOnly &&
+      request.shard === undefined &&
+      this.#mayReadNow(request, { ownerId: request.ownerId, own })
+    ) {
+      // Only the database knows which statements are short, and it tells by executing them.
+      const isShort = await (async () => database?.readNow?.(request.sql ?? '', []))().then(
+        Boolean,
+        () => false,
+      );
+      if (isShort) return `${nodeId}: short read on the local replica, cheaper than routing it`;
+    }
     return this.#choice.explain(request);
   }
 
@@ -323,7 +342,10 @@ export class QueryService {
   async #executeHere(message: MessageOf<'Query'>, actor: string, deadline: Deadline): Promise<QueryResult> {
     const { sql, params, session } = message;
     if (this.#database().classify(sql, params).readOnly)
-      return this.#readHere({ caller: actor, ...message }, deadline.ofRead());
+      return this.#readHere(
+        { caller: actor, ...message, barrierMs: this.#options.attemptTimeoutMs },
+        deadline.ofRead(),
+      );
     if (session === null)
       throw managerError(
         'MANAGER_SESSION_REQUIRED',
@@ -391,22 +413,38 @@ export class QueryService {
   async #readNow(
     sql: string,
     params: readonly SqlValue[],
-    { consistency, key, minIndex = 0, sessionId }: QueryOptions,
-    { ownerId = null, own }: Origin,
+    options: QueryOptions,
+    origin: Origin,
   ): Promise<QueryResult | null> {
-    const { balancer, database, isFresh, metrics, nodeId } = this.#options;
+    const { balancer, database, metrics, nodeId, onRouted } = this.#options;
+    if (!this.#mayReadNow(options, origin)) return null;
+    const index = (options.minIndex ?? 0) === 0 ? null : this.#appliedIndex();
+    const result = await database?.readNow?.(sql, params);
+    if (!result) return null;
+    metrics.add('queries_served');
+    balancer.countServed?.(undefined);
+    onRouted?.();
+    const { columns, rows } = result;
+    return { columns, rows, rowsAffected: 0, lastInsertRowid: null, nodeId, index };
+  }
+
+  #mayReadNow(
+    {
+      consistency,
+      key,
+      minIndex = 0,
+      sessionId,
+    }: Pick<QueryOptions, 'consistency'> & Pick<RouteRequest, 'key' | 'minIndex' | 'sessionId'>,
+    { ownerId = null, own }: Origin,
+  ): boolean {
+    const { balancer, database, isFresh } = this.#options;
     const isFree = key === undefined && sessionId === undefined && ownerId === null;
-    if (database?.readNow === undefined || !isFree || !seekQuickest.has(balancer.strategy)) return null;
+    if (database?.readNow === undefined || !isFree || !seekQuickest.has(balancer.strategy)) return false;
     const isOfOwn = consistency === undefined || consistency === 'read-your-writes';
     const needs = (isOfOwn ? own?.needs(minIndex) : undefined) ?? { consistency, minIndex };
-    const appliedIndex = this.#appliedIndex() ?? -1;
-    if (needs.consistency === 'linearizable' || appliedIndex < needs.minIndex || !isFresh()) return null;
-    const result = await database.readNow(sql, params);
-    if (result === null) return null;
-    metrics.add('queries_served');
-    const { columns, rows } = result;
-    const index = minIndex === 0 ? null : appliedIndex;
-    return { columns, rows, rowsAffected: 0, lastInsertRowid: null, nodeId, index };
+    return (
+      needs.consistency !== 'linearizable' && (this.#appliedIndex() ?? -1) >= needs.minIndex && isFresh()
+    );
   }
 
   /** Equal stale reads of a hot key that arrive together are executed once. */
@@ -415,127 +453,14 @@ export class QueryService {
     const { key, sql, params, consistency, minIndex, sessionId } = request;
     const isShared = key !== undefined && consistency === 'stale' && sessionId === undefined;
     if (!isShared || balancer.coalesce === undefined || balancer.isHotKey?.(key) !== true)
-      return this.#read(request, deadline);
+      return this.#router.read(request, deadline);
     const question = JSON.stringify([minIndex, sql, ...params.map((one) => `${typeof one} ${String(one)}`)]);
     const answer = balancer.coalesce(key, question, () =>
       // Other callers may wait for the same answer, so the signal of this caller must not end it.
-      this.#read(request, new Deadline(clock, queryTimeoutMs, undefined).ofRead()),
+      this.#router.read(request, new Deadline(clock, queryTimeoutMs, undefined).ofRead()),
     );
     const result = await deadline.limit(answer, 'MANAGER_QUERY_TIMEOUT');
     return { ...result, rows: result.rows.map((row) => [...row]) };
-  }
-
-  async #read(request: ReadRequest, deadline: Deadline): Promise<QueryResult> {
-    const { attemptTimeoutMs, budget, clock } = this.#options;
-    budget.deposit(clock.nowMs());
-    const failed: string[] = [];
-    let last: ClusterError | undefined;
-    /** Whether the last replica rejected the query immediately, because it lags or is leaving. */
-    let isRefused = false;
-    for (;;) {
-      deadline.check('MANAGER_QUERY_TIMEOUT', last);
-      const route = this.pick({ readOnly: true, exclude: failed, ...request });
-      if (route === null) {
-        if (isRefused) {
-          // All replicas are behind, e.g. because all have just started. That passes.
-          failed.length = 0;
-          await deadline.sleep(allBehindPauseMs);
-          continue;
-        }
-        throw last ?? managerError('MANAGER_NO_ENDPOINT', 'No replica is alive and connected.');
-      }
-      const askedMs = clock.nowMs();
-      try {
-        return await this.#readHedged(route, request, failed, deadline);
-      } catch (error) {
-        last = asClusterError(error, 'MANAGER_QUERY_FAILED');
-        // The error is the fault of the statement: every node would return it.
-        if (last.fault === 'caller') throw last;
-        failed.push(route.nodeId);
-        isRefused =
-          last.code === 'MANAGER_LEFT' ||
-          (last.code === 'MANAGER_REPLICA_BEHIND' &&
-            request.consistency === 'stale' &&
-            clock.nowMs() - askedMs < attemptTimeoutMs / 2);
-        // The replica has done no work, so asking another one adds no load.
-        if (isRefused) {
-          this.#choice.refused(route.nodeId);
-          continue;
-        }
-      }
-      if (!budget.withdraw(clock.nowMs())) {
-        this.#options.metrics.add('retries_refused');
-        throw last;
-      }
-      this.#options.metrics.add('queries_retried');
-    }
-  }
-
-  /** When the answer is late, asks another replica too, if the retry budget allows it. */
-  #readHedged(
-    route: Route,
-    request: ReadRequest,
-    failed: readonly string[],
-    deadline: Deadline,
-  ): Promise<QueryResult> {
-    const { balancer, budget, clock } = this.#options;
-    const at =
-      (to: Route) =>
-      (signal: AbortSignal): Promise<QueryResult> =>
-        deadline.until(signal, (both) => this.#readAt(to, request, both, signal));
-    if (balancer.hedge === undefined) return this.#readAt(route, request, deadline);
-    const askAnother = () => {
-      const another = this.pick({ ...request, readOnly: true, exclude: [...failed, route.nodeId] });
-      if (another === null || budget.withdraw(clock.nowMs())) return another && at(another);
-      another[Symbol.dispose]();
-      return null;
-    };
-    return balancer.hedge(at(route), askAnother, route.nodeId, request.sql);
-  }
-
-  /** @param givenUp aborts when another replica has answered before. */
-  async #readAt(
-    route: Route,
-    request: ReadRequest,
-    deadline: Deadline,
-    givenUp?: AbortSignal,
-  ): Promise<QueryResult> {
-    const { clock, nodeId, attemptTimeoutMs } = this.#options;
-    const startMs = clock.nowMs();
-    const done = (ok: boolean | null, load: LoadReport | null): void =>
-      route.done({ ok, latencyMs: clock.nowMs() - startMs, ...(load === null ? {} : { load }) });
-    try {
-      if (route.nodeId === nodeId) {
-        const result = await this.#readHere(request, deadline);
-        done(true, this.#options.load.report());
-        return result;
-      }
-      const { sql, params, consistency, minIndex, key, priority, caller } = request;
-      const timeoutMs = Math.max(1, Math.ceil(Math.min(attemptTimeoutMs, deadline.leftMs)));
-      const query = { sql, params, consistency, minIndex, key: key ?? null, routed: true, actor: caller };
-      const call = { priority, signal: deadline.signal, timeoutMs };
-      const answer = await this.#options.send(route.nodeId, queryMessage(query, null, timeoutMs), call);
-      const { failure, load, columns, rows, rowsAffected, lastInsertRowid, index } = answer;
-      // A bad statement does not count against the node. Nor does a replica that is behind, which says nothing about its speed.
-      if (failure?.code !== 'MANAGER_REPLICA_BEHIND')
-        done(failure === null || failure.fault === 'caller', load);
-      if (failure !== null) throw new ClusterError(failure);
-      if (index !== null) this.#choice.answered(route.nodeId, index);
-      const seen = consistency === 'stale' && minIndex === 0 ? null : index;
-      return { columns, rows, rowsAffected, lastInsertRowid, index: seen, nodeId: route.nodeId };
-    } catch (error) {
-      if (givenUp?.aborted === true) {
-        done(null, null);
-        throw error;
-      }
-      if (ClusterError.is(error) && error.code === 'MANAGER_REPLICA_BEHIND') {
-        route[Symbol.dispose]();
-        throw error;
-      }
-      // Only the first call of `done` counts, so this has no effect after an answer.
-      done(ClusterError.is(error) && error.fault === 'caller', null);
-      throw error;
-    }
   }
 
   #readHere(request: LocalRead, deadline: Deadline): Promise<QueryResult> {
@@ -557,7 +482,10 @@ export class QueryService {
       );
     }
     if (request.consistency === 'linearizable') {
-      index = await log.barrier({ timeoutMs: deadline.leftMs, signal: deadline.signal });
+      index = await log.barrier({
+        timeoutMs: Math.min(deadline.leftMs, request.barrierMs ?? Infinity),
+        signal: deadline.signal,
+      });
       // A transaction may be acknowledged while its changes are not applied here before its outcome is known.
       await this.#options.decided?.(deadline);
       // Includes the changes of that transaction.

@@ -1,12 +1,11 @@
 /**
- * Sends queries to other nodes on behalf of a gateway or a client.
+ * Sends writes to the leader on behalf of a gateway or a client. Reads take the path in `read-router.ts`.
  *
- * When a node fails, the query is retried on the next one with the same client ID and sequence number, so a write whose
+ * When a node fails, the write is retried on the next one with the same client ID and sequence number, so a write whose
  * response was lost is not executed twice.
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
-import { Semaphore } from '../base/semaphore.ts';
 import type { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, stoppedMeanwhile } from '../errors.ts';
 import type { MessageOf } from '../messaging/messages.ts';
@@ -15,8 +14,6 @@ import { KnownLeader } from './known-leader.ts';
 import { Writer } from '../replication/writer.ts';
 
 const pauseMs = 25;
-/** The share of one client in the default `maxPendingQueries`. */
-const readsMax = 2048;
 
 export interface RemoteCall {
   readonly priority?: Priority | undefined;
@@ -70,42 +67,16 @@ export interface RemoteOptions {
   readonly attemptTimeoutMs: number;
 }
 
-// This only saves a mark: a node refuses a write without a mark, and it is sent again with one.
-const looksReadOnly = (sql: string): boolean => /^\s*(select|values|explain)\b/i.test(sql);
-
 export class RemoteQueries {
   readonly #options: RemoteOptions;
   readonly #writer: Writer;
   readonly #leader: KnownLeader;
-  readonly #reads: Semaphore;
   #preferred = 0;
 
   constructor(options: RemoteOptions) {
     this.#options = options;
-    this.#reads = new Semaphore(options.clock, readsMax);
     this.#leader = new KnownLeader(options.clock, (to) => options.port.leader(to));
     this.#writer = new Writer(options.clock, (deadline) => this.openWriter(null, deadline));
-  }
-
-  /** @returns null when the statement is a write, or may be one; then nothing has happened. */
-  async read(
-    query: QueryToSend,
-    priority: Priority | undefined,
-    deadline: Deadline,
-  ): Promise<QueryResult | null> {
-    if (!looksReadOnly(query.sql)) return null;
-    const ofRead = deadline.ofRead();
-    const permits = priority === 'High' || priority === 'Critical' ? null : this.#reads;
-    if (permits?.takeNow() === null) await permits.wait(ofRead, 'MANAGER_QUERY_TIMEOUT');
-    try {
-      // Nodes refuse a write without a mark.
-      return await this.#askAs(query, null, priority, ofRead);
-    } catch (error) {
-      if (!ClusterError.is(error) || error.code !== 'MANAGER_SESSION_REQUIRED') throw error;
-      return null;
-    } finally {
-      permits?.release();
-    }
   }
 
   /** Executes any statement, exactly once. @param session default: the next mark of this process' own writer. */
@@ -132,12 +103,12 @@ export class RemoteQueries {
 
   async #askAs(
     query: QueryToSend,
-    session: SessionMark | null,
+    session: SessionMark,
     priority: Priority | undefined,
     deadline: Deadline,
   ): Promise<QueryResult> {
     // A statement that is to run at the node that is asked is not taken to the leader.
-    const seeksLeader = session !== null && !query.routed;
+    const seeksLeader = !query.routed;
     const answer = await this.#failover(deadline, seeksLeader, async (to, timeoutMs, attempt) => {
       const result = await this.#options.port.query(to, queryMessage(query, session, timeoutMs), {
         priority,

@@ -11,9 +11,9 @@ import { WaitQueue } from '../../src/base/semaphore.ts';
 import { Deadline } from '../../src/deadline.ts';
 import { queryResultSchema } from '../../src/messaging/messages.ts';
 import { Proposer } from '../../src/replication/proposer.ts';
-import { RemoteQueries } from '../../src/queries/remote.ts';
+import { ClientReads } from '../../src/client/client-reads.ts';
 import type { Priority } from '../../src/types.ts';
-import { FakeLog } from '../fakes.ts';
+import { FakeLog, FakeMessenger } from '../fakes.ts';
 
 class Clock extends CountingClock {
   timersSet = 0;
@@ -133,26 +133,18 @@ it('a client has 2,048 reads under way, and urgent ones besides', async () => {
   const clock = new Clock();
   const asked: { readonly sql: string; readonly answer: () => void }[] = [];
   const result = queryResultSchema.parse({ kind: 'QueryResult', nodeId: 'n1' });
-  const remote = new RemoteQueries({
+  const reads = new ClientReads({
     clock,
     attemptTimeoutMs: 2000,
-    port: {
-      targets: () => ['n1'],
-      query: (_to, { sql }) => new Promise((resolve) => asked.push({ sql, answer: () => resolve(result) })),
-      openWriter: async () => 1,
-      leader: async () => 'n1',
-    },
+    settings: {},
+    seed: 1,
+    nodes: () => ['n1'],
+    messenger: new FakeMessenger(),
+    send: (_to, { sql }) => new Promise((resolve) => asked.push({ sql, answer: () => resolve(result) })),
   });
-  const query = {
-    params: [],
-    consistency: 'stale',
-    actor: null,
-    key: null,
-    minIndex: 0,
-    routed: false,
-  } as const;
+  const query = { params: [], consistency: 'stale', minIndex: 0 } as const;
   const read = (sql: string, timeoutMs = 5000, priority?: Priority) =>
-    remote.read({ ...query, sql }, priority, clock.within(timeoutMs));
+    reads.read({ ...query, sql, priority }, false, clock.within(timeoutMs));
   for (let at = 0; at < 2050; at++) void read(`SELECT ${at}`);
   const late = rejection(read('SELECT late', 10));
   void read('SELECT urgent', 5000, 'High');

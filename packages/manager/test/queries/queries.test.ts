@@ -72,6 +72,7 @@ function setUp(
     noVoters: () => failure('NO_VOTERS', 'useless'),
     replicas: () => ['n1', 'n2', 'n3'],
     isFresh: () => state.fresh,
+    ping: async () => 1,
     send: (to, message) => {
       sent.push({ to, message });
       return answer(to, message);
@@ -551,7 +552,7 @@ describe('the query service', () => {
   });
 });
 
-describe('queries asked of other nodes', () => {
+describe('writes sent to other nodes', () => {
   const remoteWith = (
     answer: (to: string, message: MessageOf<'Query'>, attempt: number) => Promise<MessageOf<'QueryResult'>>,
     leader: string | null = null,
@@ -583,9 +584,7 @@ describe('queries asked of other nodes', () => {
         actor: null,
       } as const;
       const deadline = new Deadline(clock, 5000, undefined);
-      return (
-        (await remote.read(query, undefined, deadline)) ?? remote.write(query, undefined, undefined, deadline)
-      );
+      return remote.write(query, undefined, undefined, deadline);
     };
     return { ask, asked, clock };
   };
@@ -621,19 +620,10 @@ describe('queries asked of other nodes', () => {
       return answerFrom(to);
     }, 'n3');
     await ask('INSERT INTO t VALUES (1)');
-    await ask('SELECT 1');
     isDown = true;
     await ask('INSERT INTO t VALUES (2)');
     await ask('INSERT INTO t VALUES (3)');
-    expect(asked.map(({ to }) => to)).toEqual(['n3', 'n1', 'n3', 'n1', 'n1']);
-  });
-
-  it('carry no mark when they look like reads, and one when the node says it was a write', async () => {
-    const { ask, asked } = remoteWith(async (to, { session }) =>
-      session === null ? answerFrom(to, refusal('MANAGER_SESSION_REQUIRED', 'useless')) : answerFrom(to),
-    );
-    await ask('SELECT set_something()');
-    expect(asked.map(({ session }) => session)).toEqual([null, { clientId: 1, sequence: 1 }]);
+    expect(asked.map(({ to }) => to)).toEqual(['n3', 'n3', 'n1', 'n1']);
   });
 
   it('are not repeated elsewhere when the statement is at fault', async () => {
@@ -663,7 +653,7 @@ describe('queries asked of other nodes', () => {
     const { ask, clock, asked } = remoteWith(() =>
       Promise.reject(failure('TRANSPORT_CONNECT_FAILED', 'safe')),
     );
-    const end = rejection(ask('SELECT 1'));
+    const end = rejection(ask('INSERT'));
     await clock.advance(6000);
     expect(await end).toSatisfy(
       (error) =>

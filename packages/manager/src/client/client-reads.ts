@@ -1,0 +1,147 @@
+/** The reads of a client: it balances them over the replicas with the same router and the same strategies as a node. */
+import { type Clock, ClusterError, type Logger, MetricsRegistry } from '@cluster/core';
+import type { QueryResult } from '@cluster/transactions';
+import { ManagerMetrics, type MetricValues } from '../base/metrics.ts';
+import { Semaphore } from '../base/semaphore.ts';
+import type { Deadline } from '../deadline.ts';
+import { type BalancerSettings, clientBalancer } from '../queries/balancer-adapter.ts';
+import type { BalancerComponent } from '../queries/ports.ts';
+import { type ReadRequest, ReadRouter } from '../queries/read-router.ts';
+import type { RemotePort } from '../queries/remote.ts';
+import { ReplicaChoice, type RouteRequest } from '../queries/replica-choice.ts';
+import { RetryBudget } from '../queries/retry-budget.ts';
+import { ClusterView, type ClusterViewOptions } from './cluster-view.ts';
+
+/** The share of one client in the default `maxPendingQueries`. */
+const readsMax = 2048;
+/** The defaults of `retryRatio` and `retriesPerSecond` on a node. */
+const retryBudget = { ratio: 0.2, perSecond: 10 };
+const knownWritesMax = 1000;
+const knownWriteLengthMax = 10_000;
+
+/** How a client balances its reads. */
+export interface ClientRouting {
+  readonly settings: BalancerSettings;
+  readonly seed: number;
+  readonly logger?: Logger | undefined;
+  readonly metrics?: MetricsRegistry | undefined;
+}
+
+export interface ClientReadsOptions extends Omit<ClusterViewOptions, 'balancer'>, ClientRouting {
+  readonly clock: Clock;
+  readonly send: RemotePort['query'];
+}
+
+export class ClientReads {
+  readonly balancer: BalancerComponent;
+  readonly view: ClusterView;
+  readonly registry: MetricsRegistry;
+  readonly #metrics: ManagerMetrics;
+  readonly #choice: ReplicaChoice;
+  readonly #router: ReadRouter;
+  readonly #inFlight: Semaphore;
+  /** Statements that a node has classified as writes. */
+  readonly #knownWrites = new Set<string>();
+
+  constructor(options: ClientReadsOptions) {
+    const {
+      attemptTimeoutMs,
+      clock,
+      logger,
+      messenger,
+      metrics = new MetricsRegistry(),
+      seed,
+      send,
+      settings,
+    } = options;
+    const balancer = clientBalancer(settings, { clock, seed, logger, metrics });
+    this.balancer = balancer;
+    this.registry = metrics;
+    this.#metrics = new ManagerMetrics(metrics);
+    this.view = new ClusterView({ ...options, balancer });
+    this.#inFlight = new Semaphore(clock, readsMax);
+    this.#choice = new ReplicaChoice({
+      nodeId: '',
+      clock,
+      balancer,
+      hasDatabase: true,
+      log: null,
+      replicas: () => this.view.candidates(),
+      isFresh: () => false,
+    });
+    this.#router = new ReadRouter({
+      clock,
+      attemptTimeoutMs,
+      balancer,
+      send,
+      budget: new RetryBudget(retryBudget, clock.nowMs()),
+      metrics: this.#metrics,
+      choice: this.#choice,
+      pick: ({ only, ...request }) => {
+        if (only !== undefined)
+          return balancer.pick({
+            candidates: only.filter((id) => !request.exclude?.includes(id)).slice(0, 1),
+          });
+        this.view.refresh();
+        // A client gets no heartbeats with log positions. A lagging replica waits instead, which its latency then shows.
+        return this.#choice.pick({ ...request, minIndex: 0 });
+      },
+      ping: (to, call) => messenger.ping(to, call),
+      onUnreachable: (nodeId) => this.view.unreachable(nodeId),
+    });
+  }
+
+  /**
+   * @param isLocal the first configured node that responds executes the read, whether or not it is known to be a replica.
+   * @returns null if the statement is a write or may be one; it has not been executed.
+   */
+  async read(
+    request: Omit<ReadRequest, 'caller' | 'isFinalHop' | 'only'>,
+    isLocal: boolean,
+    deadline: Deadline,
+  ): Promise<QueryResult | null> {
+    const { key, priority, sql } = request;
+    if (!this.#mayBeRead(sql)) return null;
+    this.view.refresh();
+    const ofRead = deadline.ofRead();
+    const permits = priority === 'High' || priority === 'Critical' ? null : this.#inFlight;
+    if (permits?.takeNow() === null) await permits.wait(ofRead, 'MANAGER_QUERY_TIMEOUT');
+    // Only the nodes have the map from keys to replicas.
+    const isFinalHop = (nodeId: string): boolean =>
+      isLocal || (key === undefined && this.view.isReplica(nodeId));
+    try {
+      return await this.#router.read(
+        { ...request, caller: undefined, isFinalHop, only: isLocal ? this.view.inOrder() : undefined },
+        ofRead,
+      );
+    } catch (error) {
+      if (!ClusterError.is(error) || error.code !== 'MANAGER_SESSION_REQUIRED') throw error;
+      if (this.#knownWrites.size >= knownWritesMax) this.#knownWrites.clear();
+      if (sql.length <= knownWriteLengthMax) this.#knownWrites.add(sql);
+      return null;
+    } finally {
+      permits?.release();
+    }
+  }
+
+  /**
+   * The database decides what a read is: a node rejects a write without a session mark, and the client then sends it again with one.
+   * Recognizing an obvious write here only saves that round trip. An application's own query handler does not reject writes, so it gets
+   * only obvious reads without a mark.
+   */
+  #mayBeRead(sql: string): boolean {
+    if (this.#knownWrites.has(sql)) return false;
+    return this.view.knowsReplicas
+      ? !/^\s*(insert|update|delete)\s/i.test(sql)
+      : /^\s*(select|values|explain)\b/i.test(sql);
+  }
+
+  explain(request: RouteRequest): string | null {
+    this.view.refresh();
+    return this.#choice.explain(request);
+  }
+
+  metrics(): MetricValues {
+    return { ...this.balancer.metrics(), ...this.#metrics.values(['queries_retried', 'retries_refused']) };
+  }
+}

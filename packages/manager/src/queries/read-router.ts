@@ -1,0 +1,204 @@
+/**
+ * The routing path of a read, shared by replicas, gateways and clients: pick a node, send, hedge if the response is late, and retry on
+ * another node after a failure.
+ *
+ * An attempt has no timeout of its own, so a long query is not restarted. It ends when its node stops responding to pings, when another
+ * attempt wins, or at the caller's deadline. Retries and hedges draw on one budget.
+ */
+import { type Clock, ClusterError } from '@cluster/core';
+import type { QueryResult, SqlValue } from '@cluster/transactions';
+import type { ManagerMetrics } from '../base/metrics.ts';
+import type { Deadline } from '../deadline.ts';
+import { managerError, stoppedMeanwhile } from '../errors.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { Silence } from '../messaging/silence.ts';
+import type { LoadReport, Priority } from '../types.ts';
+import { databaseError } from './database-error.ts';
+import type { ReadNeeds } from './own-writes.ts';
+import type { BalancerComponent, Route } from './ports.ts';
+import { queryMessage, type RemotePort } from './remote.ts';
+import type { ReplicaChoice, RouteRequest } from './replica-choice.ts';
+import type { RetryBudget } from './retry-budget.ts';
+
+export interface ReadRequest extends ReadNeeds, Pick<RouteRequest, 'sessionId' | 'ownerId' | 'key'> {
+  readonly sql: string;
+  readonly params: readonly SqlValue[];
+  readonly priority: Priority | undefined;
+  /** The identity on whose behalf the read runs. Undefined: the sender. */
+  readonly caller: string | undefined;
+  /** Whether the chosen node must execute the read itself, instead of routing it further. Default true. */
+  readonly isFinalHop?: (nodeId: string) => boolean;
+  /** Bypasses load balancing: the nodes to try, in this order. */
+  readonly only?: readonly string[] | undefined;
+}
+
+export interface ReadRouterOptions {
+  readonly clock: Clock;
+  /** How long a node may be unresponsive. A read without latency history is hedged after this time, too. */
+  readonly attemptTimeoutMs: number;
+  readonly balancer: Pick<BalancerComponent, 'hedge'>;
+  readonly budget: RetryBudget;
+  readonly metrics: Pick<ManagerMetrics, 'add'>;
+  readonly choice: Pick<ReplicaChoice, 'answered' | 'refused'>;
+  readonly pick: (request: RouteRequest & Pick<ReadRequest, 'only'>) => Route | null;
+  readonly send: RemotePort['query'];
+  readonly ping: MessengerComponent['ping'];
+  /** The replica in this process. */
+  readonly local?: {
+    readonly nodeId: string;
+    read(request: ReadRequest, deadline: Deadline): Promise<QueryResult>;
+    load(): LoadReport;
+  };
+  /**
+   * For a client, which has no failure detector: called when a node cannot be reached. With it, a read waits until its deadline for the
+   * cluster to become available.
+   */
+  readonly onUnreachable?: (nodeId: string) => void;
+}
+
+/** Delay before the nodes are retried when none of them is available. */
+const allUnavailablePauseMs = 25;
+
+const isUnreachable = ({ code }: ClusterError): boolean =>
+  code === 'MANAGER_PEER_LOST' || (code.startsWith('TRANSPORT_') && code !== 'TRANSPORT_REMOTE_ERROR');
+
+/** Whether the node could not start the query, so that a retry adds no load to a database. */
+const isUnavailable = (error: ClusterError): boolean =>
+  isUnreachable(error) ||
+  /^RAFT_|^TRANSPORT_|^MANAGER_(LEFT|NOT_RUNNING|NO_ENDPOINT|REPLICA_BEHIND)$/.test(error.code);
+
+export class ReadRouter {
+  readonly #options: ReadRouterOptions;
+  readonly #silence: Silence;
+
+  constructor(options: ReadRouterOptions) {
+    this.#options = options;
+    this.#silence = new Silence(options.clock, options, options.attemptTimeoutMs);
+  }
+
+  async read(request: ReadRequest, deadline: Deadline): Promise<QueryResult> {
+    const { attemptTimeoutMs, budget, choice, clock, metrics, onUnreachable, pick } = this.#options;
+    const isClient = onUnreachable !== undefined;
+    budget.deposit(clock.nowMs());
+    const failed: string[] = [];
+    let last: ClusterError | undefined;
+    /** Whether the last node failed without doing any work. */
+    let isFree = false;
+    for (;;) {
+      deadline.check('MANAGER_QUERY_TIMEOUT', last);
+      const route = pick({ readOnly: true, exclude: failed, ...request });
+      if (route === null) {
+        if (!isFree) throw last ?? managerError('MANAGER_NO_ENDPOINT', 'No replica is alive and connected.');
+        // That is transient, for example after all replicas have just started.
+        failed.length = 0;
+        await deadline.sleep(allUnavailablePauseMs);
+        continue;
+      }
+      const sentMs = clock.nowMs();
+      try {
+        return await this.#hedged(route, request, failed, deadline);
+      } catch (error) {
+        last = databaseError(error);
+      }
+      if (isClient && last.code === 'TRANSPORT_CLOSED') throw stoppedMeanwhile(last, failed.length > 0);
+      // Every node would return the same error for a bad statement.
+      if (last.fault === 'caller' && !(isClient && last.code === 'MANAGER_NOT_RUNNING')) throw last;
+      if (deadline.leftMs <= 0 && last.code !== 'MANAGER_QUERY_TIMEOUT')
+        deadline.check('MANAGER_QUERY_TIMEOUT', last);
+      failed.push(route.nodeId);
+      const isRejected =
+        last.code === 'MANAGER_LEFT' ||
+        (last.code === 'MANAGER_REPLICA_BEHIND' &&
+          request.consistency === 'stale' &&
+          clock.nowMs() - sentMs < attemptTimeoutMs / 2);
+      if (isRejected) choice.refused(route.nodeId);
+      isFree = isRejected || (isClient && isUnavailable(last));
+      if (isFree) continue;
+      if (!budget.withdraw(clock.nowMs())) {
+        metrics.add('retries_refused');
+        throw last;
+      }
+      metrics.add('queries_retried');
+    }
+  }
+
+  /** Sends the read to a second replica if the response is late and the retry budget allows it. */
+  #hedged(
+    route: Route,
+    request: ReadRequest,
+    failed: readonly string[],
+    deadline: Deadline,
+  ): Promise<QueryResult> {
+    const { attemptTimeoutMs, balancer, budget, clock, pick } = this.#options;
+    if (balancer.hedge === undefined) return this.#attempt(route, request, deadline);
+    const at =
+      (to: Route) =>
+      (lost: AbortSignal): Promise<QueryResult> =>
+        deadline.until(lost, (both) => this.#attempt(to, request, both, lost));
+    const atAnother = (): ReturnType<typeof at> | null => {
+      const another = pick({ ...request, readOnly: true, exclude: [...failed, route.nodeId] });
+      if (another === null || budget.withdraw(clock.nowMs())) return another && at(another);
+      another[Symbol.dispose]();
+      return null;
+    };
+    return balancer.hedge(at(route), atAnother, route.nodeId, request.sql, { stuckMs: attemptTimeoutMs });
+  }
+
+  /** @param lost aborts when another replica has responded first. */
+  async #attempt(
+    route: Route,
+    request: ReadRequest,
+    deadline: Deadline,
+    lost?: AbortSignal,
+  ): Promise<QueryResult> {
+    const { choice, clock, local, onUnreachable, send } = this.#options;
+    const { nodeId } = route;
+    const startMs = clock.nowMs();
+    const done = (ok: boolean | null, load: LoadReport | null): void =>
+      route.done({ ok, latencyMs: clock.nowMs() - startMs, ...(load === null ? {} : { load }) });
+    try {
+      if (nodeId === local?.nodeId) {
+        const result = await local.read(request, deadline);
+        done(true, local.load());
+        return result;
+      }
+      const { sql, params, consistency, minIndex, key = null, priority, caller: actor = null } = request;
+      const timeoutMs = Math.max(1, Math.ceil(deadline.leftMs));
+      const routed = request.isFinalHop?.(nodeId) ?? true;
+      const message = queryMessage(
+        { sql, params, consistency, minIndex, key, routed, actor },
+        null,
+        timeoutMs,
+      );
+      const response = await this.#silence.unlessSilent(nodeId, deadline.signal, (signal) =>
+        send(nodeId, message, { priority, signal, timeoutMs }),
+      );
+      const { failure, load, columns, rows, rowsAffected, lastInsertRowid, index } = response;
+      // Neither a bad statement nor replication lag says anything about the speed of the node.
+      if (failure?.code === 'MANAGER_SESSION_REQUIRED') done(null, load);
+      else if (failure?.code !== 'MANAGER_REPLICA_BEHIND')
+        done(failure === null || failure.fault === 'caller', load);
+      if (failure !== null) throw new ClusterError(failure);
+      if (index !== null) choice.answered(nodeId, index);
+      const seen = consistency === 'stale' && minIndex === 0 ? null : index;
+      return {
+        columns,
+        rows,
+        rowsAffected,
+        lastInsertRowid,
+        index: seen,
+        nodeId: routed ? nodeId : response.nodeId,
+      };
+    } catch (thrown) {
+      const error = databaseError(thrown);
+      // Only the first outcome of a route counts, so this has no effect after a response.
+      if (lost?.aborted === true) done(null, null);
+      else if (error.code === 'MANAGER_REPLICA_BEHIND') route[Symbol.dispose]();
+      else {
+        done(error.fault === 'caller', null);
+        if (error.fault !== 'caller' && deadline.leftMs > 0 && isUnreachable(error)) onUnreachable?.(nodeId);
+      }
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,203 @@
+import { ClusterError, failureOf } from '@cluster/core';
+import { ManualClock } from '@cluster/sim/testing';
+import { describe, expect, it } from 'vitest';
+import { PortableClient } from '../../src/client/client.ts';
+import { MessageCodec } from '../../src/messaging/codec.ts';
+import { controlTypeIds, messageTypeIds, type MessageOf } from '../../src/messaging/messages.ts';
+import type { SendOptions } from '../../src/messaging/ports.ts';
+import { encodeWriterAnswer } from '../../src/messaging/writer-wire.ts';
+import type { BalancerSettings } from '../../src/queries/balancer-adapter.ts';
+import { databaseError, rowsToSend } from '../../src/queries/database-error.ts';
+import { encodeTopology } from '../../src/queries/topology.ts';
+
+interface Node {
+  roundTripMs: number;
+  queryMs: number;
+  isFrozen: boolean;
+  datacenter: string;
+  error?: unknown;
+}
+
+/** A client of three replicas and a gateway, whose latencies are scripted in virtual time. */
+async function setUp({
+  settings = {},
+  hasTopology = true,
+}: { settings?: BalancerSettings; hasTopology?: boolean } = {}) {
+  const clock = new ManualClock();
+  const codec = new MessageCodec();
+  const node = (datacenter: string): Node => ({ roundTripMs: 1, queryMs: 1, isFrozen: false, datacenter });
+  const nodes = { a: node('east'), b: node('west'), c: node('asia'), gateway: node('east') };
+  const queries: (MessageOf<'Query'> & { to: string })[] = [];
+  const cancelled: string[] = [];
+  const lost = (code: string) => new ClusterError({ code, fault: 'environment', message: code, advice: '' });
+  const wait = (to: string, workMs: number, { signal, timeoutMs = Infinity }: SendOptions) =>
+    new Promise<void>((resolve, reject) => {
+      const { isFrozen, roundTripMs } = nodes[to as 'a'];
+      const ms = isFrozen ? Infinity : roundTripMs + workMs;
+      let isOpen = true;
+      clock.setTimer(Math.min(ms, timeoutMs), () => {
+        isOpen = false;
+        return ms > timeoutMs ? reject(lost('TRANSPORT_TIMEOUT')) : resolve();
+      });
+      signal?.addEventListener('abort', () => {
+        if (isOpen) cancelled.push(to);
+        reject(lost('TRANSPORT_ABORTED'));
+      });
+    });
+  const execute = async (to: string, query: MessageOf<'Query'>, options: SendOptions) => {
+    queries.push({ ...query, to });
+    const { error, queryMs } = nodes[to as 'a'];
+    await wait(to, queryMs, options);
+    const isRejected = query.sql.includes('INSERT') && query.session === null;
+    const thrown = isRejected ? { code: 'MANAGER_SESSION_REQUIRED' } : error;
+    const failure = thrown === undefined ? null : failureOf(databaseError(thrown));
+    const bytes = codec.encode({ kind: 'QueryResult', nodeId: to, failure });
+    return Uint8Array.of(messageTypeIds.QueryResult, ...bytes);
+  };
+  const request = async (to: string, typeId: number, bytes: Uint8Array, options: SendOptions) => {
+    if (typeId === messageTypeIds.Query) return execute(to, codec.decode('Query', bytes), options);
+    await wait(to, 0, options);
+    if (typeId === controlTypeIds.openSession) return encodeWriterAnswer(7);
+    if (typeId === controlTypeIds.leader) return new TextEncoder().encode('b');
+    if (!hasTopology) throw lost('TRANSPORT_REMOTE_ERROR');
+    const replicas = (['a', 'b', 'c'] as const).map((nodeId) => ({
+      nodeId,
+      weight: 1,
+      rack: '',
+      datacenter: nodes[nodeId].datacenter,
+    }));
+    return encodeTopology({ replicas });
+  };
+  const client = new PortableClient({
+    clock,
+    nodes: Object.keys(nodes),
+    queryTimeoutMs: 12_000,
+    attemptTimeoutMs: 2000,
+    routing: { settings, seed: 1 },
+    messenger: {
+      request,
+      ping: (to, options) => wait(to, 0, options).then(() => 1),
+      close: async () => undefined,
+    },
+  });
+  const run = async (sql: string) => {
+    const outcome: { value?: string } = {};
+    void client.query(sql).then(
+      ({ nodeId }) => (outcome.value = nodeId),
+      ({ code }) => (outcome.value = code),
+    );
+    while (outcome.value === undefined) await clock.advance(20);
+    return outcome.value;
+  };
+  /** Reads sequentially for this long. @returns the share of the reads that each node served. */
+  const readFor = async (ms: number) => {
+    const served: string[] = [];
+    for (const endMs = clock.nowMs() + ms; clock.nowMs() < endMs;) served.push(await run('SELECT 1'));
+    return Object.fromEntries(
+      [...new Set(served)].map((id) => [id, served.filter((one) => one === id).length / served.length]),
+    );
+  };
+  await readFor(1500);
+  queries.length = 0;
+  return { client, clock, nodes, queries, cancelled, run, readFor };
+}
+
+describe('the reads of a client', () => {
+  it('go directly to the replicas, with the chosen strategy', async () => {
+    const { client, queries, readFor } = await setUp({ settings: { strategy: 'round-robin' } });
+    expect(await readFor(600)).toEqual({ a: 1 / 3, b: 1 / 3, c: 1 / 3 });
+    expect(queries.every(({ routed, session }) => routed && session === null)).toBe(true);
+    expect(await client.explainRoute('SELECT 1')).toMatch(/^[abc]:/);
+    expect(client.getAllMetrics().loadBalancer['queries_routed']).toBeGreaterThan(30);
+  });
+
+  it('leave a slow node within seconds', async () => {
+    const { nodes, readFor } = await setUp();
+    nodes.a.queryMs = 100;
+    await readFor(5000);
+    expect((await readFor(5000))['a'] ?? 0).toBeLessThan(0.05);
+  });
+
+  it.each([
+    ['its datacenter', { datacenter: 'east' }],
+    ['measured latency', {}],
+  ])('stay near by %s, and fail back after a pause', async (_, settings) => {
+    const { nodes, readFor } = await setUp({ settings });
+    nodes.b.roundTripMs = 60;
+    nodes.c.roundTripMs = 80;
+    await readFor(5000);
+    expect((await readFor(3000))['a']).toBeGreaterThan(0.9);
+    nodes.a.isFrozen = true;
+    expect(Object.keys(await readFor(5000)).filter((id) => id !== 'b' && id !== 'c')).toEqual([]);
+    nodes.a.isFrozen = false;
+    await readFor(15_000);
+    expect((await readFor(3000))['a']).toBeGreaterThan(0.9);
+  });
+
+  it('outlast attemptTimeoutMs on a live node, with one hedge that is cancelled', async () => {
+    const { nodes, queries, cancelled, run } = await setUp();
+    for (const one of Object.values(nodes)) one.queryMs = 7000;
+    const servedBy = await run('WITH report AS (SELECT 1) SELECT * FROM report');
+    expect(queries.map(({ to }) => to)).toEqual([servedBy, ...cancelled]);
+    expect(cancelled).toHaveLength(1);
+  });
+
+  it('use a gateway while no replica is reachable', async () => {
+    const { nodes, queries, readFor, run } = await setUp();
+    for (const one of [nodes.a, nodes.b, nodes.c]) one.isFrozen = true;
+    await readFor(15_000);
+    expect(await run('SELECT 1')).toBe('gateway');
+    expect(queries.at(-1)?.routed).toBe(false);
+  });
+
+  it('stay on the first configured node with `local`', async () => {
+    const { client, clock, queries } = await setUp({ settings: { strategy: 'round-robin' } });
+    const reads = [1, 2, 3].map(() => client.query('SELECT 1', { local: true }));
+    await clock.advance(20);
+    await Promise.all(reads);
+    expect(queries.map(({ to }) => to)).toEqual(['a', 'a', 'a']);
+  });
+
+  it('time out if no node responds', async () => {
+    const { nodes, run } = await setUp();
+    for (const one of Object.values(nodes)) one.isFrozen = true;
+    expect(await run('SELECT 1')).toBe('MANAGER_QUERY_TIMEOUT');
+  });
+
+  it('are routed by nodes that have no topology, and only obvious reads go without a session mark', async () => {
+    const { queries, run } = await setUp({ hasTopology: false });
+    await run('SELECT 1');
+    await run('SET x 1');
+    expect(queries.map(({ routed, session }) => [routed, session !== null])).toEqual([
+      [false, false],
+      [false, true],
+    ]);
+  });
+});
+
+it('a write that does not look like one is sent again with a session mark, and remembered', async () => {
+  const { queries, run } = await setUp();
+  for (let i = 0; i < 2; i++) await run('/* audit */ INSERT INTO t VALUES (1)');
+  expect(queries.map(({ session }) => session?.sequence)).toEqual([undefined, 1, 2]);
+});
+
+describe('an error of the database', () => {
+  it.each([
+    [Object.assign(new Error('no such column'), { code: '42703' }), '42703', 1],
+    [new Error('no such column'), 'MANAGER_QUERY_FAILED', 1],
+    [Object.assign(new Error('too many connections'), { code: '53300', retryable: true }), '53300', 3],
+  ])('reaches the client with its code: %s', async (error, code, attempts) => {
+    const { nodes, queries, run } = await setUp();
+    for (const one of Object.values(nodes)) one.error = error;
+    expect([await run('SELECT nope'), queries.length]).toEqual([code, attempts]);
+  });
+
+  it('names a value that a message cannot carry', () => {
+    expect(() => rowsToSend({ columns: ['id', 'at'], rows: [[1, new Date(0) as never]] })).toThrow(
+      expect.objectContaining({
+        fault: 'caller',
+        message: expect.stringContaining('type Date in column at'),
+      }),
+    );
+  });
+});
