@@ -51,7 +51,7 @@ describe('docs/examples', () => {
 });
 
 describe('the first example of the README', () => {
-  it.each(['balancer', 'health', 'swim'])('of %s', { timeout: 120_000 }, async (name) => {
+  it.each(['balancer', 'health', 'raft', 'swim'])('of %s', { timeout: 120_000 }, async (name) => {
     const readme = readFileSync(join(root, 'packages', name, 'README.md'), 'utf8');
     const [, code = ''] = /```ts\n(.*?)```/s.exec(readme) ?? [];
     expect(code.trimEnd().split('\n').length).toBeLessThanOrEqual(15);
