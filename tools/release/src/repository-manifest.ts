@@ -4,6 +4,7 @@
  */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { Manifest } from './manifest.ts';
 import { run } from './run.ts';
 import { readManifest, wholeManifest } from './whole-package.ts';
@@ -61,7 +62,8 @@ async function writeFields(root: string, files: readonly string[], fields: objec
   const changed = files.filter((file) => {
     const before = JSON.parse(readFileSync(join(root, file), 'utf8')) as object;
     const after = { ...before, ...fields };
-    if (JSON.stringify(after) === JSON.stringify(before)) return false;
+    // The formatter sorts some keys, so their order must not count.
+    if (isDeepStrictEqual(after, before)) return false;
     writeFileSync(join(root, file), JSON.stringify(after));
     return true;
   });
