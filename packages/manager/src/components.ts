@@ -1,6 +1,6 @@
 /** The open components of a node. `open-node.ts` builds them from the protocol packages; tests provide fakes. */
 import type { ClusterError } from '@cluster/core';
-import type { OwnLogComponent } from './bootstrap/ports.ts';
+import type { LocalLogsComponent } from './bootstrap/ports.ts';
 import type { CoordinationComponent, RevocationsComponent } from './coordination/ports.ts';
 import type { PathsComponent } from './health/ports.ts';
 import type { MembershipComponent } from './membership/ports.ts';
@@ -17,8 +17,8 @@ export interface Components {
   readonly paths: PathsComponent;
   /** Null on a node that does not vote. */
   readonly log: LogComponent | null;
-  /** The same log and those of `shards`, where nobody has named voters. */
-  readonly ownLogs?: OwnLogComponent | null;
+  /** Lets bootstrap gate and replace `log` and `shards`. Absent: they are fixed. */
+  readonly localLogs?: LocalLogsComponent;
   /** Logs of further databases, by their group; none on a node that does not vote. */
   readonly shards?: ReadonlyMap<number, LogComponent> | undefined;
   /** Null where it is not configured, and on a node without a log. */

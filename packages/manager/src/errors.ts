@@ -115,7 +115,13 @@ export const managerErrors = {
   },
   MANAGER_VOTERS_REQUIRED: {
     fault: 'caller',
-    advice: 'Set `voters` to the same value on every node.',
+    advice: 'Set `voters: { expect: 3 }`, or the same list of voters on every node, and let the nodes join.',
+  },
+  MANAGER_SPLIT_BRAIN: {
+    fault: 'environment',
+    advice:
+      'Two clusters have met, and this node has fenced itself. Its data is intact. Decide which data to keep, then restart the nodes of the other side with an empty dataDir and `bootstrap: "never"`.',
+    retry: 'useless',
   },
   MANAGER_NOT_VOTER: {
     fault: 'caller',

@@ -29,5 +29,9 @@ export { messageTypeIds } from './messaging/messages.ts';
 export { givenName, withNumbers, checkedValue, pathOf } from '@cluster/transactions/database';
 export { type SqlToken, sqlTokens } from '@cluster/transactions/thread';
 export { decodeClaim, encodeClaim, type LogClaim } from './bootstrap/log-claim.ts';
-export { type KnownPeer, LogChoice, type LogChoicePorts } from './bootstrap/log-choice.ts';
-export { judge, type Verdict } from './bootstrap/log-rule.ts';
+export {
+  BootstrapEngine,
+  type BootstrapRequest,
+  type BootstrapResponse,
+} from './bootstrap/bootstrap-engine.ts';
+export type { BootstrapState, LocalLog, Peer } from './bootstrap/survey.ts';

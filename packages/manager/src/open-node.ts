@@ -34,15 +34,14 @@ import { messageCodecHash } from './messaging/codec.ts';
 import type { ReplicaMap } from './types.ts';
 import { balancerComponent } from './queries/balancer-adapter.ts';
 import { farFrom, MemberDirectory } from './membership/directory.ts';
-import { Logs } from './replication/raft-groups.ts';
 import { Loopback } from './messaging/loopback.ts';
 import { membershipComponent } from './membership/swim-adapter.ts';
 import { messengerComponent } from './messaging/transport-adapter.ts';
 import { announceAddresses } from './membership/announce-addresses.ts';
 import type { NodePorts, ProtocolPorts } from './node-ports.ts';
 import { openCoordination } from './coordination/open-coordination.ts';
-import { openOwnLogs } from './bootstrap/open-own-logs.ts';
-import { hasJoinedOthers, holdsLog } from './bootstrap/own-log-files.ts';
+import { openLocalLogs } from './bootstrap/open-local-logs.ts';
+import { replaceableQuorum } from './bootstrap/replaceable-quorum.ts';
 import { acknowledgedBytes, MeasuredPaths, pathProber, trainOver } from './health/paths.ts';
 import { openQuorum } from './quorum/open-quorum.ts';
 import { raftChannel } from './replication/raft-channel.ts';
@@ -185,25 +184,22 @@ async function openNode(
     throwIfAborted(signal);
 
     const { disk } = folder;
-    const hasLog = (await hasJoinedOthers(disk)) || (await holdsLog(disk));
-    const logs = new Logs({
+    const { logs, opened, localLogs, isolation } = await openLocalLogs(disk, {
       ...parts,
       machines,
       ports,
       folder,
-      hasLog,
       channel: raftChannel(transport, isFar),
       onError,
     });
-    const { ownLogs, opened } =
-      config.voters === undefined
-        ? await openOwnLogs({ nodeId, clock, disk, logs, machines })
-        : { ownLogs: null, opened: await logs.open() };
     for (const log of opened.values()) closers.push(() => log.stop());
     const log = opened.get(0) ?? null;
     const shards = new Map([...opened].filter(([group]) => group !== 0));
     throwIfAborted(signal);
-    const quorum = await openQuorum({ ...parts, clock, bootId, swim, messenger, logs, data: log, onError });
+    const quorum = await replaceableQuorum(
+      () => openQuorum({ ...parts, clock, bootId, swim, messenger, logs, data: log, onError }),
+      isolation,
+    );
     if (quorum !== null) closers.push(() => quorum.stop());
     throwIfAborted(signal);
 
@@ -216,6 +212,7 @@ async function openNode(
       logger,
       tracer,
       logs,
+      isolation,
       openEtcd: ports.openEtcd,
       data: log,
       messenger,
@@ -255,7 +252,7 @@ async function openNode(
       messenger,
       log,
       shards,
-      ownLogs,
+      localLogs,
       quorum,
       coordination,
       revocations,

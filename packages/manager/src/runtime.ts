@@ -23,6 +23,7 @@ import { MessageCodec } from './messaging/codec.ts';
 import { Dispatcher } from './messaging/dispatcher.ts';
 import { InFlightCalls } from './messaging/in-flight-calls.ts';
 import { ClientGuard } from './queries/client-permissions.ts';
+import { askLeader } from './queries/known-leader.ts';
 import { NodeQueries } from './queries/node-queries.ts';
 import { OwnWrites } from './queries/own-writes.ts';
 import { Reconfiguration } from './reconfiguration/reconfiguration.ts';
@@ -36,6 +37,7 @@ import { openSessions } from './sessions/open-sessions.ts';
 import type { NodeTransactions } from './transactions/node-transactions.ts';
 import { openTransactions } from './transactions/open-transactions.ts';
 import type { LifecycleState } from './types.ts';
+import { Autopilot } from './voters/autopilot.ts';
 
 /** The features of a node that has started. */
 export interface RunningNode {
@@ -43,6 +45,8 @@ export interface RunningNode {
   readonly members: NodeMembership;
   readonly replicas: Replicas;
   readonly bootstrap: NodeBootstrap;
+  /** Null unless `voters` is `{ expect }`. */
+  readonly autopilot: Autopilot | null;
   readonly reconfiguration: Reconfiguration;
   readonly changes: NodeChanges;
   readonly queries: NodeQueries;
@@ -114,6 +118,10 @@ export class Runtime {
       () => wallClock.nowMs(),
       config.eventQueue,
       () => this.disableQuiescence(),
+      {
+        term: () => (this.lifecycle.isOpen ? (this.node?.replicas.openLog?.status().term ?? 0) : 0),
+        askVoters: config.autopilot && (() => this.#askForLeader()),
+      },
     );
     this.events = new NodeEvents(environment, this.metrics, this.leadership);
     this.events.hub.listen((event) => logEvent(logger, event));
@@ -138,7 +146,7 @@ export class Runtime {
               this.#started()
                 .members.nodes()
                 .filter(({ state }) => state === 'Alive').length > 1,
-            onAlone: () => this.#started().bootstrap.foundNobody(),
+            onAttempt: (isAlone) => this.#started().bootstrap.seedsAsked(isAlone),
             onRefused: (error) => logger.log('error', error.line),
           });
   }
@@ -177,6 +185,13 @@ export class Runtime {
 
   get #dataLog(): LogComponent | null {
     return this.lifecycle.isOpen ? (this.node?.replicas.logOf(0) ?? null) : null;
+  }
+
+  /** The leader according to a connected voter. */
+  async #askForLeader(): Promise<string | null> {
+    const { components, replicas } = this.#started();
+    const voter = replicas.hosts().find((id) => components.messenger.isConnected(id));
+    return voter === undefined ? null : askLeader(components.messenger, voter).catch(() => null);
   }
 
   #started(): RunningNode {
@@ -247,10 +262,17 @@ export class Runtime {
         ...shared,
         members,
         replicas,
+        onBug,
         onDiscard: () => this.events.noLeader(replicas.logOf(0)),
       }),
     );
-    const reconfiguration = new Reconfiguration({ ...shared, members, replicas });
+    const reconfiguration = new Reconfiguration({ ...shared, bootstrap, members, replicas });
+    const { autopilot: expected } = context.config;
+    const autopilot = this.#own(
+      expected === undefined
+        ? null
+        : new Autopilot({ ...shared, members, replicas, isOpen, onBug }, expected),
+    );
     const changes = this.#own(new NodeChanges({ ...shared, replicas, isOpen }));
     const queries = this.#own(
       new NodeQueries({
@@ -291,6 +313,7 @@ export class Runtime {
       members,
       replicas,
       bootstrap,
+      autopilot,
       reconfiguration,
       changes,
       queries,
@@ -302,7 +325,7 @@ export class Runtime {
 
   /** Starts the background work, and passes the events of the components to the features. */
   #startFeatures(node: RunningNode): void {
-    const { bootstrap, components, members, replicas } = node;
+    const { autopilot, bootstrap, components, members, replicas } = node;
     const { coordination, membership, messenger } = components;
     const { events, lifecycle } = this;
     const context = this.#environment;
@@ -347,10 +370,12 @@ export class Runtime {
       if (this.#isQuiescenceDisabled) this.disableQuiescence();
       replicas.logChanged(change);
       bootstrap.reconsider();
+      autopilot?.observe();
       // When nodes hold leases, expired leases are counted as failovers instead.
       events.logChanged(change, coordination?.coordination.isInUse !== true);
     });
     bootstrap.start();
+    autopilot?.observe();
     // A restarted node may have found its peers before the listener was added.
     if (members.othersAlive().length > 0) lifecycle.memberSeen();
     peers.refresh();
@@ -378,6 +403,7 @@ export class Runtime {
   async #closeNode(): Promise<void> {
     const { logger, shards = [] } = this.#environment;
     for (const feature of this.#features.splice(0).toReversed()) feature.stop();
+    await this.node?.bootstrap.replaced;
     const failures = await this.#closeComponents();
     // Databases open with their Raft log, so they may be open although the start has failed.
     failures.push(...(await Promise.all(shards.map(({ database }) => settle(database.released?.())))));

@@ -148,6 +148,7 @@ export class ManagerCluster {
       open: async () => {
         await opening;
         const opened = await openCoordination({
+          isolation: { isIsolated: false, onIsolationChanged: () => undefined },
           ...shared,
           randomId: () => `id${String(++this.#ids).padStart(6, '0')}`,
           logs,

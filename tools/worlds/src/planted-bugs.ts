@@ -2,7 +2,8 @@
 import { balancerWorldWith, queuesIgnored } from './balancer/balancer-world.ts';
 import * as groups from './groups/mutants.ts';
 import { groupsWorldWith } from './groups/groups-world.ts';
-import { rivalsIgnored, writtenLogsGivenUp } from './manager/beginning-mutants.ts';
+import * as bootstrap from './manager/bootstrap-mutants.ts';
+import { bootstrapWorldWith } from './manager/bootstrap-world.ts';
 import { lapseIgnored } from './manager/claims-mutants.ts';
 import { managerWorldWith } from './manager/manager-world.ts';
 import { answersWithoutCopy, lifeIgnored } from './manager/sessions-mutants.ts';
@@ -57,18 +58,24 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
   metadata: worldsOf({ collectionUntold }, metadataWorldWith),
   quorum: worldsOf({ ...quorum }, quorumWorldWith),
   transport: worldsOf<TransportMutant>({ ...transport }, transportWorldWith),
-  manager: worldsOf(
-    {
-      acknowledgedTooEarly,
-      commitWithoutLife,
-      votedTooEarly,
-      answersWithoutCopy,
-      lifeIgnored,
-      lapseIgnored,
-      rivalsIgnored,
-      writtenLogsGivenUp,
-    },
-    managerWorldWith,
-  ),
+  manager: {
+    ...worldsOf(
+      {
+        acknowledgedTooEarly,
+        commitWithoutLife,
+        votedTooEarly,
+        answersWithoutCopy,
+        lifeIgnored,
+        lapseIgnored,
+      },
+      managerWorldWith,
+    ),
+    // These two were released as bugs of this world.
+    ...worldsOf(
+      { rivalsIgnored: bootstrap.rivalsIgnored, writtenLogsGivenUp: bootstrap.writtenLogsGivenUp },
+      (mutant) => ({ ...bootstrapWorldWith(mutant), name: 'manager' }),
+    ),
+  },
+  bootstrap: worldsOf({ ...bootstrap }, bootstrapWorldWith),
   balancer: worldsOf({ queuesIgnored }, balancerWorldWith),
 };

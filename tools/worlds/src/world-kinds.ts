@@ -1,6 +1,7 @@
 /** Every world that `sim` runs when none is named. */
 import { balancerWorld } from './balancer/balancer-world.ts';
 import { groupsWorld } from './groups/groups-world.ts';
+import { bootstrapWorld } from './manager/bootstrap-world.ts';
 import { managerWorld } from './manager/manager-world.ts';
 import { metadataWorld } from './metadata/metadata-world.ts';
 import { quorumWorld } from './quorum/quorum-world.ts';
@@ -17,5 +18,6 @@ export const worldKinds: readonly WorldKind[] = [
   quorumWorld,
   transportWorld,
   managerWorld,
+  bootstrapWorld,
   balancerWorld,
 ];

@@ -1,7 +1,8 @@
 /** What `bundledWorlds` puts in one file. */
 export { SimulationFailure } from '@cluster/sim';
 export * from '../src/index.ts';
-export * as beginningMutants from '../src/manager/beginning-mutants.ts';
+export * as bootstrapMutants from '../src/manager/bootstrap-mutants.ts';
+export { bootstrapWorldWith } from '../src/manager/bootstrap-world.ts';
 export * as claimsMutants from '../src/manager/claims-mutants.ts';
 export * as leasesMutants from '../src/manager/leases-mutants.ts';
 export * as machineMutants from '../src/raft/machine-mutants.ts';

@@ -2,14 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { bundledWorlds } from './bundled-worlds.ts';
 import { hunt } from './hunt.ts';
 
-const {
-  beginningMutants,
-  claimsMutants,
-  leasesMutants,
-  managerWorldWith,
-  sessionsMutants,
-  transactionsMutants,
-} = await bundledWorlds();
+const { claimsMutants, leasesMutants, managerWorldWith, sessionsMutants, transactionsMutants } =
+  await bundledWorlds();
 const {
   heartbeatCountsFromAnswer,
   heartbeatsAnsweredUnread,
@@ -18,7 +12,6 @@ const {
   slowAnswers,
 } = leasesMutants;
 const { lapseIgnored } = claimsMutants;
-const { rivalsIgnored, writtenLogsGivenUp } = beginningMutants;
 const {
   answersAlone,
   answersLeftBehind,
@@ -78,12 +71,6 @@ describe('planted bugs are found', () => {
     { mutant: acknowledgedTooEarly, first: 4, invariants: halved },
     { mutant: recordsUnnamed, first: 1, invariants: ['what another cluster has prepared is left alone'] },
     { mutant: resultsKept, first: 1, invariants: ['a program has seen what it commits'] },
-    {
-      mutant: rivalsIgnored,
-      first: 16,
-      invariants: ['a node that knows another one does not write to a log of its own'],
-    },
-    { mutant: writtenLogsGivenUp, first: 4, invariants: ['nothing that was written is given up'] },
   ])(
     '$mutant.name',
     ({ mutant, first, invariants }) => {

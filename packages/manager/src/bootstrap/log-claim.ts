@@ -1,39 +1,38 @@
 /**
- * What a node tells the others about the replicated log that it holds: a tag of its gossip. It is only a hint. A node that gives up a log
- * because of it loses nothing, and whoever is asked for the data proves its name by its certificate.
+ * What a node announces about its Raft log, as a gossip tag. The tag is a hint that tells peers whom to ask. A peer acts on it alone only
+ * when nothing can be lost: to discard an empty log, or to refrain from bootstrapping.
  */
 
 export type LogClaim =
-  /** It holds no log, and begins none by itself. */
+  /** Not a voter, and never proposes a bootstrap. */
   | { readonly type: 'none' }
-  /** It holds no log, and begins one when no other node has any. */
+  /** Has no log, and proposes a bootstrap if no other node has one. */
   | { readonly type: 'waiting' }
-  /**
-   * It is alone in a log in which nothing was ever written, and which it gives up for another one. `hasJoined`: it has looked for others. That
-   * never changes once another node knows this one.
-   */
+  /** Is creating or replaying a log, or asking for an existing cluster. */
+  | { readonly type: 'opening' }
+  /** The only voter of a provisional log. `hasJoined`: it contacted the others, rather than being contacted. */
   | { readonly type: 'empty'; readonly hasJoined: boolean }
-  /**
-   * It votes in a log that is never given up. `log` is the name of the log, and null while that is being begun. `isStored`: the data
-   * outlasts the process.
-   */
-  | { readonly type: 'kept'; readonly log: string | null; readonly isStored: boolean };
+  /** A voter of a permanent log. `log` is the log ID, null before the first election. `isStored`: the data outlasts the process. */
+  | { readonly type: 'kept'; readonly log: string | null; readonly isStored: boolean }
+  /** A voter of a log that lost a split brain. */
+  | { readonly type: 'fenced'; readonly log: string | null };
 
-/** A few bytes: all tags of a node share one packet. */
+const plain = { n: 'none', w: 'waiting', o: 'opening' } as const;
+
+/** A few bytes, because all tags of a node share one packet. Releases up to 0.3 treat `o` and `f` like a missing tag. */
 export function encodeClaim(claim: LogClaim): string {
-  if (claim.type === 'none') return 'n';
-  if (claim.type === 'waiting') return 'w';
   if (claim.type === 'empty') return claim.hasJoined ? 'j' : 'e';
-  return `${claim.isStored ? 'd' : 'm'}${claim.log ?? ''}`;
+  if (claim.type === 'kept') return `${claim.isStored ? 'd' : 'm'}${claim.log ?? ''}`;
+  return claim.type === 'fenced' ? `f${claim.log ?? ''}` : claim.type.charAt(0);
 }
 
-/** @returns null for a node that tells nothing, as those of older releases, and for anything that is no claim. */
+/** @returns null if the tag is missing or invalid. */
 export function decodeClaim(text: string | undefined): LogClaim | null {
-  const match = /^(?:([nwej])|([dm])([0-9a-f]{0,16}))$/.exec(text ?? '');
+  const match = /^(?:([nwo])|([ej])|([dmf])([0-9a-f]{0,16}))$/.exec(text ?? '');
   if (match === null) return null;
-  const [, letter, place, log] = match;
-  if (letter === 'n') return { type: 'none' };
-  if (letter === 'w') return { type: 'waiting' };
-  if (letter === 'e' || letter === 'j') return { type: 'empty', hasJoined: letter === 'j' };
-  return { type: 'kept', log: log === '' || log === undefined ? null : log, isStored: place === 'd' };
+  const [, simple, empty, kind, id] = match;
+  if (simple !== undefined) return { type: plain[simple as keyof typeof plain] };
+  if (empty !== undefined) return { type: 'empty', hasJoined: empty === 'j' };
+  const log = id === undefined || id === '' ? null : id;
+  return kind === 'f' ? { type: 'fenced', log } : { type: 'kept', log, isStored: kind === 'd' };
 }

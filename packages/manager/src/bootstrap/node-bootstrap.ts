@@ -1,106 +1,189 @@
-/** Bootstrap at a running node: joins a cluster, and delays calls until the node knows which Raft log it uses. */
+/** Bootstrap at a running node: binds the engine to gossip, the transport and the Raft groups, and delays calls until the node knows its cluster. */
+import { ClusterError, complete, describeError, formatAddress, toPromise } from '@cluster/core';
+import type { NodeContext } from '../context.ts';
+import type { CoordinationComponent } from '../coordination/ports.ts';
 import { Deadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
+import { isManager, tagNames } from '../membership/node-info.ts';
 import type { JoinRequest, NodeMembership } from '../membership/node-membership.ts';
+import type { MembershipComponent, MemberView } from '../membership/ports.ts';
+import type { Dispatcher } from '../messaging/dispatcher.ts';
+import { controlTypeIds } from '../messaging/messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
+import type { QuorumComponent } from '../quorum/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
-import type { LogChoice } from './log-choice.ts';
-import { chooseLog, type NodeLogOptions, twoLogs } from './node-log.ts';
+import { BootstrapEngine, type BootstrapRequest, type BootstrapResponse } from './bootstrap-engine.ts';
+import { obstacleOf, riskySetting, twoClusters } from './diagnostics.ts';
+import { decodeClaim, encodeClaim } from './log-claim.ts';
+import type { LocalLogsComponent } from './ports.ts';
+import { logIdOf } from './precedence.ts';
+import type { ReplaceableQuorum } from './replaceable-quorum.ts';
+import { foreignPeers, type Peer, votersOf } from './survey.ts';
+import { UntaggedPeers } from './untagged-peers.ts';
+import { decodeBootstrapRequest, decodeBootstrapResponse, encodeBootstrapMessage } from './wire.ts';
 
-export interface NodeBootstrapOptions extends Pick<
-  NodeLogOptions,
-  'context' | 'coordination' | 'dispatcher' | 'membership' | 'ownLogs'
-> {
+export interface NodeBootstrapOptions {
+  readonly context: NodeContext;
+  readonly dispatcher: Dispatcher;
+  readonly membership: MembershipComponent;
   readonly messenger: MessengerComponent;
+  /** Absent: the Raft groups are fixed, and bootstrap does not run. */
+  readonly localLogs?: LocalLogsComponent | undefined;
+  readonly coordination?: CoordinationComponent | null | undefined;
+  readonly quorum: (QuorumComponent & Partial<ReplaceableQuorum>) | null;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
   /** The node is about to discard its empty Raft log. */
   readonly onDiscard: () => void;
+  readonly onBug: (error: unknown) => void;
 }
+
+/** What `healthCheck()` reports about bootstrap. */
+export interface BootstrapHealth {
+  /** Live voters of a different cluster. */
+  readonly foreignMembers: readonly string[];
+  /** The members of the cluster for which this node has fenced itself. */
+  readonly fencedBy: readonly string[];
+  /** Why a node without a log does not bootstrap one. */
+  readonly obstacle: string | null;
+}
+
+const requestTimeoutMs = 2000;
+/** Without `expect`, nothing says how many nodes to wait for, and nodes of 0.3 rely on this delay alone. */
+const settleMs = { unknownSize: 5000, expected: 250 };
 
 export class NodeBootstrap {
   readonly #options: NodeBootstrapOptions;
-  /** Null if the membership has no tags. */
-  readonly #choice: LogChoice | null;
-  /** All addresses in `join` belong to this node. */
-  #isAlone = false;
-  /** This node has tried to join while it knew no other node. */
+  readonly #engine: BootstrapEngine | null;
+  readonly #untagged: UntaggedPeers;
+  readonly #waiting = new Set<() => void>();
+  /** The gossip addresses that nodes in `peers` have reported. */
+  readonly #addresses = new Map<string, string>();
+  #replacing: Promise<void> = Promise.resolve();
+  #isAlone: boolean;
+  #hasAskedSeeds: boolean;
   #hasJoined = false;
   #hasReachedLog = false;
+  #hasWarned = false;
+  #loggedState = '';
 
   constructor(options: NodeBootstrapOptions) {
     this.#options = options;
-    const { membership, replicas } = options;
-    this.#choice =
-      membership.setTag === undefined
-        ? null
-        : chooseLog({
-            ...options,
-            log: () => replicas.openLog,
-            hasJoined: () => this.#hasJoined,
-            isAlone: () => this.#isAlone,
-            onGivenUp: () => {
-              this.#hasReachedLog = false;
-              options.onDiscard();
-            },
-            onChange: () => replicas.refresh(),
-          });
+    const { context, dispatcher, localLogs } = options;
+    this.#isAlone = this.#hasAskedSeeds = (context.config.join ?? []).length === 0;
+    this.#untagged = new UntaggedPeers(dispatcher, () => this.reconsider());
+    this.#engine = localLogs === undefined ? null : this.#createEngine(localLogs);
   }
 
   start(): void {
-    this.#choice?.start();
+    const engine = this.#engine;
+    if (engine === null) return;
+    const { context, localLogs, members, membership, messenger } = this.#options;
+    // The tag also tells the leader that this node may be promoted.
+    if (context.config.autopilot !== undefined)
+      this.#setTag(tagNames.expectedVoters, String(engine.situation.settings.expect));
+    localLogs?.onFirstWrite(() => engine.refresh());
+    members.onForgotten((nodeId) => engine.forget(nodeId));
+    messenger.handle(controlTypeIds.bootstrap, ['node'], async (bytes, { from }) => {
+      const request = decodeBootstrapRequest(bytes);
+      if (request.report.nodeId !== from)
+        throw managerError(
+          'MANAGER_MESSAGE_REFUSED',
+          `${from} sent a bootstrap report of ${request.report.nodeId}.`,
+        );
+      const response = await toPromise<BootstrapResponse>((done) => engine.respond(request, done));
+      return encodeBootstrapMessage({ ...response, gossip: formatAddress(membership.address) });
+    });
+    engine.start();
   }
 
   stop(): void {
-    this.#choice?.stop();
+    this.#engine?.stop();
+  }
+
+  /** Resolves when no Raft log is being replaced, so that the open ones can be closed. */
+  get replaced(): Promise<void> {
+    return this.#replacing.catch(() => undefined);
   }
 
   /** The members or the local Raft log have changed. */
   reconsider(): void {
-    this.#choice?.look();
+    this.#engine?.refresh();
   }
 
   connectionsChanged(): void {
-    if (!this.#hasReachedLog) this.#choice?.look();
+    if (!this.#hasReachedLog) this.reconsider();
   }
 
-  /** All addresses in `join` belong to this node. */
-  foundNobody(): void {
-    this.#isAlone = true;
-    this.#choice?.look();
+  /** The `join` addresses have been tried. `isAlone`: only this node answered. */
+  seedsAsked(isAlone: boolean): void {
+    this.#hasAskedSeeds = true;
+    this.#isAlone ||= isAlone;
+    this.reconsider();
   }
 
-  /** The nodes that advertise the Raft log of this cluster. */
+  /** The voters of this node's cluster, according to gossip. */
   get advertisedVoters(): readonly string[] {
-    return this.#choice?.holders ?? [];
+    return votersOf(this.#engine?.situation.peers ?? []);
   }
 
-  /** Members with a different log ID; null if the membership cannot tell. */
-  get foreignMembers(): readonly string[] | null {
-    return this.#choice?.foreignMembers ?? null;
+  /** Whether the given node is down, and keeps this one from bootstrapping or from lifting its fence. Gossip may have forgotten it. */
+  awaits(nodeId: string): boolean {
+    if (this.#engine === null) return false;
+    const { situation, survey } = this.#engine;
+    const isDown = (id: string): boolean =>
+      !situation.peers.some((peer) => peer.id === id && peer.state === 'alive');
+    if (situation.stored.fencedBy.includes(nodeId)) return isDown(nodeId);
+    return survey.holders.includes(nodeId) && survey.holders.every(isDown);
+  }
+
+  /** Null if bootstrap does not run. */
+  get health(): BootstrapHealth | null {
+    if (this.#engine === null) return null;
+    const { situation, survey } = this.#engine;
+    return {
+      foreignMembers: foreignPeers(situation.claim, situation.peers).map(({ id }) => id),
+      fencedBy: situation.stored.fencedBy,
+      obstacle: obstacleOf(situation, survey),
+    };
   }
 
   async join(request: JoinRequest): Promise<number> {
     const { context, members } = this.#options;
-    const { joinTimeoutMs, voters = [] } = context.config;
+    const { clock, config } = context;
     if (members.othersAlive().length === 0) this.#hasJoined = true;
     // The first gossip that the others receive must carry the current claim.
-    this.#choice?.look();
-    const answered = await members.join(request);
-    this.#choice?.look();
-    await this.decided(new Deadline(context.clock, joinTimeoutMs, request.signal));
-    // Configured voters share one Raft log, whatever its ID is.
+    this.reconsider();
+    const answered = await members.join(request, () => this.seedsAsked(false));
+    const engine = this.#engine;
+    if (engine === null) return answered;
+    engine.refresh();
+    // The nodes that are still missing may be started only after this call has returned.
+    const isStuck = (): boolean => engine.state === 'waiting.searching' && this.health?.obstacle !== null;
     await this.#until(
-      () => this.#choice?.hasNamesOf((id) => !voters.includes(id)) !== false,
-      new Deadline(context.clock, joinTimeoutMs / 2, request.signal),
+      () => this.isDecided || isStuck(),
+      new Deadline(clock, config.joinTimeoutMs, request.signal),
     );
-    const foreignMembers = this.foreignMembers ?? [];
-    if (foreignMembers.length > 0) throw twoLogs(foreignMembers);
+    await this.#until(
+      () => this.#knowsLogIds(engine),
+      new Deadline(clock, config.joinTimeoutMs / 2, request.signal),
+    );
+    await this.#until(
+      () => engine.survey.rivals.length === 0 || !engine.isAsking,
+      new Deadline(clock, requestTimeoutMs, request.signal),
+    );
+    await this.#until(
+      () => this.isDecided || isStuck(),
+      new Deadline(clock, requestTimeoutMs, request.signal),
+    );
+    this.#refuseSecondCluster(engine);
     return answered;
   }
 
   /** Whether this node knows which Raft log it uses and, as a gateway, has reached one of its voters. */
   get isDecided(): boolean {
-    if (this.#choice?.isDecided === false) return false;
+    const engine = this.#engine;
+    if (engine !== null && !engine.hasCluster) return false;
     this.#hasReachedLog ||= this.#canReachLog();
     return this.#hasReachedLog;
   }
@@ -110,16 +193,208 @@ export class NodeBootstrap {
     return this.#until(() => this.isDecided, deadline);
   }
 
-  #canReachLog(): boolean {
-    const { context, messenger, replicas } = this.#options;
-    // Configured voters may be down for a long time, and queries then fail immediately.
-    if (replicas.data !== null || context.config.voters !== undefined) return true;
-    const voters = replicas.voters();
-    return voters.length === 0 || voters.some((id) => messenger.isConnected(id));
+  #createEngine(localLogs: LocalLogsComponent): BootstrapEngine {
+    const { context, onBug, replicas } = this.#options;
+    const { clock, config, logger, nodeId, tracer } = context;
+    const { autopilot, bootstrap = 'auto', voters } = config;
+    // With `never`, the cluster may be a recovered one, which must accept writes before it has grown again.
+    const expect = bootstrap === 'auto' ? (autopilot?.expect ?? 0) : 0;
+    return new BootstrapEngine({
+      nodeId,
+      clock,
+      tracer,
+      onBug,
+      settings: {
+        hasVoterList: voters !== undefined,
+        mayPropose: voters === undefined && bootstrap !== 'never',
+        expect,
+        isStored: config.dataDir !== undefined,
+      },
+      timings: {
+        settleMs: expect > 0 ? settleMs.expected : settleMs.unknownSize,
+        discoveryMs: 5000,
+        pollMs: 1000,
+      },
+      mustDiscover: localLogs.mustDiscover,
+      knownPeers: Object.keys(config.peers).filter((id) => id !== nodeId),
+      stored: localLogs.stored,
+      peers: () => this.#peers(localLogs),
+      log: () => (replicas.failure === null ? localLogs.inspect() : null),
+      hasJoined: () => this.#hasJoined,
+      isAlone: () => this.#isAlone && !localLogs.hasJoined,
+      hasAskedSeeds: () => this.#hasAskedSeeds,
+      announce: (claim) => this.#setTag(tagNames.log, encodeClaim(claim)),
+      request: (to, request, done) => void complete(() => this.#request(to, request), done),
+      store: (state, done) =>
+        void complete(
+          () => localLogs.store(state),
+          (outcome) => {
+            if (!outcome.ok)
+              logger.log('warn', 'cannot store the bootstrap state', { error: outcome.error.line });
+            done(outcome);
+          },
+        ),
+      replaceLog: (as, term, done) =>
+        void complete(() => (this.#replacing = this.#replaceLog(localLogs, as, term)), done),
+      onSurveyed: () => this.#surveyed(localLogs),
+      machine: context.machines?.bootstrap as never,
+    });
   }
 
-  async #until(isKnown: () => boolean, deadline: Deadline): Promise<void> {
-    while (!isKnown() && deadline.leftMs > 0 && deadline.signal?.aborted !== true)
-      await deadline.sleep(deadline.leftMs, (wake) => this.#choice?.onLook(wake) ?? (() => undefined));
+  #peers(localLogs: LocalLogsComponent): readonly Peer[] {
+    const { context, membership } = this.#options;
+    const members = membership.members();
+    const isUp = ({ state }: MemberView): boolean => state === 'Alive' || state === 'Suspect';
+    // A node whose address another one has taken is not merely paused.
+    const isSuperseded = ({ address }: MemberView): boolean =>
+      members.some(
+        (other) => isUp(other) && other.address.port === address.port && other.address.host === address.host,
+      );
+    let mustInfer: boolean | undefined;
+    return members
+      .filter((member) => member.id !== context.nodeId && isManager(member))
+      .map((member): Peer => {
+        const { id, incarnation, tags } = member;
+        const state = isUp(member)
+          ? 'alive'
+          : member.state === 'Left' || isSuperseded(member)
+            ? 'left'
+            : 'dead';
+        const expect = Number(tags[tagNames.expectedVoters]) || 0;
+        const claim = decodeClaim(tags[tagNames.log]);
+        if (claim !== null || state !== 'alive') return { id, state, incarnation, expect, claim };
+        mustInfer ??= localLogs.inspect()?.content === 'none' && (context.config.voters?.length ?? 1) === 1;
+        return {
+          id,
+          state,
+          incarnation,
+          expect,
+          claim: mustInfer ? this.#untagged.claimOf(member) : { type: 'none' },
+        };
+      });
+  }
+
+  async #request(to: string, request: BootstrapRequest): Promise<BootstrapResponse | null> {
+    const { context, messenger } = this.#options;
+    const options = { timeoutMs: requestTimeoutMs, failFast: true, priority: 'High' } as const;
+    try {
+      const bytes = await messenger.request(
+        to,
+        controlTypeIds.bootstrap,
+        encodeBootstrapMessage(request),
+        options,
+      );
+      const { gossip, isPromised, report } = decodeBootstrapResponse(bytes);
+      if (to in context.config.peers && report.claim.type === 'kept') this.#addresses.set(to, gossip);
+      return { isPromised, report: { ...report, nodeId: to } };
+    } catch (error) {
+      if (ClusterError.is(error) && error.code === 'TRANSPORT_UNKNOWN_TYPE') return null;
+      throw error;
+    }
+  }
+
+  async #replaceLog(localLogs: LocalLogsComponent, as: 'alone' | 'waiting', term: number): Promise<void> {
+    const { coordination, members, membership, onDiscard, quorum } = this.#options;
+    if (this.#engine?.isRunning !== true) return;
+    if (as === 'waiting') {
+      this.#hasReachedLog = false;
+      onDiscard();
+    }
+    await Promise.all([coordination?.leaveGroup(), quorum?.stop()]);
+    await localLogs.replace(as, term);
+    coordination?.enterGroup();
+    await quorum?.reopen?.();
+    // The cluster was found through `peers`, and gossip does not know it.
+    if (this.#addresses.size > 0 && members.othersAlive().length === 0)
+      membership.join([...this.#addresses.values()], new AbortController().signal).catch(() => undefined);
+  }
+
+  #surveyed(localLogs: LocalLogsComponent): void {
+    const { admission, situation, state } = this.#engine as BootstrapEngine;
+    const { context, replicas } = this.#options;
+    const { config, logger, nodeId } = context;
+    replicas.refresh();
+    if (admission !== null) localLogs.admit(admission);
+    if (state !== this.#loggedState) {
+      if (state === 'bootstrapping') logger.log('info', 'bootstrapping a new cluster');
+      if (state === 'discarding')
+        logger.log('info', 'joining an existing cluster: discarding the empty Raft log');
+      if (state === 'fenced')
+        logger.log('error', 'split brain: this node is fenced and refuses writes', {
+          otherCluster: situation.stored.fencedBy,
+        });
+      else if (this.#loggedState === 'fenced')
+        logger.log('warn', 'the other cluster is gone: lifting the fence');
+      this.#loggedState = state;
+    }
+    const setting = state.startsWith('member')
+      ? riskySetting(config, nodeId, situation.log?.voters.length ?? 0)
+      : null;
+    if (setting !== null && !this.#hasWarned) {
+      this.#hasWarned = true;
+      logger.log(
+        'warn',
+        'this node could bootstrap a second cluster if it loses its disk: set bootstrap to "never"',
+        { setting },
+      );
+    }
+    for (const wake of this.#waiting) wake();
+  }
+
+  #setTag(name: string, value: string): void {
+    const { context, membership } = this.#options;
+    try {
+      membership.setTag?.(name, value);
+    } catch (error) {
+      // The application's metadata fills the packet. Peers then ask this node, as they ask an old release.
+      context.logger.log('warn', 'cannot announce the state of the Raft log in gossip', {
+        error: describeError(error),
+      });
+    }
+  }
+
+  /** Two logs can be told apart only after their first elections. Initial voters share one log, whatever its ID is. */
+  #knowsLogIds({ situation: { claim, peers } }: BootstrapEngine): boolean {
+    const { voters = [] } = this.#options.context.config;
+    const others = peers.flatMap((peer) =>
+      peer.state === 'alive' && !voters.includes(peer.id) ? (peer.claim ?? []) : [],
+    );
+    const isKnown = (one: typeof claim): boolean =>
+      one.type !== 'opening' && (one.type !== 'kept' || one.log !== null);
+    return others.length === 0 || [claim, ...others].every(isKnown);
+  }
+
+  /** A stray node in the gossip pool does not keep a member of the larger cluster from rejoining. */
+  #refuseSecondCluster({ situation: { claim, peers }, state }: BootstrapEngine): void {
+    const foreign = foreignPeers(claim, peers).map(({ id }) => id);
+    const fellows = peers.filter(
+      (peer) => peer.state === 'alive' && peer.claim !== null && logIdOf(peer.claim) === logIdOf(claim),
+    );
+    if (foreign.length > 0 && (state === 'fenced' || fellows.length < foreign.length))
+      throw twoClusters(foreign);
+  }
+
+  #canReachLog(): boolean {
+    const { context, membership, messenger, replicas } = this.#options;
+    const { autopilot, voters: listed } = context.config;
+    // Listed voters may be down for a long time, and queries then fail immediately.
+    if (listed !== undefined) return true;
+    const voters = replicas.voters();
+    if (autopilot !== undefined && voters.length < autopilot.expect) {
+      const managed = membership
+        .members()
+        .filter(({ state, tags }) => state === 'Alive' && tagNames.expectedVoters in tags);
+      // This node may be promoted in a moment, and calls that need a replica should not fail just before.
+      if (managed.length >= autopilot.expect && managed.some(({ id }) => voters.includes(id))) return false;
+    }
+    return replicas.data !== null || voters.length === 0 || voters.some((id) => messenger.isConnected(id));
+  }
+
+  async #until(isDone: () => boolean, deadline: Deadline): Promise<void> {
+    while (!isDone() && deadline.leftMs > 0 && deadline.signal?.aborted !== true)
+      await deadline.sleep(deadline.leftMs, (wake) => {
+        this.#waiting.add(wake);
+        return () => void this.#waiting.delete(wake);
+      });
   }
 }

@@ -1,15 +1,21 @@
-/** The port through which bootstrap creates and discards the Raft groups of a node. */
+/** The port through which bootstrap inspects, gates and replaces the Raft groups of a node. */
+import type { Admission } from './bootstrap-engine.ts';
+import type { BootstrapState, LocalLog } from './survey.ts';
 
-/** The logs of a node for which nobody has named voters. */
-export interface OwnLogComponent {
-  /** Whether something was written into one of them, or may have been. That never changes back. */
-  readonly hasContent: boolean;
-  /** Whether this node has given up logs of its own before, perhaps in an earlier process. */
+/** The Raft groups of a node, and what bootstrap stores beside them. */
+export interface LocalLogsComponent {
+  /** The bootstrap state as it was read at the start. */
+  readonly stored: BootstrapState;
+  /** Whether this node has joined an existing cluster, perhaps in an earlier process. */
   readonly hasJoined: boolean;
-  /** Gives up the empty logs, and waits to be added to those of others; or begins logs of its own. */
-  restart(as: 'waiting' | 'alone'): Promise<void>;
-  /** From now on, the first write waits until this says that it may go. */
-  guard(mayWrite: () => boolean): void;
-  /** The answer may have changed. */
-  decided(): void;
+  /** Whether the node is an initial voter that must ask for an existing cluster while its log is empty. */
+  readonly mustDiscover: boolean;
+  /** Null on a gateway. Unlike the status of the logs, it is not masked by the admission. */
+  inspect(): LocalLog | null;
+  store(state: BootstrapState): Promise<void>;
+  /** Deletes the empty logs. The new ones have this node as their only voter, or wait to be added to a cluster. */
+  replace(as: 'alone' | 'waiting', term: number): Promise<void>;
+  admit(admission: Admission): void;
+  /** Calls `refresh` before the first write is admitted and after it, so that both the admission and the claim are current. */
+  onFirstWrite(refresh: () => void): void;
 }

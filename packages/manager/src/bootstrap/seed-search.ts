@@ -1,4 +1,4 @@
-/** Looks for other nodes at the configured addresses, again and again, until one is known. They may be started later, and their names may not be in DNS yet. */
+/** Retries the `join` addresses until another node is known. The others may start later, and their names may not be in DNS yet. */
 import type { Clock, ClusterError, TimerHandle } from '@cluster/core';
 import { asClusterError } from '../errors.ts';
 
@@ -9,8 +9,8 @@ export interface SeedSearchOptions {
   readonly resolve: (join: readonly string[]) => Promise<readonly string[]>;
   readonly joinCluster: (seeds: readonly string[]) => Promise<unknown>;
   readonly knowsOthers: () => boolean;
-  /** The addresses are those of this node alone. */
-  readonly onAlone: () => void;
+  /** An attempt is over. `isAlone`: the only address that answered is that of this node. */
+  readonly onAttempt: (isAlone: boolean) => void;
   /** Another attempt would fail in the same way. */
   readonly onRefused: (error: ClusterError) => void;
 }
@@ -44,7 +44,7 @@ export class SeedSearch {
 
   async #run(): Promise<void> {
     const { clock, join } = this.#options;
-    this.#problem = `nobody has answered yet at ${join.join(', ')}`;
+    this.#problem = `no node has answered yet at ${join.join(', ')}`;
     for (let pauseMs = pauseMinMs; !this.#isStopped; pauseMs = Math.min(2 * pauseMs, pauseMaxMs)) {
       if (await this.#search()) return;
       await new Promise<void>((wake) => void (this.#timer = clock.setTimer(pauseMs, wake)));
@@ -53,14 +53,15 @@ export class SeedSearch {
 
   /** @returns whether the search is over. */
   async #search(): Promise<boolean> {
-    const { join, joinCluster, knowsOthers, onAlone, onRefused, resolve } = this.#options;
+    const { join, joinCluster, knowsOthers, onAttempt, onRefused, resolve } = this.#options;
     try {
       if (!knowsOthers()) await joinCluster(await resolve(join));
       this.#problem = null;
-      if (!knowsOthers()) onAlone();
+      onAttempt(!knowsOthers());
       return knowsOthers();
     } catch (error) {
       const failure = asClusterError(error, 'MANAGER_JOIN_FAILED');
+      if (failure.code !== 'MANAGER_JOIN_IN_PROGRESS') onAttempt(false);
       this.#problem = `${join.join(', ')}: ${failure.message}`;
       if (failure.retry !== 'useless' || this.#isStopped) return false;
       onRefused(failure);

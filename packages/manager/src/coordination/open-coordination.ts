@@ -17,6 +17,7 @@ import type { LogComponent } from '../replication/ports.ts';
 import type { MembershipComponent } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ManagerConfig } from '../config.ts';
+import { managerError } from '../errors.ts';
 import { agreedMembers } from '../replication/committed-members.ts';
 import { controlTypeIds } from '../messaging/messages.ts';
 import type { Logs } from '../replication/raft-groups.ts';
@@ -32,6 +33,8 @@ export interface OpenCoordinationInput {
   /** Letters and digits, a new one at each call. */
   readonly randomId: () => string;
   readonly logs: Pick<Logs, 'channelOf' | 'openBeside'>;
+  /** An isolated node neither uses nor serves a control store in Raft: it may belong to the wrong cluster. */
+  readonly isolation: { readonly isIsolated: boolean; onIsolationChanged(listener: () => void): void };
   /** Connects to etcd, if that is the control store. */
   readonly openEtcd: (etcd: EtcdConfig, timings: LeaseTimings) => Promise<EtcdStore>;
   readonly data: LogComponent | null;
@@ -53,9 +56,18 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
       .members()
       .filter(({ id, state }) => id !== nodeId && state === 'Alive')
       .map(({ id }) => id);
+  const isIsolated = (): boolean => etcd === undefined && input.isolation.isIsolated;
+  const request = async (...call: Parameters<MessengerComponent['request']>): Promise<Uint8Array> => {
+    if (!isIsolated()) return messenger.request(...call);
+    throw managerError(
+      'MANAGER_NO_LEADER',
+      'This node is isolated until bootstrap has confirmed its cluster.',
+      { retry: 'safe' },
+    );
+  };
   const ask: Ask = (to, question, timeoutMs, done) => {
     const options = { timeoutMs, priority: 'High', failFast: true } as const;
-    void complete(() => messenger.request(to, controlTypeIds.coordination, question, options), done);
+    void complete(() => request(to, controlTypeIds.coordination, question, options), done);
   };
   const newGroup = (): ControlStoreGroup | null =>
     etcd !== undefined || data === null
@@ -74,7 +86,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     const known = [...(group?.members ?? []), ...(config.voters ?? []), ...alive()];
     return [...new Set(known)].filter((id) => id !== nodeId);
   };
-  const replica = (): LogStore | null => group?.store() ?? null;
+  const replica = (): LogStore | null => (isIsolated() ? null : (group?.store() ?? null));
   const etcdStore = etcd === undefined ? null : await input.openEtcd(etcd, timings);
   const coordination: Coordination = new Coordination({
     nodeId,
@@ -89,7 +101,8 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     replica,
     others: alive,
     dataMembers: () => data && agreedMembers(data),
-    mayServe: () => (etcd === undefined ? group?.current()?.leader() === nodeId : candidacy.mayServe()),
+    mayServe: () =>
+      etcd === undefined ? !isIsolated() && group?.current()?.leader() === nodeId : candidacy.mayServe(),
     onControllerUnable: () => candidacy.controllerIsUnable(),
     controlStore: etcdStore ?? new MemberStore({ nodeId, clock, timings, ask, members, local: replica }),
     onBug: onError,
@@ -114,6 +127,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
   messenger.onPeer(({ up, peer }) => {
     if (up) coordination.met(peer);
   });
+  input.isolation.onIsolationChanged(() => coordination.leaderChanged());
   const closeGroup = async (): Promise<void> => {
     const left = group;
     group = null;

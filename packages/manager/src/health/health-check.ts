@@ -74,6 +74,11 @@ export interface ChoiceHealth {
   readonly foreignMembers: readonly string[];
   /** Nobody has named voters, so the nodes share the log of one of them. */
   readonly isShared: boolean;
+  /** The members of the cluster for which this node has fenced itself. */
+  readonly fencedBy?: readonly string[];
+  /** Why a node without a Raft log does not bootstrap one. */
+  readonly obstacle?: string | null;
+  readonly expectedVoters?: number | undefined;
 }
 
 export interface HealthInput {
@@ -185,13 +190,11 @@ function logCheck({ choice, log, logFailure, searchProblem, voters, needsLog }: 
   if (logFailure !== null) return check(false, `it has failed: ${logFailure.line}`);
   if (log !== null) return check(true, log.status.standing);
   if (voters.length > 0) return check(true, `none here; a gateway to ${voters.join(', ')}`);
-  if (choice?.isShared === true)
-    return check(
-      false,
-      searchProblem === null
-        ? 'no known node has one: one of them begins it in a moment'
-        : `none, and no other node was found yet: ${searchProblem}`,
-    );
+  if (choice?.isShared === true) {
+    const search = searchProblem === null ? [] : [`no other node found yet: ${searchProblem}`];
+    const reasons = [choice.obstacle ?? [], ...search].flat();
+    return check(false, `none; ${reasons.join('; ') || 'the cluster is about to be bootstrapped'}`);
+  }
   if (!needsLog) return check(true, 'none, and no voters are known: this node takes no writes');
   return check(
     false,
@@ -274,18 +277,30 @@ function choiceChecks({ choice, log, members, nodeId, voters }: HealthInput): He
   const foreignMembers = choice.foreignMembers.filter(
     (id) => !(log?.status.strangers ?? []).some((one) => one.nodeId === id),
   );
-  if (foreignMembers.length > 0)
-    fail(
-      'strangers',
-      `${foreignMembers.join(', ')} and this node have a log each, with data in both: decide which one counts, and start the others with an empty dataDir`,
-    );
+  const { fencedBy = [], expectedVoters } = choice;
+  const advice = 'decide which data to keep, and restart the nodes of the other side with an empty dataDir';
+  if (fencedBy.length > 0) {
+    const detail = `split brain: this node is fenced in favour of the cluster of ${fencedBy.join(', ')}: ${advice}`;
+    checks.push({ name: 'strangers', ok: false, detail, isRequired: true });
+  } else if (foreignMembers.length > 0)
+    fail('strangers', `split brain: a different cluster runs on ${foreignMembers.join(', ')}: ${advice}`);
   const [holder] = voters;
   const others = members.filter(
     ({ id, state, transportAddr }) => id !== holder && state === 'Alive' && transportAddr !== null,
   );
   const [next] = others;
   const hasCopies = (log?.status.learners.length ?? 0) > 0;
-  if (choice.isShared && voters.length === 1 && !hasCopies && next !== undefined)
+  if (
+    expectedVoters !== undefined &&
+    voters.length > 0 &&
+    voters.length < expectedVoters &&
+    next !== undefined
+  )
+    fail(
+      'copies',
+      `${voters.length} of ${expectedVoters} expected voters: start more nodes with the same \`voters\``,
+    );
+  else if (choice.isShared && voters.length === 1 && !hasCopies && next !== undefined)
     fail(
       'copies',
       `${holder === nodeId ? 'this node' : holder} alone holds the data of ${others.length + 1} nodes: give it to others as well, e.g. by addNode({ id: '${next.id}' })`,

@@ -91,7 +91,7 @@ export class HealthReporter {
     const node = lifecycle.isOpen ? started : null;
     const components = node?.components;
     const data = node?.replicas.data ?? null;
-    const foreignMembers = node?.bootstrap.foreignMembers ?? null;
+    const bootstrap = node?.bootstrap.health ?? null;
     const stopped = [
       { name: 'the balancer', error: components?.balancer.failure?.() ?? null },
       { name: 'the path probes', error: components?.paths.failure?.() ?? null },
@@ -120,7 +120,11 @@ export class HealthReporter {
       recordsProblem: components?.coordination?.problem?.() ?? null,
       stuckMs: node === null ? 0 : (database?.load?.().stuckMs ?? 0),
       sessionsAwait: node?.sessions?.awaits() ?? null,
-      choice: foreignMembers && { foreignMembers, isShared: config.voters === undefined },
+      choice: bootstrap && {
+        ...bootstrap,
+        isShared: config.voters === undefined,
+        expectedVoters: config.autopilot?.expect,
+      },
       searchProblem: searchProblem(),
       quorum: components?.quorum?.view ?? null,
     });

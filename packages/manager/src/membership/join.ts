@@ -20,6 +20,8 @@ export interface JoinOptions {
   readonly timeoutMs: number;
   readonly retryMs: number;
   readonly signal: AbortSignal | undefined;
+  /** Called after each round of the seeds, whether or not one has answered. */
+  readonly onRound?: (() => void) | undefined;
 }
 
 /** Resolves to the number of seeds that answered. */
@@ -57,6 +59,8 @@ async function contactSeeds(options: JoinOptions, deadline: Deadline): Promise<C
       return { answered, tookMs: clock.nowMs() - startedMs };
     } catch (error) {
       failure = asClusterError(error, 'MANAGER_JOIN_FAILED');
+    } finally {
+      options.onRound?.();
     }
     if (signal?.aborted !== true && failure.retry === 'useless') throw failure;
     if (deadline.leftMs <= retryMs) throw joinFailed(seeds, failure);

@@ -12,6 +12,7 @@ export const tagNames = {
   version: 'v',
   boot: 'boot',
   log: '~log',
+  expectedVoters: '~voters',
 } as const;
 
 const own: ReadonlySet<string> = new Set([
@@ -20,6 +21,7 @@ const own: ReadonlySet<string> = new Set([
   tagNames.rack,
   tagNames.capacity,
   tagNames.log,
+  tagNames.expectedVoters,
 ]);
 
 export function toNodeInfo(member: MemberView, state: NodeState, wallNowMs: number): NodeInfo {

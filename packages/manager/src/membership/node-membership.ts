@@ -85,8 +85,13 @@ export class NodeMembership {
     return this.#removed.forget(nodeId);
   }
 
+  /** Calls the listener when an operator, at any node, has removed a node that is gone. */
+  onForgotten(listener: (nodeId: string) => void): void {
+    this.#removed.onForgotten(listener);
+  }
+
   /** Joins the gossip pool. Resolves to the number of seeds that answered, once the cluster knows the current address of this node. */
-  async join(request: JoinRequest): Promise<number> {
+  async join(request: JoinRequest, onRound?: () => void): Promise<number> {
     const { context, membership, messenger } = this.#options;
     const { joinTimeoutMs: timeoutMs, joinRetryMs: retryMs, voters: replicas = [] } = context.config;
     const answered = await join({
@@ -96,6 +101,7 @@ export class NodeMembership {
       replicas,
       timeoutMs,
       retryMs,
+      onRound,
       ...request,
     });
     await this.#introductions.settled();

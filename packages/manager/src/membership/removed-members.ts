@@ -18,22 +18,32 @@ export interface RemovedMembersParts {
 
 export class RemovedMembers {
   readonly #parts: RemovedMembersParts;
+  readonly #listeners: ((nodeId: string) => void)[] = [];
 
   constructor(parts: RemovedMembersParts) {
     this.#parts = parts;
     parts.messenger.handle(controlTypeIds.forgetMember, ['node'], async (bytes) => {
-      parts.membership.forget?.(decodeJson(schema, bytes, accepted).forget);
+      this.#forgetHere(decodeJson(schema, bytes, accepted).forget);
       return new Uint8Array(0);
     });
   }
 
   /** A node that knows the member to be alive keeps it. One that cannot be reached, or runs an older release, forgets it after a day. */
   async forget(nodeId: string): Promise<void> {
-    const { membership, messenger, others } = this.#parts;
+    const { messenger, others } = this.#parts;
     const question = encodeJson({ forget: nodeId });
     await Promise.allSettled(
       others().map((to) => messenger.request(to, controlTypeIds.forgetMember, question, { timeoutMs })),
     );
-    membership.forget?.(nodeId);
+    this.#forgetHere(nodeId);
+  }
+
+  onForgotten(listener: (nodeId: string) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  #forgetHere(nodeId: string): void {
+    this.#parts.membership.forget?.(nodeId);
+    for (const listener of this.#listeners) listener(nodeId);
   }
 }

@@ -73,12 +73,23 @@ export interface CreateOptions
  */
 export class ClusterNetworkManager extends PortableManager {
   /**
+   * A node that gossips at `address` (`host:port`). It works alone immediately, and the cluster grows to three voters once three such nodes
+   * have joined. It is short for `{ bind: address, voters: { expect: 3 }, bootstrap: 'alone' }`.
+   * @param options any other setting. With `voters`, `bootstrap` has its usual default.
+   */
+  static create(address: string, options?: Omit<CreateOptions, 'bind'>): Promise<ClusterNetworkManager>;
+  /**
    * Checks the configuration and the certificates; opens nothing yet. Without arguments: a node on loopback with free ports, a
    * generated id, a certificate of this user's development authority, and a log in memory.
    * @throws ClusterError `MANAGER_CONFIG_INVALID`, `MANAGER_TLS_REQUIRED`, `MANAGER_CERTIFICATE_UNREADABLE`,
    * `MANAGER_AUTHORITY_UNREADABLE`, or of a section's package, e.g. `RAFT_CONFIG_INVALID`.
    */
-  static async create(options: CreateOptions = {}): Promise<ClusterNetworkManager> {
+  static create(options?: CreateOptions): Promise<ClusterNetworkManager>;
+  static async create(
+    first: CreateOptions | string = {},
+    more: CreateOptions = {},
+  ): Promise<ClusterNetworkManager> {
+    const options = typeof first === 'string' ? optionsAt(first, more) : first;
     if (typeof options !== 'object' || options === null)
       throw managerError('MANAGER_CONFIG_INVALID', 'create(options) must be an object.');
     const {
@@ -195,6 +206,13 @@ export class ClusterNetworkManager extends PortableManager {
 
 // Some milliseconds of work; a log that has grown beyond it would hold up heartbeats.
 const checkpointBytesMax = 256 * 1024;
+
+/** What `create(address, options)` is short for. Invalid options are passed on, for `create` to refuse. */
+function optionsAt(bind: string, options: CreateOptions): CreateOptions {
+  if (typeof options !== 'object' || options === null) return options;
+  if (options.voters !== undefined) return { ...options, bind };
+  return { ...options, bind, voters: { expect: 3 }, bootstrap: options.bootstrap ?? 'alone' };
+}
 
 interface Identity {
   readonly nodeId: string;

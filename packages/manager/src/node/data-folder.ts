@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { ClusterError } from '@cluster/core';
 import { fileDisk, type FolderLock, lockFolder, makeFolder, renameDurably } from '@cluster/core/node';
 import * as z from 'zod';
-import { holdsLog as holdsLogOn } from '../bootstrap/own-log-files.ts';
+import { holdsLog as holdsLogOn } from '../bootstrap/data-directory.ts';
 import { managerError } from '../errors.ts';
 
 /** The owner of a data directory, recorded at the first start. */

@@ -1,20 +1,25 @@
 /** `addNode` and `removeNode`: membership changes that span the Raft groups, the quorum roster, the certificates and the gossip pool. */
 import type { CallOptions } from '@cluster/core';
+import type { NodeBootstrap } from '../bootstrap/node-bootstrap.ts';
 import type { NodeContext } from '../context.ts';
 import type { RevocationsComponent } from '../coordination/ports.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, controlStoreMissing, managerError } from '../errors.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
+import type { MembershipComponent } from '../membership/ports.ts';
 import { controlTypeIds } from '../messaging/messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { decodeRosterRequest, encodeRosterAnswer } from '../replication/roster-wire.ts';
+import { withdraw } from '../voters/autopilot.ts';
 
 export interface ReconfigurationOptions {
   readonly context: NodeContext;
   readonly messenger: MessengerComponent;
+  readonly bootstrap: Pick<NodeBootstrap, 'awaits'>;
   readonly members: NodeMembership;
+  readonly membership: MembershipComponent;
   readonly replicas: Replicas;
   readonly quorum: QuorumComponent | null;
   readonly revocations?: RevocationsComponent | null | undefined;
@@ -39,7 +44,8 @@ export class Reconfiguration {
   }
 
   async remove(nodeId: string, options: CallOptions & { readonly bar?: boolean }): Promise<void> {
-    const { members, quorum, replicas, revocations } = this.#options;
+    const { bootstrap, members, membership, messenger, quorum, replicas, revocations } = this.#options;
+    if (bootstrap.awaits(nodeId) && options.bar !== true) return members.forget(nodeId);
     const deadline = this.#deadline(options);
     const isGone = members.isGone(nodeId);
     const voters = replicas.voters();
@@ -48,6 +54,7 @@ export class Reconfiguration {
       voters.includes(nodeId) && voters.some((id) => id !== nodeId && !members.isGone(id));
     if (replicas.data !== null || !isGone || votesElsewhere) {
       const { roster } = replicas.requireData('removeNode');
+      if (!isGone) await withdraw(messenger, membership, nodeId);
       // The node leaves the quorum roster before it loses its vote in the data group.
       await quorum?.roster.remove(nodeId, deadline);
       await roster.remove(nodeId, deadline);

@@ -42,6 +42,14 @@ const noLog: LeadershipStatus = {
 /** How often a waiting caller polls whether a partitioned leader has regained its quorum, since no event reports that. */
 const lookAgainMs = 50;
 
+/** What a node knows while it is not in the Raft configuration. */
+interface Outside {
+  /** The term of its former or discarded log, so that the reported term never falls. */
+  readonly term: () => number;
+  /** Present if the node may be promoted at any time: `waitForLeader` then waits instead of failing. */
+  readonly askVoters?: (() => Promise<string | null>) | undefined;
+}
+
 /** The Raft leader, as this node sees it. */
 export class Leadership {
   readonly #clock: Clock;
@@ -54,6 +62,7 @@ export class Leadership {
   readonly #logFailure: () => ClusterError | null;
 
   readonly #onUse: () => void;
+  readonly #outside: Outside;
 
   /**
    * @param logFailure why the local Raft log has stopped.
@@ -68,7 +77,9 @@ export class Leadership {
     wallNow: () => number,
     eventQueue: number,
     onUse: () => void = () => undefined,
+    outside: Outside = { term: () => 0 },
   ) {
+    this.#outside = outside;
     this.#onUse = onUse;
     this.#clock = clock;
     this.#assertOpen = assertOpen;
@@ -82,7 +93,8 @@ export class Leadership {
 
   status(): LeadershipStatus {
     this.#onUse();
-    return leadershipOf(this.#log());
+    const log = this.#log();
+    return log === null ? { ...noLog, term: this.#outside.term() } : leadershipOf(log);
   }
 
   get leaderId(): string | null {
@@ -121,14 +133,17 @@ export class Leadership {
     calls.check('leadership.waitForLeader', {}, options);
     this.#assertOpen('leadership.waitForLeader');
     const { signal, timeoutMs } = options;
-    if (this.#log() === null) throw logMissing('waitForLeader', this.#logFailure());
+    const askVoters = this.#logFailure() === null ? this.#outside.askVoters : undefined;
+    if (this.#log() === null && askVoters === undefined)
+      throw logMissing('waitForLeader', this.#logFailure());
     const limit = timeoutMs === undefined ? undefined : timeoutSignal(timeoutMs);
     const events = this.#hub.subscribe({ signal });
     const stopLimit = onAbort(limit, () => void events.return?.());
     try {
       let news = events.next();
       for (;;) {
-        const { leaderId } = leadershipOf(this.#log());
+        const log = this.#log();
+        const leaderId = log === null ? ((await askVoters?.()) ?? null) : leadershipOf(log).leaderId;
         if (leaderId !== null) return leaderId;
         const event = await this.#newsOrPause(news);
         if (event === null) continue;

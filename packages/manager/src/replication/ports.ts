@@ -15,6 +15,8 @@ export interface LogStatus {
   /** Members in effect here, agreed on or not. */
   readonly voters: readonly string[];
   readonly learners: readonly string[];
+  /** The learners that become voters once they have caught up. */
+  readonly staging?: readonly string[];
   /** Index of the log entry with these members. They are agreed on once that is committed. 0 = they come from the configuration. */
   readonly membersIndex: number;
   /** The role of this node among the members, as far as it knows. */

@@ -70,6 +70,6 @@ function statusOf(status: RaftStatus, electionTimeoutMinMs: number): LogStatus {
   const { nodeId, leftOut, configuration, majorityHeardMsAgo } = status;
   const isCutOff = majorityHeardMsAgo !== null && majorityHeardMsAgo >= electionTimeoutMinMs;
   const standing = standingOf(nodeId, leftOut, configuration);
-  const { learners } = configuration;
-  return { learners, membersIndex: status.configurationIndex, standing, isCutOff, ...status };
+  const { learners, staging } = configuration;
+  return { learners, staging, membersIndex: status.configurationIndex, standing, isCutOff, ...status };
 }

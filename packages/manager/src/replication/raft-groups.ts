@@ -46,8 +46,8 @@ export interface LogsOptions {
   readonly machines: readonly ReplicatedMachine[];
   readonly ports: { readonly clock: Clock; readonly seed: () => number };
   readonly folder: Pick<NodeFolder, 'openLogs'>;
-  /** Whether the data directory contains a Raft log. */
-  readonly hasLog: boolean;
+  /** The initial voters of a group that has no log yet. Empty: it waits to be added. Null: the node hosts no groups. */
+  readonly voters: readonly string[] | null;
   readonly channel: RaftChannel;
   readonly onError: (error: unknown) => void;
 }
@@ -68,14 +68,18 @@ const applyEveryMs = 10;
 const resting = { heartbeatMsMax: 100, stalenessMsMin: 5000 } as const;
 const smallWal: WalConfigInput = { segmentBytes: 1024 * 1024, growthBytes: 1024 * 1024 };
 
-/** The voters with which the logs begin; null on a node without a log. */
-function votersOf({ config: { voters, join }, nodeId, hasLog }: LogsOptions): readonly string[] | null {
-  // Where nobody has named voters, the node is alone, unless it is to look for others, or its stored log knows them.
-  if (voters === undefined) return hasLog || (join ?? []).length > 0 ? [] : [nodeId];
-  // An empty list means a replica that waits to be added.
-  if (voters.length === 0 || voters.includes(nodeId)) return voters;
-  // A member that was added later is in no configuration. The log on its disk contains it.
-  return hasLog ? [] : null;
+/** Makes a new log start at a term, so that the terms that nodes report keep rising when a log is replaced. */
+function fromTerm(storage: RaftPorts['storage'], term: number): RaftPorts['storage'] {
+  if (term === 0) return storage;
+  return {
+    recover: (groupId, done) =>
+      storage.recover(groupId, (outcome) =>
+        done(
+          outcome.ok ? { ok: true, value: { ...outcome.value, hardState: { term, vote: null } } } : outcome,
+        ),
+      ),
+    write: (groupId, write, done) => storage.write(groupId, write, done),
+  };
 }
 
 export class Logs {
@@ -83,19 +87,21 @@ export class Logs {
   /** The channel of one Raft group on the shared connections. */
   readonly channelOf: (groupId: number) => RaftChannel;
   #voters: readonly string[] | null;
+  #firstTerm = 0;
 
   constructor(options: LogsOptions) {
     this.#options = options;
-    this.#voters = votersOf(options);
+    this.#voters = options.voters;
     const { channel, config, machines, ports } = options;
     // A single group has no messages of other groups to wait for.
     const lingerMs = config.quorum === undefined && machines.length === 1 ? 0 : undefined;
     this.channelOf = groupChannels(channel, { clock: ports.clock, lingerMs });
   }
 
-  /** For logs that are opened anew. */
-  beginWith(voters: readonly string[]): void {
+  /** Sets the initial voters and the initial term of the logs that replace deleted ones. */
+  startOver(voters: readonly string[], term: number): void {
     this.#voters = voters;
+    this.#firstTerm = term;
   }
 
   /**
@@ -176,11 +182,13 @@ export class Logs {
     }
   }
 
-  /** The voters with which a log begins that this node has not had before its restart. If it votes alone on the data, it does so there, too. */
+  /** The initial voters of a group that this node opens for the first time, after the data group. */
   #votersBeside(data: LogComponent): readonly string[] {
-    const { voters } = data.status();
-    const isAlone = voters.length === 1 && voters[0] === this.#options.nodeId;
-    return isAlone ? voters : (this.#voters ?? []);
+    const { nodeId } = this.#options;
+    const { admission, leaderId, membersIndex, voters } = data.status();
+    // A founder with a wiped disk reads the initial configuration again while it catches up, and must not act on it.
+    const isInitial = voters.length === 1 ? (leaderId ?? nodeId) === nodeId : membersIndex === 0;
+    return isInitial && admission !== 'waiting' && voters.includes(nodeId) ? voters : (this.#voters ?? []);
   }
 
   /** A database commits each batch. The small logs do not, and others wait for what they apply. */
@@ -225,9 +233,11 @@ export class Logs {
     const { config, nodeId, logger, metrics, tracer, ports } = this.#options;
     const given = Object.entries(dataLogSettings(config)).filter(([name]) => name !== 'wal');
     const raft = Object.fromEntries(given);
+    const storage =
+      settings.groupId === dataGroup ? fromTerm(folder.ports.storage, this.#firstTerm) : folder.ports.storage;
     return Raft.start(
       { ...raft, ...settings, nodeId, voters: [...voters] },
-      { ...folder.ports, ...group, seed: ports.seed(), logger, metrics, tracer },
+      { ...folder.ports, storage, ...group, seed: ports.seed(), logger, metrics, tracer },
       onStop,
     );
   }

@@ -92,7 +92,10 @@ export class Replicas {
   voters(): readonly string[] {
     const { advertisedVoters, context, log } = this.#options;
     const { voters = [] } = log?.position?.() ?? log?.status() ?? {};
-    if (voters.length > 0) return voters;
+    if (voters.length > 0 && (this.data !== null || this.failure !== null)) return voters;
+    // A removed replica no longer learns of configuration changes.
+    const advertised = voters.length > 0 ? advertisedVoters() : [];
+    if (voters.length > 0) return advertised.length > 0 ? advertised : voters;
     const configured = context.config.voters ?? [];
     return configured.length > 0 ? configured : advertisedVoters();
   }

@@ -87,12 +87,12 @@ it('two logs in which something was written are not put together, and both nodes
   await Promise.all([a.query('SET key 1'), b.query('SET key 2')]);
   await expect(b.joinCluster(at(a))).rejects.toMatchObject({
     code: 'MANAGER_VOTERS_REQUIRED',
-    message: expect.stringContaining('a have a replicated log each') as string,
+    message: expect.stringContaining('Cannot join a: that is a different cluster') as string,
   });
   expect([await read(a, 'key'), await read(b, 'key')]).toEqual([1, 2]);
   for (const [node, other] of [[a, 'b'] as const, [b, 'a'] as const]) {
     await until(`${node.nodeId} names ${other}`, async () => 'strangers' in (await failing(node)));
-    expect((await failing(node))['strangers']).toContain(`${other} and this node have a log each`);
+    expect((await failing(node))['strangers']).toMatch(new RegExp(`^split brain: .* (on|of) ${other}: `));
   }
 });
 

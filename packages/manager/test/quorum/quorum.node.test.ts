@@ -131,7 +131,7 @@ it('the log of the quorum is closed when the quorum does not start', async () =>
     machines: [],
     ports: { clock: systemClock, seed: () => 1 },
     folder: { openLogs: (name) => openLogFolder({ dataDir: join(dataDir, name), nodeId: 'n1' }) },
-    hasLog: false,
+    voters: ['n1'],
     channel: { send: () => undefined, onMessage: () => undefined },
     onError,
   });

@@ -27,6 +27,7 @@ export const watchedWorlds: readonly string[] = [
   'swim',
   'transport',
   'manager',
+  'bootstrap',
   'balancer',
   ...Object.keys(subjects),
 ];

@@ -8,7 +8,6 @@ import { type Fault, nemesis, type NemesisOptions, type NodePorts, type Process,
 import { suspendingClock } from '../raft/leases.ts';
 import { pass, passForever, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';
-import { beginning } from './beginning-part.ts';
 import { type Calls, simulatedCalls } from './calls.ts';
 import { claims } from './claims-part.ts';
 import type { Frame, ManagerNode, Part, PartKind } from './frame.ts';
@@ -69,7 +68,7 @@ export interface ManagerMutant {
 }
 
 /** All parts of this world. */
-const allParts: readonly PartKind[] = [leases, claims, sessions, transactions, restarts, beginning];
+const allParts: readonly PartKind[] = [leases, claims, sessions, transactions, restarts];
 const quietParts: readonly string[] = [leases.name, sessions.name];
 
 class ManagerRun implements Frame {

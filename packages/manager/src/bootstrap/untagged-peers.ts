@@ -1,22 +1,22 @@
 /**
- * Asks the nodes of an older release whether they have a replicated log, because they do not tell it. A change feed that begins there is a
- * question that they answer: only a node with a log does.
+ * Infers a claim for a node that announces none: an old release, or a node whose metadata fills the gossip packet. It is asked for a change
+ * feed, which only a node with a Raft log serves.
  */
 import type { MemberView } from '../membership/ports.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { LogClaim } from './log-claim.ts';
 
-/** An older release gives up its log when it joins others. So it is asked again after this number of looks. */
-const looksPerAnswer = 5;
+/** An old release discards its log when it joins a cluster, so it is asked again after this many surveys. */
+const surveysPerAnswer = 5;
 
 interface Answer {
   /** Null while the node has never answered. */
   readonly claim: LogClaim | null;
-  readonly looksLeft: number;
+  readonly surveysLeft: number;
 }
 
-export class OlderPeers {
+export class UntaggedPeers {
   readonly #dispatcher: Pick<Dispatcher, 'send'>;
   readonly #onAnswer: () => void;
   readonly #answers = new Map<string, Answer>();
@@ -29,13 +29,13 @@ export class OlderPeers {
   /** Null until it has answered. */
   claimOf({ id, tags }: Pick<MemberView, 'id' | 'tags'>): LogClaim | null {
     const process = `${id} ${tags[tagNames.boot] ?? ''}`;
-    const known = this.#answers.get(process) ?? { claim: null, looksLeft: 0 };
-    if (known.looksLeft > 0) this.#answers.set(process, { ...known, looksLeft: known.looksLeft - 1 });
+    const known = this.#answers.get(process) ?? { claim: null, surveysLeft: 0 };
+    if (known.surveysLeft > 0) this.#answers.set(process, { ...known, surveysLeft: known.surveysLeft - 1 });
     else {
-      // No further question until this one is answered.
-      this.#answers.set(process, { ...known, looksLeft: Infinity });
+      // One request at a time.
+      this.#answers.set(process, { ...known, surveysLeft: Infinity });
       void this.#ask(id).then((claim) => {
-        this.#answers.set(process, { claim, looksLeft: looksPerAnswer });
+        this.#answers.set(process, { claim, surveysLeft: surveysPerAnswer });
         return this.#onAnswer();
       });
     }
@@ -46,7 +46,7 @@ export class OlderPeers {
     try {
       const question = { kind: 'ReplicationLog' as const, fromIndex: 0, term: 0, entries: [] };
       await this.#dispatcher.send(id, question, { timeoutMs: 2000, failFast: true });
-      // Whatever is in it, its node does not know the rule, and keeps it.
+      // Such a node keeps its log, whether or not that is empty.
       return { type: 'kept', log: null, isStored: false };
     } catch {
       return { type: 'none' };

@@ -1,0 +1,274 @@
+/**
+ * Decides which Raft log a node uses, so that nodes that have met never form two clusters.
+ *
+ * A new cluster is bootstrapped by one proposer, after every live peer has promised. A peer promises only if it has no log and the proposal
+ * includes every node that it knows to be alive or remembers as a possible holder; it then remembers the proposer, durably. Two successful
+ * proposals with a common participant would each have needed a promise from the other proposer, who refuses while proposing and ever after.
+ *
+ * Clusters that were bootstrapped apart cannot be merged. When they meet, the one that loses by `precedence.ts` discards its log if that is
+ * empty, and fences itself otherwise. Gossip only says whom to ask: fences and promises rest on authenticated requests.
+ */
+import { effect } from '@cluster/core';
+import { assign, setup } from 'xstate';
+import { isOutranked, type LogReport, yieldsTo } from './precedence.ts';
+import type { Survey } from './survey.ts';
+
+export type BootstrapEvent =
+  | ({ readonly type: 'SURVEYED' } & Survey)
+  /** `isLost`: see `isLost` in `survey.ts`. */
+  | {
+      readonly type: 'PEER_REPORTED';
+      readonly ours: LogReport;
+      readonly theirs: LogReport;
+      readonly isLost: boolean;
+    }
+  /** `omitted`: nodes that this one knows or remembers, and that the proposer has not asked. */
+  | { readonly type: 'PROMISE_REQUESTED'; readonly from: string; readonly omitted: readonly string[] }
+  | { readonly type: 'PROMISES_GRANTED' }
+  | { readonly type: 'PROMISE_REFUSED'; readonly by: string }
+  | { readonly type: 'LOG_REPLACED' };
+
+export interface BootstrapTimings {
+  /** How long the proposer waits for more nodes before it proposes. */
+  readonly settleMs: number;
+  /** How long a node with a list of voters waits for its `join` addresses. */
+  readonly discoveryMs: number;
+  /** Interval at which peers with another log are asked again. */
+  readonly pollMs: number;
+}
+
+type Args = { readonly event: BootstrapEvent };
+const surveyed =
+  (holds: (survey: Survey) => boolean) =>
+  ({ event }: Args): boolean =>
+    event.type === 'SURVEYED' && holds(event);
+const reported =
+  (holds: (report: Extract<BootstrapEvent, { type: 'PEER_REPORTED' }>) => boolean) =>
+  ({ event }: Args): boolean =>
+    event.type === 'PEER_REPORTED' && holds(event);
+
+/** Which Raft log a node uses: bootstrap, discovery of an existing cluster, and fencing after a split brain. */
+export const bootstrapMachine = setup({
+  types: {
+    context: {} as BootstrapTimings & { readonly rivals: readonly string[] },
+    input: {} as BootstrapTimings,
+    events: {} as BootstrapEvent,
+  },
+  guards: {
+    hasNoLog: surveyed(({ log }) => log === 'none'),
+    hasLog: surveyed(({ log }) => log !== 'none'),
+    isUnconfirmed: surveyed(({ log }) => log === 'unconfirmed'),
+    isProvisional: surveyed(({ log }) => log === 'provisional'),
+    isKept: surveyed(({ log }) => log === 'kept'),
+    isFenced: surveyed(({ log, isFenced }) => log !== 'none' && isFenced),
+    fenceIsLifted: surveyed(({ isFenced }) => !isFenced),
+    noClusterAnswered: surveyed(({ hasAskedSeeds, rivals }) => hasAskedSeeds && rivals.length === 0),
+    noClusterIsKnown: ({ context }) => context.rivals.length === 0,
+    knowsHolder: surveyed(({ holders }) => holders.length > 0),
+    knowsNoHolder: surveyed(({ holders }) => holders.length === 0),
+    mayPropose: surveyed(({ participants }) => participants !== null),
+    mustNotPropose: surveyed(({ participants }) => participants === null),
+    hasRivals: surveyed(({ rivals }) => rivals.length > 0),
+    hasNoRivals: surveyed(({ rivals }) => rivals.length === 0),
+    hasEnoughVoters: surveyed(({ isUndersized }) => !isUndersized),
+    // Raft's storage identity makes a voter with a wiped disk catch up first. A node that cannot be asked is given the benefit of the doubt.
+    peerListsUs: reported(
+      ({ ours, theirs }) =>
+        ours.voters.length > 1 &&
+        theirs.claim.type === 'kept' &&
+        theirs.claim.log !== null &&
+        (theirs.voters.length === 0 || theirs.voters.includes(ours.nodeId)),
+    ),
+    peerHasCluster: reported(
+      ({ ours, theirs: { claim } }) =>
+        ours.isDiscardable && claim.type === 'kept' && (claim.log !== null || ours.voters.length === 1),
+    ),
+    peerTakesPrecedence: reported(({ ours, theirs, isLost }) => isLost || yieldsTo(ours, theirs)),
+    isOutrankedAndEmpty: reported(({ ours, theirs }) => ours.isDiscardable && isOutranked(ours, theirs)),
+    isOutranked: reported(({ ours, theirs }) => isOutranked(ours, theirs)),
+    proposalIsComplete: ({ event }) => event.type === 'PROMISE_REQUESTED' && event.omitted.length === 0,
+  },
+  delays: {
+    settleTime: ({ context }) => context.settleMs,
+    discoveryTimeout: ({ context }) => context.discoveryMs,
+    pollInterval: ({ context }) => context.pollMs,
+  },
+  actions: {
+    noteRivals: assign({
+      rivals: ({ context, event }) => (event.type === 'SURVEYED' ? event.rivals : context.rivals),
+    }),
+    askRivals: effect(),
+    rememberHolders: effect(),
+    requestPromises: effect(),
+    abandonProposal: effect(),
+    promise: effect(),
+    createLog: effect(),
+    discardLog: effect(),
+    fence: effect(),
+    reviewFence: effect(),
+  },
+}).createMachine({
+  id: 'manager.bootstrap',
+  context: ({ input }) => ({ ...input, rivals: [] }),
+  initial: 'opening',
+  // A request for a promise that no state handles is refused.
+  states: {
+    opening: {
+      description: 'A stored log is being replayed; whether it has data is not known yet. Writes wait.',
+      on: {
+        SURVEYED: [
+          { guard: 'hasNoLog', target: 'waiting' },
+          { guard: 'isFenced', target: 'fenced' },
+          { guard: 'isUnconfirmed', target: 'discovering' },
+          { guard: 'isProvisional', target: 'provisional' },
+          { guard: 'isKept', target: 'member' },
+        ],
+      },
+    },
+    discovering: {
+      description:
+        'An initial voter with an empty data directory asks its join addresses and peers for an existing cluster. Raft is muted.',
+      after: {
+        discoveryTimeout: [
+          { guard: 'noClusterIsKnown', target: 'member' },
+          { target: 'discovering', reenter: true },
+        ],
+      },
+      entry: 'askRivals',
+      on: {
+        SURVEYED: [
+          { guard: 'hasNoLog', target: 'waiting' },
+          { guard: 'noClusterAnswered', target: 'member' },
+          { actions: ['noteRivals', 'askRivals'] },
+        ],
+        PEER_REPORTED: [
+          { guard: 'peerListsUs', target: 'member' },
+          { guard: 'peerHasCluster', target: 'discarding' },
+        ],
+      },
+    },
+    waiting: {
+      description: 'Not a member of any Raft group.',
+      initial: 'searching',
+      on: { SURVEYED: { guard: 'hasLog', target: 'member' } },
+      states: {
+        searching: {
+          description: 'Knows no cluster, and too few nodes have met or another node is the proposer.',
+          on: {
+            SURVEYED: [
+              { guard: 'knowsHolder', target: 'following' },
+              { guard: 'mayPropose', target: 'settling' },
+            ],
+            PROMISE_REQUESTED: { guard: 'proposalIsComplete', actions: 'promise' },
+          },
+        },
+        settling: {
+          description: 'Has the smallest ID of enough nodes without a log, and waits for more to appear.',
+          after: { settleTime: 'proposing' },
+          on: {
+            SURVEYED: { guard: 'mustNotPropose', target: 'searching' },
+            PROMISE_REQUESTED: { guard: 'proposalIsComplete', actions: 'promise' },
+          },
+        },
+        proposing: {
+          description: 'Asks every live peer for its promise, and refuses to give one.',
+          entry: 'requestPromises',
+          exit: 'abandonProposal',
+          on: {
+            SURVEYED: { guard: 'mustNotPropose', target: 'searching' },
+            PROMISE_REFUSED: 'searching',
+            PROMISES_GRANTED: '#bootstrapping',
+          },
+        },
+        following: {
+          description:
+            'A cluster exists, or may exist on nodes that are down. This node is a gateway or a spare.',
+          on: {
+            SURVEYED: [
+              { guard: 'hasLog', target: '#member' },
+              { guard: 'knowsNoHolder', target: 'searching' },
+              { actions: 'rememberHolders' },
+            ],
+          },
+        },
+      },
+    },
+    bootstrapping: {
+      id: 'bootstrapping',
+      description:
+        'Creating a new log with this node as its only voter, above every term that a participant has seen.',
+      entry: 'createLog',
+      on: { LOG_REPLACED: 'opening' },
+    },
+    provisional: {
+      description:
+        'The only voter of an empty log, which it discards if it meets a log that takes precedence.',
+      initial: 'contested',
+      on: {
+        SURVEYED: [
+          { guard: 'hasNoLog', target: 'waiting' },
+          { guard: 'isKept', target: 'member' },
+        ],
+        PEER_REPORTED: { guard: 'peerTakesPrecedence', target: 'discarding' },
+      },
+      states: {
+        contested: {
+          description: 'A peer has a log too, or may have one. The first write waits.',
+          entry: 'askRivals',
+          after: { pollInterval: { target: 'contested', reenter: true } },
+          on: { SURVEYED: { guard: 'hasNoRivals', target: 'uncontested' } },
+        },
+        uncontested: {
+          description: 'No known peer has a log. The first write is accepted, and makes the log permanent.',
+          on: { SURVEYED: { guard: 'hasRivals', target: 'contested' } },
+        },
+      },
+    },
+    discarding: {
+      description: 'Deleting its empty log, to join the cluster of a peer.',
+      entry: 'discardLog',
+      on: { LOG_REPLACED: 'opening' },
+    },
+    member: {
+      id: 'member',
+      description: 'A voter or learner of a log that it keeps.',
+      initial: 'growing',
+      on: {
+        SURVEYED: { guard: 'hasNoLog', target: 'waiting' },
+        PEER_REPORTED: [
+          { guard: 'isOutrankedAndEmpty', target: 'discarding' },
+          { guard: 'isOutranked', target: 'fenced', actions: 'fence' },
+        ],
+      },
+      states: {
+        growing: {
+          description: 'The first write waits until every Raft group has `voters.expect` voters.',
+          entry: 'askRivals',
+          after: { pollInterval: { target: 'growing', reenter: true } },
+          on: { SURVEYED: { guard: 'hasEnoughVoters', target: 'serving' } },
+        },
+        serving: {
+          description: 'Accepts writes. No peer belongs to a different cluster.',
+          on: { SURVEYED: { guard: 'hasRivals', target: 'disputing' } },
+        },
+        disputing: {
+          description:
+            'Accepts writes, and exchanges reports with the voters of a different cluster until one side yields.',
+          entry: 'askRivals',
+          after: { pollInterval: { target: 'disputing', reenter: true } },
+          on: { SURVEYED: { guard: 'hasNoRivals', target: 'serving' } },
+        },
+      },
+    },
+    fenced: {
+      description:
+        'Lost a split brain. Keeps its data, but refuses writes and locks and reports no leader, also after a restart, until the other cluster is gone.',
+      entry: 'askRivals',
+      after: { pollInterval: { target: 'fenced', reenter: true } },
+      on: {
+        SURVEYED: { guard: 'fenceIsLifted', target: 'opening' },
+        PEER_REPORTED: { actions: 'reviewFence' },
+      },
+    },
+  },
+});

@@ -1,0 +1,87 @@
+/** The files that bootstrap keeps in the data directory, and the deletion of empty Raft logs. */
+import { decodeJson, type Disk, type DiskFile, encodeJson, toPromise } from '@cluster/core';
+import * as z from 'zod';
+import { managerError } from '../errors.ts';
+import type { BootstrapState } from './survey.ts';
+
+/** Marks a node without a list of voters that has discarded its log, so that it does not start alone again. */
+const joinedFile = 'joined';
+/** The same for a node with a list of voters. It is a separate file because such a node ignores `joined`, as in 0.3. */
+const yieldedFile = 'joined-existing';
+const stateFile = 'bootstrap.json';
+const logDirectories = ['.', 'records', 'shards', 'coordinator'].flatMap((name) => [
+  `${name}/wal`,
+  `${name}/snapshots`,
+]);
+
+const ids = z.array(z.string());
+const stateSchema = z.object({ holders: ids, fencedBy: ids, term: z.number().int().min(0) });
+
+/** A missing directory is an empty one. */
+const namesIn = (disk: Disk, directory: string): Promise<readonly string[]> =>
+  toPromise<readonly string[]>((done) => disk.list(directory, done)).catch(() => []);
+
+const markerOf = (hasVoterList: boolean): string => (hasVoterList ? yieldedFile : joinedFile);
+
+/** Whether the node has joined an existing cluster instead of bootstrapping one. */
+export const hasJoinedOthers = async (disk: Disk, hasVoterList: boolean): Promise<boolean> =>
+  (await namesIn(disk, '')).includes(markerOf(hasVoterList));
+
+/** Whether there are files of a Raft log, which may still be blank. */
+export const holdsLog = async (disk: Disk): Promise<boolean> => (await namesIn(disk, 'wal')).length > 0;
+
+async function withFile<T>(disk: Disk, path: string, use: (file: DiskFile) => Promise<T>): Promise<T> {
+  const file = await toPromise<DiskFile>((done) => disk.open(path, { create: true }, done));
+  try {
+    return await use(file);
+  } finally {
+    await toPromise<void>((done) => file.close(done));
+  }
+}
+
+export async function markJoined(disk: Disk, hasVoterList: boolean): Promise<void> {
+  await withFile(disk, markerOf(hasVoterList), async () => undefined);
+  await toPromise<void>((done) => disk.syncDirectory('', done));
+}
+
+/** Deletes logs that were never written to. After a crash halfway, the next start does the same. */
+export async function deleteLogs(disk: Disk, hasJoined: boolean, hasVoterList: boolean): Promise<void> {
+  const remove = (path: string): Promise<void> => toPromise((done) => disk.remove(path, done));
+  if (hasJoined) await markJoined(disk, hasVoterList);
+  for (const directory of logDirectories) {
+    const names = await namesIn(disk, directory);
+    // Last segment first, so that a crash leaves a prefix of the log.
+    for (const name of names.toReversed()) await remove(`${directory}/${name}`);
+    if (names.length > 0) await toPromise<void>((done) => disk.syncDirectory(directory, done));
+  }
+  if (!hasJoined && (await hasJoinedOthers(disk, hasVoterList))) await remove(markerOf(hasVoterList));
+}
+
+/** @throws ClusterError `MANAGER_LOG_FAILED` if the file is corrupt: to ignore it could lift a fence. */
+export async function loadState(disk: Disk): Promise<BootstrapState> {
+  if (!(await namesIn(disk, '')).includes(stateFile)) return { holders: [], fencedBy: [], term: 0 };
+  const bytes = await withFile(disk, stateFile, async (file) => {
+    const size = await toPromise<number>((done) => file.size(done));
+    return toPromise<Uint8Array>((done) => file.read(0, size, done));
+  });
+  try {
+    return decodeJson(stateSchema, bytes, { expected: 'bootstrap state', bytesMax: Infinity });
+  } catch (cause) {
+    throw managerError('MANAGER_LOG_FAILED', `${stateFile} in the data directory is corrupt.`, {
+      cause,
+      advice: `Delete ${stateFile}, and start this node with \`bootstrap: "never"\`.`,
+    });
+  }
+}
+
+/** Replaces the file atomically. Calls must not overlap. */
+export async function storeState(disk: Disk, state: BootstrapState): Promise<void> {
+  const next = `${stateFile}.new`;
+  await withFile(disk, next, async (file) => {
+    await toPromise<void>((done) => file.truncate(0, done));
+    await toPromise<void>((done) => file.write(0, encodeJson(state), done));
+    await toPromise<void>((done) => file.sync(done));
+  });
+  await toPromise<void>((done) => disk.rename(next, stateFile, done));
+  await toPromise<void>((done) => disk.syncDirectory('', done));
+}

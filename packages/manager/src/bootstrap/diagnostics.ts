@@ -1,0 +1,47 @@
+/** Explains the state of bootstrap to an operator. */
+import type { ClusterError } from '@cluster/core';
+import type { ManagerConfig } from '../config.ts';
+import { managerError } from '../errors.ts';
+import { proposers, type Situation, type Survey } from './survey.ts';
+
+/** Why a node without a log does not bootstrap a cluster; null if it is about to, or has met no other node and `join` explains why. */
+export function obstacleOf(situation: Situation, survey: Survey): string | null {
+  const { peers, settings } = situation;
+  if (survey.log !== 'none') return null;
+  if (survey.holders.length > 0)
+    return `waiting for ${survey.holders.join(', ')}, which may hold the cluster's data: start it, or call removeNode() if it is lost for good`;
+  if (!settings.mayPropose) return 'no cluster has been found, and this node never bootstraps one';
+  const { expect, nodes } = proposers(situation);
+  if (nodes.length < expect) return `${nodes.length} of ${expect} expected voters have met`;
+  const dead = peers.filter(({ state }) => state === 'dead').map(({ id }) => id);
+  return 2 * dead.length > peers.length
+    ? `a bootstrap needs a majority of the known nodes: start ${dead.join(', ')}, or call removeNode()`
+    : null;
+}
+
+/** The setting by which this node could bootstrap a second cluster after losing its disk; null if there is none. */
+export function riskySetting(
+  { autopilot, bootstrap = 'auto', voters }: ManagerConfig,
+  nodeId: string,
+  voterCount: number,
+): string | null {
+  if (bootstrap === 'never' || voterCount < 2) return null;
+  if (voters !== undefined)
+    return voters.includes(nodeId) && voters.length < voterCount ? `voters: ${JSON.stringify(voters)}` : null;
+  if (autopilot === undefined) return 'no `voters`';
+  if (bootstrap === 'alone') return 'bootstrap: "alone"';
+  return autopilot.expect < voterCount - 1 ? `voters: { expect: ${autopilot.expect} }` : null;
+}
+
+/** The refusal of a join that has brought two clusters together. */
+export function twoClusters(foreignMembers: readonly string[]): ClusterError {
+  return managerError(
+    'MANAGER_VOTERS_REQUIRED',
+    `Cannot join ${foreignMembers.join(', ')}: that is a different cluster, and both Raft logs may contain data.`,
+    {
+      advice:
+        'Decide which data to keep. Restart the nodes of the other side with an empty dataDir and `bootstrap: "never"`, then add them again.',
+      retry: 'useless',
+    },
+  );
+}

@@ -1,0 +1,175 @@
+/** The Raft groups of a node under the control of bootstrap: tracks whether they have data, gates writes, and replaces them while they are empty. */
+import type { Clock, ClusterError } from '@cluster/core';
+import type { StateMachine } from '@cluster/transactions';
+import { Deadline } from '../deadline.ts';
+import { asClusterError, managerError } from '../errors.ts';
+import type { Admission } from './bootstrap-engine.ts';
+import { type Gate, type GateOptions, type OpenLog, ReplaceableLog } from './replaceable-log.ts';
+import type { LocalLog } from './survey.ts';
+
+export interface LocalLogsOptions {
+  readonly nodeId: string;
+  readonly clock: Clock;
+  readonly admission: Admission;
+  /** The logs were on disk before this start, so their content is unknown until they are replayed. */
+  readonly isReplaying: boolean;
+  /** Deletes the closed logs and opens new ones, by group. */
+  readonly reopen: (as: 'alone' | 'waiting', term: number) => Promise<ReadonlyMap<number, OpenLog>>;
+}
+
+const isIsolated = (admission: Admission): boolean => admission === 'isolated' || admission === 'fenced';
+/** Bounds the wait of a call without a timeout. */
+const gateTimeoutMs = 60_000;
+
+const splitBrain = (): ClusterError =>
+  managerError(
+    'MANAGER_SPLIT_BRAIN',
+    'This node refuses writes: it has met a different cluster that takes precedence.',
+  );
+
+export class LocalLogs {
+  readonly #options: LocalLogsOptions;
+  readonly #logs = new Map<number, ReplaceableLog>();
+  readonly #waiting = new Set<() => void>();
+  readonly #isolationListeners: (() => void)[] = [];
+  readonly #gate: Gate = {
+    enter: (call, options) => (this.#mayEnter(call) ? null : this.#enterLater(call, options)),
+    isMasked: () => this.isIsolated,
+  };
+  #admission: Admission;
+  /** Something was written to one of the logs, or may have been. It never changes back. */
+  #hasContent = false;
+  /** The log was received from a leader on another node. */
+  #isReplica = false;
+  #isReplaying: boolean;
+  #refresh = (): void => undefined;
+
+  constructor(options: LocalLogsOptions) {
+    this.#options = options;
+    this.#admission = options.admission;
+    this.#isReplaying = options.isReplaying;
+  }
+
+  /** Whether the node must exchange no Raft messages, report no leader and grant no locks. */
+  get isIsolated(): boolean {
+    return isIsolated(this.#admission);
+  }
+
+  onIsolationChanged(listener: () => void): void {
+    this.#isolationListeners.push(listener);
+  }
+
+  /** Puts an open log under the control of bootstrap. */
+  wrap(group: number, log: OpenLog): OpenLog {
+    const replaceable = new ReplaceableLog(log, this.#gate);
+    this.#logs.set(group, replaceable);
+    return replaceable.component;
+  }
+
+  /**
+   * Notices the first write.
+   * @param mayBeDiscarded the database is not told of the log before that, so that a discarded log leaves no trace in it.
+   */
+  watching(inner: StateMachine, mayBeDiscarded: boolean): StateMachine {
+    const { images } = inner;
+    return {
+      restore: (done) =>
+        inner.restore((outcome) => {
+          if (outcome.ok && outcome.value.appliedIndex > 0) this.#hasContent = true;
+          done(outcome);
+        }),
+      apply: (batch, done) => {
+        this.#hasContent ||= batch.entries.length > 0 || batch.sessions.length > 0;
+        if (this.#hasContent || !mayBeDiscarded) inner.apply(batch, done);
+        else done({ ok: true, value: [] });
+      },
+      images: images && {
+        take: (done) => images.take(done),
+        install: (meta, image, done) => {
+          this.#hasContent = true;
+          images.install(meta, image, done);
+        },
+      },
+    };
+  }
+
+  inspect(): LocalLog | null {
+    const all = Array.from(this.#logs.values(), (log) => log.status());
+    const [data] = all;
+    if (data === undefined) return null;
+    const { standing, voters, learners, term, leaderId, lastIndex } = data;
+    this.#isReplaying &&= all.some((log) => log.appliedIndex < log.lastIndex);
+    // While it catches up, a former founder reads the entries from the time when it was the only voter.
+    this.#isReplica ||=
+      lastIndex > 0 &&
+      (data.admission === 'waiting' || (leaderId ?? this.#options.nodeId) !== this.#options.nodeId);
+    return {
+      id: data.log ?? null,
+      standing,
+      voters,
+      learners,
+      term,
+      hasLeader: leaderId !== null && data.isCutOff !== true,
+      isBlank: lastIndex === 0,
+      content: this.#hasContent ? 'some' : this.#isReplaying ? 'unknown' : 'none',
+      isReplica: this.#isReplica,
+      fewestVoters: Math.min(...all.map((log) => log.voters.length)),
+    };
+  }
+
+  onFirstWrite(refresh: () => void): void {
+    this.#refresh = refresh;
+  }
+
+  admit(admission: Admission): void {
+    if (admission === this.#admission) return;
+    const wasIsolated = this.isIsolated;
+    this.#admission = admission;
+    for (const wake of this.#waiting) wake();
+    if (wasIsolated === this.isIsolated) return;
+    for (const log of this.#logs.values()) log.maskChanged();
+    for (const listener of this.#isolationListeners) listener();
+  }
+
+  async replace(as: 'alone' | 'waiting', term: number): Promise<void> {
+    try {
+      if (this.#hasContent)
+        throw managerError('MANAGER_INTERNAL', 'A Raft log with data must not be discarded.');
+      await Promise.all(Array.from(this.#logs.values(), (log) => log.close()));
+      this.#isReplaying = false;
+      for (const [group, log] of await this.#options.reopen(as, term)) this.#logs.get(group)?.follow(log);
+    } catch (error) {
+      const failure = asClusterError(error);
+      for (const log of this.#logs.values()) log.emit({ type: 'Failed', error: failure });
+      throw failure;
+    }
+  }
+
+  #mayEnter(call: 'write' | 'changeMembers'): boolean {
+    if (this.#hasContent && this.#admission === 'open') return true;
+    this.#refresh();
+    if (call === 'changeMembers') return this.#admission === 'open' || this.#admission === 'growing';
+    if (this.#admission !== 'open') return false;
+    this.#hasContent = true;
+    this.#refresh();
+    return true;
+  }
+
+  async #enterLater(
+    call: 'write' | 'changeMembers',
+    { timeoutMs = gateTimeoutMs, signal }: GateOptions,
+  ): Promise<void> {
+    const deadline = new Deadline(this.#options.clock, timeoutMs, signal);
+    do {
+      if (this.#admission === 'fenced') throw splitBrain();
+      if (deadline.leftMs <= 0 || signal?.aborted === true)
+        throw managerError('MANAGER_NO_LEADER', 'The cluster has not finished bootstrapping.', {
+          retry: 'safe',
+        });
+      await deadline.sleep(deadline.leftMs, (wake) => {
+        this.#waiting.add(wake);
+        return () => void this.#waiting.delete(wake);
+      });
+    } while (!this.#mayEnter(call));
+  }
+}

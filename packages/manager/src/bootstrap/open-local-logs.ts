@@ -1,0 +1,102 @@
+/** Opens the Raft groups of a node under the control of bootstrap, with the initial voters that its settings and its data directory call for. */
+import type { Disk } from '@cluster/core';
+import type { RaftChannel } from '@cluster/raft';
+import type { ManagerConfig } from '../config.ts';
+import type { LogComponent } from '../replication/ports.ts';
+import { Logs, type LogsOptions } from '../replication/raft-groups.ts';
+import {
+  deleteLogs,
+  hasJoinedOthers,
+  holdsLog,
+  loadState,
+  markJoined,
+  storeState,
+} from './data-directory.ts';
+import { LocalLogs } from './local-logs.ts';
+import type { LocalLogsComponent } from './ports.ts';
+
+export interface OpenedLogs {
+  readonly logs: Logs;
+  /** By group; none on a gateway. */
+  readonly opened: ReadonlyMap<number, LogComponent>;
+  readonly localLogs: LocalLogsComponent;
+  readonly isolation: Pick<LocalLogs, 'isIsolated' | 'onIsolationChanged'>;
+}
+
+interface Directory {
+  readonly hasLog: boolean;
+  readonly hasJoined: boolean;
+}
+
+/** The voters of a log that is still blank. Empty: the node waits to be added or for bootstrap. Null: it is a gateway without a log. */
+function initialVoters(
+  nodeId: string,
+  config: ManagerConfig,
+  { hasLog, hasJoined }: Directory,
+): readonly string[] | null {
+  const { autopilot, bootstrap = 'auto', join = [], voters } = config;
+  if (voters === undefined) {
+    const startsAlone = bootstrap === 'alone' || (bootstrap === 'auto' && autopilot === undefined);
+    return startsAlone && !hasLog && !hasJoined && join.length === 0 ? [nodeId] : [];
+  }
+  if (voters.includes(nodeId)) return hasJoined ? [] : voters;
+  // A node that was added later is not in the list, but its stored log knows it.
+  return voters.length === 0 || hasLog ? [] : null;
+}
+
+/** Drops all Raft messages while the node is isolated. */
+const mutable = (channel: RaftChannel, local: LocalLogs): RaftChannel => ({
+  ...channel,
+  send: (to, bytes) => (local.isIsolated ? undefined : channel.send(to, bytes)),
+  onMessage: (receive) =>
+    channel.onMessage((from, bytes) => (local.isIsolated ? undefined : receive(from, bytes))),
+});
+
+export async function openLocalLogs(disk: Disk, options: Omit<LogsOptions, 'voters'>): Promise<OpenedLogs> {
+  const { config, machines, nodeId, ports } = options;
+  const hasVoterList = config.voters !== undefined;
+  const hasLog = await holdsLog(disk);
+  if (config.bootstrap === 'never' && config.voters?.includes(nodeId) === true && !hasLog)
+    await markJoined(disk, true);
+  let hasJoined = await hasJoinedOthers(disk, hasVoterList);
+  const stored = await loadState(disk);
+  const voters = initialVoters(nodeId, config, { hasLog, hasJoined });
+  const canAsk = (config.join ?? []).length + Object.keys(config.peers).length > 0;
+  const mustDiscover = hasVoterList && voters?.includes(nodeId) === true && canAsk;
+  const mayBeDiscarded = !hasVoterList || voters?.length === 1;
+  const open = (): ReturnType<Logs['open']> =>
+    logs.open(
+      machines.map(({ group, stateMachine }) => ({
+        group,
+        stateMachine: local.watching(stateMachine, mayBeDiscarded),
+      })),
+    );
+  const local: LocalLogs = new LocalLogs({
+    nodeId,
+    clock: ports.clock,
+    admission: stored.fencedBy.length > 0 ? 'fenced' : mustDiscover && !hasLog ? 'isolated' : 'held',
+    isReplaying: hasLog,
+    reopen: async (as, term) => {
+      hasJoined = as === 'waiting';
+      await deleteLogs(disk, hasJoined, hasVoterList);
+      logs.startOver(hasJoined ? [] : [nodeId], term);
+      return open();
+    },
+  });
+  const logs = new Logs({ ...options, voters, channel: mutable(options.channel, local) });
+  const opened = new Map([...(await open())].map(([group, log]) => [group, local.wrap(group, log)]));
+  let storing = Promise.resolve();
+  const localLogs: LocalLogsComponent = {
+    stored,
+    mustDiscover,
+    get hasJoined() {
+      return hasJoined;
+    },
+    inspect: () => local.inspect(),
+    store: (state) => (storing = storing.catch(() => undefined).then(() => storeState(disk, state))),
+    replace: (as, term) => local.replace(as, term),
+    admit: (admission) => local.admit(admission),
+    onFirstWrite: (refresh) => local.onFirstWrite(refresh),
+  };
+  return { logs, opened, localLogs, isolation: local };
+}

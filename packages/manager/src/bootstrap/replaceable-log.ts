@@ -1,0 +1,120 @@
+/** A Raft group whose replica bootstrap can replace, gate and mask, while the rest of the manager keeps using the same component. */
+import { complete } from '@cluster/core';
+import { managerError } from '../errors.ts';
+import type { LogChange, LogComponent, LogStatus } from '../replication/ports.ts';
+
+export type OpenLog = Required<LogComponent>;
+
+export interface GateOptions {
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface Gate {
+  /** Resolves when the call may proceed; null if it may proceed now. */
+  enter(call: 'write' | 'changeMembers', options: GateOptions): Promise<void> | null;
+  /** Whether the node must not report a leader. */
+  isMasked(): boolean;
+}
+
+const noStatus: LogStatus = {
+  role: 'follower',
+  term: 0,
+  leaderId: null,
+  commitIndex: 0,
+  appliedIndex: 0,
+  lastIndex: 0,
+  voters: [],
+  learners: [],
+  membersIndex: 0,
+  standing: 'none',
+};
+
+export class ReplaceableLog {
+  readonly component: OpenLog;
+  readonly #gate: Gate;
+  readonly #listeners: ((change: LogChange) => void)[] = [];
+  #current: OpenLog | null = null;
+  #whileClosed = noStatus;
+
+  constructor(first: OpenLog, gate: Gate) {
+    this.#gate = gate;
+    const current = (): OpenLog => {
+      if (this.#current !== null) return this.#current;
+      throw managerError('MANAGER_NO_LEADER', 'The Raft log of this node is being replaced.', {
+        retry: 'safe',
+      });
+    };
+    this.component = {
+      propose: (command, options) => {
+        const admitted = gate.enter('write', options);
+        if (admitted === null && this.#current !== null) return this.#current.propose(command, options);
+        return Promise.resolve(admitted).then(() => current().propose(command, options));
+      },
+      submit: (command, options, done) => {
+        const admitted = gate.enter('write', options);
+        if (admitted === null && this.#current !== null) return this.#current.submit(command, options, done);
+        void complete(() => Promise.resolve(admitted).then(() => current().propose(command, options)), done);
+      },
+      openSession: async (options) => {
+        await gate.enter('write', options);
+        return current().openSession(options);
+      },
+      changeMembers: async (changes, options) => {
+        const admitted = gate.enter('changeMembers', options);
+        if (admitted !== null) await admitted;
+        return current().changeMembers(changes, options);
+      },
+      sessionOwner: (clientId) => this.#current?.sessionOwner(clientId),
+      barrier: (options) =>
+        this.#current?.barrier(options) ?? Promise.resolve().then(() => current().barrier(options)),
+      status: () => {
+        const status = this.status();
+        return gate.isMasked() ? { ...status, role: 'follower', leaderId: null } : status;
+      },
+      position: () => this.#current?.position() ?? noStatus,
+      applyAtOnce: () => this.#current?.applyAtOnce(),
+      onProgress: (listener) => this.#current?.onProgress(listener) ?? null,
+      stayAwake: () => this.#current?.stayAwake(),
+      restMs: () => this.#current?.restMs() ?? 0,
+      applied: (fromIndex) => current().applied(fromIndex),
+      backup: async (options) => current().backup(options),
+      transferLeadership: async (to, options) => current().transferLeadership(to, options),
+      onEvent: (listener) => void this.#listeners.push(listener),
+      stop: async () => this.#current?.stop(),
+    };
+    this.follow(first);
+  }
+
+  /** The status without the mask. */
+  status(): LogStatus {
+    return this.#current?.status() ?? this.#whileClosed;
+  }
+
+  follow(log: OpenLog): void {
+    this.#current = log;
+    log.onEvent((change) => {
+      const isOfLeadership = change.type === 'LeaderChanged' || change.type === 'RoleChanged';
+      if (this.#current === log && !(isOfLeadership && this.#gate.isMasked())) this.emit(change);
+    });
+  }
+
+  /** Emits the change of leadership that putting on or taking off the mask amounts to. */
+  maskChanged(): void {
+    const { role, leaderId, term } = this.status();
+    const isMasked = this.#gate.isMasked();
+    if (role !== 'follower') this.emit({ type: 'RoleChanged', role: isMasked ? 'follower' : role, term });
+    if (leaderId !== null) this.emit({ type: 'LeaderChanged', leaderId: isMasked ? null : leaderId, term });
+  }
+
+  async close(): Promise<void> {
+    const closed = this.#current;
+    this.#whileClosed = { ...noStatus, term: this.status().term };
+    this.#current = null;
+    await closed?.stop();
+  }
+
+  emit(change: LogChange): void {
+    for (const listener of this.#listeners) listener(change);
+  }
+}

@@ -1,0 +1,232 @@
+/** Condenses the member list, the local Raft log and the stored bootstrap state into the few facts that `manager.bootstrap` decides on. */
+import type { LogClaim } from './log-claim.ts';
+import { isForeign, logIdOf, yieldsTo } from './precedence.ts';
+
+/** Another node, as gossip describes it. */
+export interface Peer {
+  readonly id: string;
+  /** `alive` includes suspected nodes. */
+  readonly state: 'alive' | 'dead' | 'left';
+  /** Null until the node has announced one. */
+  readonly claim: LogClaim | null;
+  /** Its `BootstrapSettings.expect`. */
+  readonly expect: number;
+  /** Changes when the node restarts. */
+  readonly incarnation: number;
+}
+
+/** The Raft groups of this node. */
+export interface LocalLog {
+  /** Null until the first leader has assigned the log ID. */
+  readonly id: string | null;
+  readonly standing: 'voter' | 'learner' | 'none';
+  readonly voters: readonly string[];
+  readonly learners: readonly string[];
+  readonly term: number;
+  readonly hasLeader: boolean;
+  /** The log has no entries. */
+  readonly isBlank: boolean;
+  /** Whether the application has written to it. `unknown` while a stored log is replayed. */
+  readonly content: 'none' | 'unknown' | 'some';
+  /** The entries came from a leader on another node. */
+  readonly isReplica: boolean;
+  /** The number of voters in the Raft group that has the fewest. */
+  readonly fewestVoters: number;
+}
+
+/** What bootstrap keeps in the data directory. */
+export interface BootstrapState {
+  /** Nodes that hold or may hold the cluster's log. No cluster is bootstrapped without asking each of them. */
+  readonly holders: readonly string[];
+  /** The members of the cluster that this node was fenced for; empty if it is not fenced. */
+  readonly fencedBy: readonly string[];
+  /** The highest term that this node has seen without being a member. A new log starts above it. */
+  readonly term: number;
+}
+
+/** The settings of a node, as far as bootstrap depends on them. */
+export interface BootstrapSettings {
+  /** `voters` is a list. */
+  readonly hasVoterList: boolean;
+  /** False with `bootstrap: 'never'` and with a list of voters. */
+  readonly mayPropose: boolean;
+  /** `voters.expect` if that many nodes must have met before one proposes; otherwise 0. */
+  readonly expect: number;
+  /** The data outlasts the process. */
+  readonly isStored: boolean;
+}
+
+export interface Situation {
+  readonly nodeId: string;
+  readonly settings: BootstrapSettings;
+  /** Null on a gateway, and after the log has failed. */
+  readonly log: LocalLog | null;
+  readonly claim: LogClaim;
+  readonly peers: readonly Peer[];
+  readonly stored: BootstrapState;
+  /** This node has a list of voters, and has yet to rule out an existing cluster. */
+  readonly isDiscovering: boolean;
+  /** The first round of `join` addresses is over. */
+  readonly hasAskedSeeds: boolean;
+  /** Nodes in the `peers` setting that have not been asked yet. */
+  readonly unasked: readonly string[];
+  /** No `join` address belongs to another running node, and this node has never joined a cluster. */
+  readonly isAlone: boolean;
+}
+
+/** The input of `manager.bootstrap`. Its size does not grow with a running cluster. */
+export interface Survey {
+  readonly log: 'none' | 'opening' | 'unconfirmed' | 'provisional' | 'kept';
+  readonly isFenced: boolean;
+  readonly hasAskedSeeds: boolean;
+  /** The first write must wait for more voters. */
+  readonly isUndersized: boolean;
+  /** For a node without a log: the nodes that hold, or may hold, the cluster's log. */
+  readonly holders: readonly string[];
+  /** For a node with a log: the peers whose logs must be compared with it. */
+  readonly rivals: readonly string[];
+  /** The peers that must promise before this node bootstraps; null if it must not propose. */
+  readonly participants: readonly string[] | null;
+}
+
+/** Limits the requests in flight when many nodes with provisional logs meet at once. */
+const rivalsMax = 8;
+
+const idsOf = (peers: readonly Peer[]): readonly string[] => peers.map(({ id }) => id).toSorted();
+
+/** Whether the log can be deleted without losing a write, a vote or an acknowledgement. */
+export const isDiscardable = ({ isBlank, isReplica, content, voters, learners }: LocalLog): boolean =>
+  content === 'none' && (isBlank || (!isReplica && voters.length + learners.length === 1));
+
+/**
+ * A dead node still counts: it may only be paused or partitioned, and its provisional log may have taken a write since its last gossip.
+ * Only a node that has left without data on disk is certainly gone.
+ */
+export function holdsLog({ state, claim }: Peer): boolean {
+  if (claim === null) return false;
+  if (claim.type === 'kept') return state !== 'left' || claim.isStored;
+  return (claim.type === 'empty' || claim.type === 'opening') && state !== 'left';
+}
+
+/** The remembered holders that cannot be asked now. */
+export function missingHolders({ stored, peers }: Pick<Situation, 'stored' | 'peers'>): readonly string[] {
+  return stored.holders.filter((id) => {
+    const peer = peers.find((one) => one.id === id);
+    return peer === undefined || peer.state === 'dead' || (peer.state === 'left' && holdsLog(peer));
+  });
+}
+
+/** The voters to which a node without a log sends its requests. If there are several logs, all such nodes choose the same one. */
+export function votersOf(peers: readonly Peer[]): readonly string[] {
+  const holders = peers.flatMap((peer) =>
+    holdsLog(peer) && peer.claim !== null && peer.claim.type !== 'opening'
+      ? [{ nodeId: peer.id, claim: peer.claim, isAlive: peer.state === 'alive' }]
+      : [],
+  );
+  type Holder = (typeof holders)[number];
+  const ofLog = ({ nodeId, claim }: Holder): readonly Holder[] =>
+    holders.filter((other) =>
+      claim.type === 'kept'
+        ? other.claim.type === 'kept' && other.claim.log === claim.log
+        : other.nodeId === nodeId,
+    );
+  const [first] = holders.toSorted(
+    (a, b) =>
+      Number(b.isAlive) - Number(a.isAlive) ||
+      Number(yieldsTo(a, b)) - Number(yieldsTo(b, a)) ||
+      ofLog(b).length - ofLog(a).length ||
+      (a.nodeId < b.nodeId ? -1 : 1),
+  );
+  return first === undefined ? [] : ofLog(first).map(({ nodeId }) => nodeId);
+}
+
+/** The live peers that are voters of a different cluster. */
+export const foreignPeers = (claim: LogClaim, peers: readonly Peer[]): readonly Peer[] =>
+  peers.filter((peer) => peer.state === 'alive' && peer.claim !== null && isForeign(claim, peer.claim));
+
+/** The live nodes without a log that may propose, among those with the highest `expect`. This node is included. */
+export function proposers({ nodeId, claim, settings, peers }: Situation): {
+  readonly expect: number;
+  readonly nodes: readonly string[];
+} {
+  const self: Peer = { id: nodeId, state: 'alive', claim, expect: settings.expect, incarnation: 0 };
+  const waiting = [self, ...peers].filter((peer) => peer.state === 'alive' && peer.claim?.type === 'waiting');
+  const expect = waiting.reduce((most, peer) => Math.max(most, peer.expect), 0);
+  return { expect, nodes: idsOf(waiting.filter((peer) => peer.expect === expect)) };
+}
+
+export function surveyOf(situation: Situation): Survey {
+  const { log: local, peers, settings, stored, hasAskedSeeds } = situation;
+  const log = kindOf(situation);
+  const holders =
+    log === 'none'
+      ? [...new Set([...idsOf(peers.filter(holdsLog)).slice(0, 64), ...missingHolders(situation)])]
+      : [];
+  return {
+    log,
+    isFenced: stored.fencedBy.length > 0,
+    hasAskedSeeds,
+    isUndersized: local?.content === 'none' && log === 'kept' && local.fewestVoters < settings.expect,
+    holders,
+    rivals: [...new Set(rivalsOf(log, situation))].slice(0, rivalsMax),
+    participants: log === 'none' && holders.length === 0 ? participantsOf(situation) : null,
+  };
+}
+
+function kindOf({ log, claim, isDiscovering }: Situation): Survey['log'] {
+  if (log === null || log.standing === 'none') return 'none';
+  if (isDiscovering && isDiscardable(log)) return 'unconfirmed';
+  if (claim.type === 'opening') return 'opening';
+  return claim.type === 'empty' ? 'provisional' : 'kept';
+}
+
+function rivalsOf(kind: Survey['log'], situation: Situation): readonly string[] {
+  const { nodeId, log, claim, peers, stored, unasked } = situation;
+  const isUnknown = (peer: Peer): boolean => peer.state === 'alive' && peer.claim === null;
+  switch (kind) {
+    case 'none':
+    case 'opening':
+      return [];
+    case 'unconfirmed': {
+      // The other initial voters have no log ID before their first election.
+      const isCluster = (peer: Peer): boolean =>
+        log?.voters.length === 1
+          ? isUnknown(peer) || (holdsLog(peer) && peer.claim?.type === 'kept')
+          : peer.state === 'alive' && peer.claim?.type === 'kept' && logIdOf(peer.claim) !== null;
+      return [...idsOf(peers.filter(isCluster)), ...unasked];
+    }
+    case 'provisional': {
+      const isAhead = (peer: Peer): boolean =>
+        holdsLog(peer) &&
+        peer.claim !== null &&
+        (yieldsTo({ nodeId, claim }, { nodeId: peer.id, claim: peer.claim }) || isLost(claim, peer));
+      const isContender = (peer: Peer): boolean =>
+        isUnknown(peer) || (peer.state === 'alive' && holdsLog(peer));
+      return [...idsOf(peers.filter(isAhead)), ...idsOf(peers.filter(isContender)), ...unasked];
+    }
+    case 'kept': {
+      const working = foreignPeers(claim, peers).filter((peer) => peer.claim?.type === 'kept');
+      const fencing = peers.filter(({ id, state }) => state === 'alive' && stored.fencedBy.includes(id));
+      return idsOf([...working, ...fencing]);
+    }
+  }
+}
+
+/** A node that joins a cluster whose only voter is unreachable must not replace that voter's log with its own. */
+export const isLost = (ours: LogClaim, { state, claim }: Peer): boolean =>
+  ours.type === 'empty' && ours.hasJoined && state === 'dead' && claim?.type === 'empty';
+
+function participantsOf(situation: Situation): readonly string[] | null {
+  const { nodeId, peers, isAlone } = situation;
+  const { expect, nodes } = proposers(situation);
+  const alive = peers.filter(({ state }) => state === 'alive');
+  const dead = peers.filter(({ state }) => state === 'dead');
+  const mayPropose =
+    nodes[0] === nodeId &&
+    nodes.length >= expect &&
+    (peers.length > 0 || isAlone) &&
+    alive.every(({ claim }) => claim !== null) &&
+    // A majority of all known nodes, so that the two sides of a partition have a participant in common.
+    alive.length + 1 > dead.length;
+  return mayPropose ? idsOf(alive) : null;
+}

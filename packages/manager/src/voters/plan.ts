@@ -1,0 +1,94 @@
+/**
+ * Chooses the next change of the voters. A replacement is promoted before the voter that it replaces is removed, so the number of live
+ * voters never falls. Voters are spread by minimising the number of pairs that share a datacenter, and then of those that share a rack.
+ */
+
+/** A member of the Raft configuration, or a spare node that could become one. */
+export interface Server {
+  readonly id: string;
+  /** `staged`: a learner that Raft promotes once it has caught up. */
+  readonly role: 'voter' | 'staged' | 'spare';
+  readonly datacenter: string;
+  readonly rack: string;
+  /** `failed`: down for `replaceAfterMs`. `stable`: up for long enough to take the vote of a healthy voter. */
+  readonly health: 'failed' | 'down' | 'up' | 'stable';
+  /** It runs with `voters: { expect }`. Other nodes are never promoted, and are removed only when they have failed. */
+  readonly isManaged: boolean;
+}
+
+export interface Change {
+  readonly action: 'promote' | 'remove';
+  readonly nodeId: string;
+  readonly reason: 'grow' | 'replace' | 'spread' | 'failed' | 'surplus';
+}
+
+const isUp = ({ health }: Server): boolean => health === 'up' || health === 'stable';
+const without = (servers: readonly Server[], one: Server): readonly Server[] =>
+  servers.filter((other) => other !== one);
+
+/** Lower is better. A pair in one datacenter outweighs all pairs in one rack. */
+function crowding(voters: readonly Server[]): number {
+  let score = 0;
+  for (const [i, a] of voters.entries())
+    for (const b of voters.slice(0, i))
+      if (a.datacenter === b.datacenter) score += a.rack === b.rack ? 1001 : 1000;
+  return score;
+}
+
+/** The first of those with the lowest cost. */
+function cheapest(servers: readonly Server[], cost: (server: Server) => number): Server | undefined {
+  const costs = servers.map(cost);
+  return servers[costs.indexOf(costs.reduce((a, b) => Math.min(a, b), Infinity))];
+}
+
+/** The healthy voter that the others can best do without. The leader stays, which saves an election. */
+const mostDispensable = (voters: readonly Server[], leaderId: string): Server | undefined =>
+  cheapest(
+    voters.filter(({ id, isManaged }) => id !== leaderId && isManaged),
+    (voter) => crowding(without(voters, voter)),
+  );
+
+/** Whether a majority of the voters is up. */
+export function hasQuorum(servers: readonly Server[]): boolean {
+  const voters = servers.filter(({ role }) => role === 'voter');
+  return 2 * voters.filter(isUp).length > voters.length;
+}
+
+/** @param servers ordered by ID, which breaks ties. */
+export function nextChange(servers: readonly Server[], expect: number, leaderId: string): Change | null {
+  const change = (
+    action: Change['action'],
+    server: Server | undefined,
+    reason: Change['reason'],
+  ): Change | null => (server === undefined ? null : { action, nodeId: server.id, reason });
+  const staged = servers.filter(({ role }) => role === 'staged');
+  const voters = servers.filter(({ role }) => role === 'voter');
+  const failed = voters.filter(({ health }) => health === 'failed');
+  const sound = voters.filter(({ health }) => health !== 'failed');
+  const spares = servers.filter((server) => server.role === 'spare' && server.isManaged && isUp(server));
+  if (staged.length > 0)
+    return change(
+      'remove',
+      staged.find(({ health }) => health === 'failed'),
+      'failed',
+    );
+  if (voters.length > expect && failed.length > 0) return change('remove', failed[0], 'failed');
+  if (sound.length < expect) {
+    // Two voters are less available than one, so the cluster grows only if it can reach the next odd size.
+    const isOddStep = voters.length % 2 === 1 && voters.length + 1 < expect && failed.length === 0;
+    if (isOddStep && spares.length < 2) return null;
+    const best = cheapest(spares, (spare) => crowding([...sound, spare]));
+    return change('promote', best, failed.length > 0 ? 'replace' : 'grow');
+  }
+  if (!voters.every(isUp)) return null;
+  if (voters.length > expect) return change('remove', mostDispensable(voters, leaderId), 'surplus');
+  const afterSwap = (spare: Server): number => {
+    const removed = mostDispensable([...voters, spare], leaderId);
+    return removed === undefined ? Infinity : crowding(without([...voters, spare], removed));
+  };
+  const best = cheapest(
+    spares.filter(({ health }) => health === 'stable'),
+    afterSwap,
+  );
+  return best !== undefined && afterSwap(best) < crowding(voters) ? change('promote', best, 'spread') : null;
+}

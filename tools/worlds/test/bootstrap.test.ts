@@ -1,0 +1,29 @@
+import { describe, expect, test } from 'vitest';
+import { invariants } from '../src/manager/bootstrap-checker.ts';
+import { bundledWorlds } from './bundled-worlds.ts';
+import { hunt } from './hunt.ts';
+import { describeSeeds } from './seeds.ts';
+
+const { bootstrapMutants: mutants, bootstrapWorldWith } = await bundledWorlds();
+
+await describeSeeds('bootstrap', 1, 100);
+
+describe('planted bugs of bootstrap are found', () => {
+  test.each([
+    { mutant: mutants.rivalsIgnored, first: 1, invariant: invariants.firstWrite },
+    { mutant: mutants.writtenLogsGivenUp, first: 1, invariant: invariants.nothingLost },
+    { mutant: mutants.neverFenced, first: 1, invariant: invariants.oneLog },
+    { mutant: mutants.deadHolderIgnored, first: 1, invariant: invariants.oneBootstrap },
+    { mutant: mutants.promisesSkipped, first: 1, invariant: invariants.oneBootstrap },
+    { mutant: mutants.termRepeated, first: 1, invariant: invariants.oneLeader },
+    { mutant: mutants.termReset, first: 1, invariant: invariants.risingTerms },
+  ])(
+    '$mutant.name',
+    ({ mutant, first, invariant }) => {
+      expect(hunt(bootstrapWorldWith(mutant), { first, last: first + 500, invariant })?.invariant).toBe(
+        invariant,
+      );
+    },
+    60_000,
+  );
+});
