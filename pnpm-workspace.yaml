@@ -15,6 +15,7 @@ catalog:
   '@swc/wasm-typescript': ^1.16.2
   '@types/node': ^20.19.0
   '@types/ws': ^8.18.2
+  '@types/pg': ^8.23.1
   commander: 14.0.3
   drizzle-orm: ^0.45.4
   elkjs: ^0.13.0
@@ -27,6 +28,7 @@ catalog:
   oxfmt: 0.79.0
   oxlint: 1.94.0
   oxlint-tsgolint: 7.0.2007
+  pg: ^8.23.1
   picocolors: ^1.1.1
   playwright-core: ^1.66.1
   preact: ^11.3.0

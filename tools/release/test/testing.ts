@@ -73,7 +73,8 @@ export async function installPacked(
       if (tarball === undefined) throw new Error(`The release has no package ${scope}${name}.`);
       await unpack(tarball, name, names, modules);
     }
-    for (const dependency of thirdParty) link(dependency, modules, ['.', ...workspacePackages()]);
+    for (const dependency of thirdParty)
+      link(dependency, modules, ['.', 'tools/release', ...workspacePackages()]);
   } catch (error) {
     remove();
     throw error;

@@ -110,64 +110,75 @@ export interface WriteSharing {
   split(result: Uint8Array): readonly Uint8Array[];
 }
 
-/** A replicated database: reads run at once on this replica, writes go through the log. */
-export interface Database {
-  /** Whether the statement reads only. @throws ClusterError for what cannot be understood. */
+/**
+ * A replicated database: reads run on the local replica, and writes go through Raft. Five members are required: `classify`, `read`,
+ * `encodeWrite`, `decodeResult` and `stateMachine`. The others add capabilities. `databaseConformance` tests an implementation.
+ *
+ * An error that these methods throw reaches the caller with its `code`. It is retried on another replica only if it has `retryable: true`,
+ * or is a `ClusterError` whose `fault` is not `caller`.
+ */
+export interface Database extends DatabaseReading, DatabaseWriting, DatabaseMonitoring, DatabaseStorage {
+  /** Whether the statement is read-only. @throws if the statement cannot be parsed. */
   classify(sql: string, params: readonly SqlValue[]): { readonly readOnly: boolean };
   /**
-   * Runs a reading statement on this replica as applied so far. Rejects with a ClusterError of fault `caller` for bad SQL.
-   * @param signal aborts when the caller has gone. The statement should end then: others may wait for it.
-   * @param caller for whom it is, so that callers can take turns: the identity of a client, such as `client/web`, or of a node.
+   * Executes a read-only statement on the applied state of this replica.
+   * @param signal aborts when the caller has cancelled. The statement should then stop, since others may be waiting for it.
+   * @param caller the identity of the client or node, such as `client/web`, for fair scheduling.
    */
   read(sql: string, params: readonly SqlValue[], signal: AbortSignal, caller?: string): Promise<QueryRows>;
-  /**
-   * As `read`, for a statement that ends at once: it is not worth a deadline. Null: it may take longer, so it has to go through `read`. Without it,
-   * every statement does.
-   */
+  /** Encodes a write as a deterministic command: it evaluates or rejects whatever could differ between replicas (`random()`, `now`). */
+  encodeWrite(sql: string, params: readonly SqlValue[]): Uint8Array;
+  /** Decodes a result of `stateMachine.apply`. @throws if the statement failed. */
+  decodeResult(bytes: Uint8Array): StatementResult;
+  /** Applies the committed commands. */
+  readonly stateMachine: StateMachine;
+}
+
+/** Optional: fast and streamed reads. */
+export interface DatabaseReading {
+  /** A fast path for a short statement, without a deadline or routing. Returns null if the statement may be slow and must go through `read`. */
   readNow?(sql: string, params: readonly SqlValue[]): QueryRows | Promise<QueryRows | null> | null;
-  /** Yields the rows of a reading statement on this replica, however many there are. Without it, `rows()` of the manager has one page. */
+  /** Streams a result of any size. Without it, `manager.rows()` buffers the whole result. */
   rows?(sql: string, params: readonly SqlValue[], caller?: string): AsyncIterable<readonly SqlValue[]>;
+}
+
+/** Optional: admission control, batching, versioning and transactions for writes. */
+export interface DatabaseWriting {
   /**
-   * Called before a write is encoded, at the node that puts it into the log. Rejects for one that no replica may ever get, because it would
-   * stop them all. Undefined: there is nothing to wait for.
+   * Called on the proposing node before a write is encoded. Rejects a write that would stop every replica. Returns undefined if there
+   * is nothing to wait for.
    */
   admitWrite?(sql: string, params: readonly SqlValue[], caller?: string): Promise<void> | undefined;
-  /**
-   * The command every replica will apply. Evaluates or refuses whatever the log would not determine (`random()`, `now`).
-   * @throws ClusterError of fault `caller`.
-   */
-  encodeWrite(sql: string, params: readonly SqlValue[]): Uint8Array;
-  /** Reads a result of `stateMachine.apply`. @throws ClusterError of fault `caller` when the statement failed. */
-  decodeResult(bytes: Uint8Array): StatementResult;
-  /** Applies the writes of the log. */
-  readonly stateMachine: StateMachine;
-  /**
-   * Why no copy applies writes for now, as far as this one knows, e.g. because all disks are full. New writes are refused with this error, and
-   * those in the log wait.
-   */
+  /** Why no replica can apply writes now, such as full disks. New writes are rejected with this error, and those in the log wait. */
   obstacle?(): ClusterError | null;
-  /** Without them, all releases have to apply every command alike. */
-  readonly rules?: DatabaseRules;
-  /** Without it, each write has an entry of its own. */
+  /** Batches writes into one log entry. Without it, each write has its own entry. */
   readonly sharing?: WriteSharing;
-  /**
-   * Called when the node has started, with a function that says whether another member of the log has applied an entry. A copy that cannot
-   * apply it has to stop only then: otherwise all members have the same trouble, and should wait until it is over.
-   */
-  watchCopies?(hasApplied: (index: number) => Promise<boolean>): void;
-  /** Without it the database cannot take part in transactions over several databases. */
+  /** Command versions for rolling upgrades. Without them, all releases must apply every command identically. */
+  readonly rules?: DatabaseRules;
+  /** Lets the database take part in distributed transactions. */
   readonly transactions?: DatabaseTransactions;
+}
+
+/** Optional: load reports and detection of divergence. */
+export interface DatabaseMonitoring {
   /**
-   * For a database on disk: the folder for the log of the node when there is no `dataDir`. Database and log are useless without each other.
-   */
-  readonly logDir?: string;
-  /** The manager that used it has stopped. Files may be closed until `restore` comes again. */
-  released?(): Promise<void>;
-  /** Calls the listener when this copy differs from that of another node. @returns a function that removes the listener. */
-  onProblem?(listener: (problem: string) => void): () => void;
-  /**
-   * Further load that the manager does not see, e.g. the queue of a worker. `stuckMs`: how long no query was served while others had to wait. A
-   * node on which that takes seconds is not ready.
+   * Load that the manager cannot see, such as the queue of a worker pool. `stuckMs` is how long no query has completed while others were
+   * waiting. A node that is stuck for seconds is not ready.
    */
   load?(): { readonly queueDepth: number; readonly utilization: number; readonly stuckMs?: number };
+  /** Calls the listener when this replica has diverged from another. @returns a function that removes the listener. */
+  onProblem?(listener: (problem: string) => void): () => void;
+  /**
+   * Called at startup with a function that tells whether another replica has applied an entry. A replica that cannot apply an entry must
+   * stop only in that case: otherwise all replicas share the problem, and should wait for it to pass.
+   */
+  watchCopies?(hasApplied: (index: number) => Promise<boolean>): void;
+}
+
+/** Optional: for a database on disk. */
+export interface DatabaseStorage {
+  /** The directory of the Raft log if there is no `dataDir`. The database and its log must be kept together. */
+  readonly logDir?: string;
+  /** Called when the manager has stopped. Files may stay closed until the next `restore`. */
+  released?(): Promise<void>;
 }
