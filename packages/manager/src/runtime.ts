@@ -26,6 +26,7 @@ import { ClientGuard } from './queries/client-permissions.ts';
 import { askLeader } from './queries/known-leader.ts';
 import { NodeQueries } from './queries/node-queries.ts';
 import { OwnWrites } from './queries/own-writes.ts';
+import { SqlStreamChannel } from './queries/sql-streams.ts';
 import { Reconfiguration } from './reconfiguration/reconfiguration.ts';
 import { CommandVersions } from './replication/command-version.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from './replication/leadership.ts';
@@ -72,6 +73,7 @@ export class Runtime {
   readonly inFlight = new InFlightCalls();
   /** The writes of this manager, which its reads must see. */
   readonly own = new OwnWrites();
+  readonly sqlStreams = new SqlStreamChannel();
   /** Null before the start. */
   node: RunningNode | null = null;
   readonly #environment: Environment;
@@ -274,6 +276,7 @@ export class Runtime {
         : new Autopilot({ ...shared, members, replicas, isOpen, onBug }, expected),
     );
     const changes = this.#own(new NodeChanges({ ...shared, replicas, isOpen }));
+    this.sqlStreams.attach(messenger);
     const queries = this.#own(
       new NodeQueries({
         ...shared,

@@ -207,6 +207,7 @@ export const controlTypeIds = {
   nodeChange: 58,
   bootstrap: 56,
   autopilot: 57,
+  sqlStream: 62,
 } as const;
 
 /** Kinds a client (a process outside the cluster) may send; all others are for nodes. */
