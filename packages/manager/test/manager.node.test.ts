@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { decodeTrace, formatAddress, type Logger, silentLogger, type TraceStep } from '@cluster/core';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { until } from '@cluster/sim/testing';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { ClusterEvent } from '../src/index.ts';
 import { ClusterClient, ClusterNetworkManager, type CreateOptions } from '../src/node.ts';
 import {
@@ -385,6 +385,39 @@ describe('a node that does not vote', () => {
     });
   });
 });
+
+it.each(['127.0.0.1', 'localhost'])(
+  'a client that is given only %s:port finds all replicas and balances over them',
+  async (host) => {
+    const nodes = await makeCluster(['n1', 'n2', 'n3']);
+    const gateway = await makeGateway(nodes);
+    const options = {
+      clusterName,
+      tls: await issueClientCertificate(authority, { clusterName, clientId: 'web' }),
+    };
+    const addresses = ['127.0.0.1:1', `${host}:${gateway.manager.transportAddress.port}`];
+    await using client = await ClusterClient.connect({
+      ...options,
+      nodes: addresses,
+      strategy: 'round-robin',
+    });
+    await client.query('SET x 7');
+    await vi.waitFor(async () => {
+      const results = [await client.query('GET x'), await client.query('GET x'), await client.query('GET x')];
+      expect(results.map(({ nodeId, rows }) => `${nodeId} ${String(rows)}`).sort()).toEqual([
+        'n1 7',
+        'n2 7',
+        'n3 7',
+      ]);
+    }, 30_000);
+    await expect(
+      ClusterClient.connect({ ...options, nodes: '127.0.0.1:1', connectTimeoutMs: 200 }),
+    ).rejects.toMatchObject({ code: 'MANAGER_CONNECT_FAILED' });
+    await expect(ClusterClient.connect({ ...options, nodes: 'no port' })).rejects.toMatchObject({
+      code: 'MANAGER_CONFIG_INVALID',
+    });
+  },
+);
 
 it('connect() goes on trying while no node answers yet', async () => {
   const [host] = (await makeCluster(['n1'])) as [Node];
