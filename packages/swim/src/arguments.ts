@@ -3,7 +3,7 @@ import { CallChecks, rules, type ValueRule } from '@cluster/core';
 
 const payload: ValueRule = {
   accepts: (value) => rules.text.accepts(value) || rules.bytes.accepts(value),
-  expected: 'text or a Uint8Array',
+  expected: 'a string or a Uint8Array',
 };
 const address: ValueRule = {
   accepts: (value) => {
@@ -15,7 +15,7 @@ const address: ValueRule = {
 const seeds: ValueRule = {
   accepts: (value) =>
     typeof value === 'string' || (Array.isArray(value) && value.every((one) => typeof one === 'string')),
-  expected: '"host:port", or an array of such',
+  expected: '"host:port", or an array of them',
 };
 const tags: ValueRule = {
   accepts: (value) =>
@@ -23,7 +23,11 @@ const tags: ValueRule = {
     value !== null &&
     !Array.isArray(value) &&
     Object.values(value).every((one) => typeof one === 'string'),
-  expected: 'an object whose values are text',
+  expected: 'an object with string values',
+};
+const object: ValueRule = {
+  accepts: (value) => typeof value === 'object' && value !== null && !Array.isArray(value),
+  expected: 'an object',
 };
 const signal = { signal: rules.signal };
 
@@ -35,7 +39,9 @@ export const calls = new CallChecks('SWIM_ARGUMENT_INVALID', {
     key: rules.text,
     member: rules.name,
     name: rules.text,
+    options: object,
     payload,
+    ports: object,
     seeds,
     tags,
     to: address,
@@ -43,9 +49,11 @@ export const calls = new CallChecks('SWIM_ARGUMENT_INVALID', {
   },
   options: {
     join: signal,
+    changeKey: signal,
     changePoolKey: signal,
+    leave: signal,
     sendEvent: { coalesce: rules.flag },
-    ping: { count: rules.whole(1, 1000), timeoutMs: rules.timeoutMs },
+    ping: { ...signal, count: rules.whole(1, 1000), timeoutMs: rules.timeoutMs },
     query: {
       ...signal,
       nodes: rules.list,

@@ -14,7 +14,7 @@ import { isWithin, parseNetwork } from './wire/networks.ts';
 const day = 24 * 60 * 60 * 1000;
 
 const host = z.string().min(1).max(255).describe('Host name or IP address.');
-const bind = z.object({ host, port: z.int().min(0).max(65_535).describe('0 takes a free one.') });
+const bind = z.object({ host, port: z.int().min(0).max(65_535).describe('0 picks a free port.') });
 const advertise = z.object({
   host: host
     .refine((text) => hostBytes(text) !== undefined, 'must be an IP address: peers dial it as it is')
@@ -32,7 +32,7 @@ const shape = z.strictObject({
   name: name.describe('Name of this member, unique in the pool.'),
   bind: bind
     .default({ host: '127.0.0.1', port: 0 })
-    .describe('Gossip address, UDP and TCP on one port; port 0 takes a free one.'),
+    .describe('Gossip address, UDP and TCP on one port; port 0 picks a free one.'),
   advertise: advertise
     .optional()
     .describe('Address that others dial; default: the bound one.')
@@ -40,17 +40,17 @@ const shape = z.strictObject({
   preset: z
     .enum(['default', 'lan', 'wan', 'local'])
     .default('default')
-    .describe('Timings for the keys that are not given.'),
+    .describe('Preset for the timings that you do not set.'),
   tags: z
     .record(z.string().min(1), z.string())
     .default({})
-    .describe(`Spread to every member; at most ${metaBytesMax} bytes encoded.`),
+    .describe(`Key-value tags, gossiped to every member; at most ${metaBytesMax} bytes encoded.`),
   label: z
     .string()
     .max(255)
     .default('')
     .describe('Label in front of every packet. Packets with another label are refused.')
-    .meta({ advice: 'Keeps pools apart that reach each other by mistake. Serf has labels from 0.10 on.' }),
+    .meta({ advice: 'Prevents separate pools from merging by mistake. Serf has labels from 0.10 on.' }),
   allowedNetworks: z
     .array(
       z
@@ -68,21 +68,21 @@ const shape = z.strictObject({
     .array(z.string())
     .max(8)
     .default([])
-    .describe('Keys of 16, 24 or 32 bytes in base64. The first encrypts, all decrypt. None: plain text.'),
+    .describe('Keys of 16, 24 or 32 bytes in base64. The first encrypts, all decrypt. Empty: no encryption.'),
   compression: z
     .boolean()
     .default(true)
     .describe(
       'Compresses each push/pull that this member sends, where that makes it smaller. It reads compressed data in any case.',
     )
-    .meta({ advice: 'A push/pull shrinks to about a third. Off saves little time.' }),
+    .meta({ advice: 'A push/pull shrinks to about a third. Disabling it saves little CPU time.' }),
   keyring: z
     .strictObject({
       acceptRemote: z
         .boolean()
         .default(false)
         .describe('Lets other members and `serf keys` change the keys of this one.')
-        .meta({ advice: 'Anybody with a key can then shut others out.' }),
+        .meta({ advice: 'Any holder of a gossip key can then lock members out.' }),
     })
     .prefault({})
     .describe('Whether others may change the gossip keys of this member.'),
@@ -90,16 +90,16 @@ const shape = z.strictObject({
     .string()
     .optional()
     .describe(
-      'Folder for the incarnation, the known members and changed gossip keys. Without it nothing is kept over a restart.',
+      'Data directory for the incarnation, the member list and rotated gossip keys. Without it, nothing survives a restart.',
     ),
 
   probePeriodMs: ms(10, 60_000, 1000)
-    .describe('One member is probed in each period.')
+    .describe('Probe interval. One member is probed per interval.')
     .meta({ advice: 'A longer period means less load, and slower detection.' }),
   pingTimeoutMs: ms(5, 30_000, 500)
-    .describe('How long to wait for an answer. Then other members are asked to try.')
+    .describe('Timeout of a direct ping, after which indirect probes start.')
     .meta({ advice: 'Set it above the 99th percentile of the round trip.' }),
-  indirectProbes: whole(0, 16, 3).describe('How many other members are asked to try.'),
+  indirectProbes: whole(0, 16, 3).describe('Number of members that are asked for an indirect probe.'),
   streamProbe: z
     .boolean()
     .default(true)
@@ -109,18 +109,18 @@ const shape = z.strictObject({
     .max(10_000)
     .default([])
     .describe('Members that get no TCP ping, because their firewall blocks it.'),
-  suspectTimeoutMs: ms(100, 3_600_000, 5000).describe('Longest time that a member stays suspected.'),
+  suspectTimeoutMs: ms(100, 3_600_000, 5000).describe('Maximum suspicion timeout.'),
   suspicionMult: decimal(0.1, 100, 1)
-    .describe('Shortest time of a suspicion: so many probe periods, times log10 of the pool size.')
-    .meta({ advice: 'Raise it where members are often slow to answer.' }),
+    .describe('Minimum suspicion timeout, in probe periods, multiplied by log10 of the pool size.')
+    .meta({ advice: 'Raise it if members often respond slowly.' }),
   suspicionMaxMult: decimal(1, 100, 6).describe(
-    'A suspicion that nobody confirms lasts so many times the shortest time, and at most suspectTimeoutMs.',
+    'Timeout of an unconfirmed suspicion, as a multiple of the minimum. Capped by suspectTimeoutMs.',
   ),
   suspicionConfirmations: whole(0, 16, 2).describe(
-    'After so many confirmations by others, a suspicion lasts only the shortest time. 0: it always does.',
+    'Number of confirmations that reduce the suspicion timeout to the minimum. 0: always use the minimum.',
   ),
   healthScoreMax: whole(1, 64, 8).describe(
-    'A member that is slow itself probes less often, down to this factor.',
+    'Maximum factor by which an overloaded member lengthens its own probe period (Lifeguard).',
   ),
 
   datacenterTag: z
@@ -134,17 +134,17 @@ const shape = z.strictObject({
     .max(20)
     .optional()
     .describe(
-      'Between datacenters, probePeriodMs, pingTimeoutMs and suspicions are so many times as long. Default: 3.',
+      'Between datacenters, probePeriodMs, pingTimeoutMs and suspicion timeouts are multiplied by this. Default: 3.',
     )
-    .meta({ advice: '1 where datacenters are as well connected as the machines in one.' }),
+    .meta({ advice: 'Use 1 if the links between datacenters are as good as a LAN.' }),
 
   buddySystem: z
     .boolean()
     .default(true)
     .describe(
-      'Tells a suspected member of the suspicion when pinging it, so that it can refute at once (Lifeguard).',
+      'Tells a suspected member of the suspicion when pinging it, so that it can refute immediately (Lifeguard).',
     )
-    .meta({ advice: 'Turn it off only to compare.' }),
+    .meta({ advice: 'Disable it only for experiments.' }),
 
   deathNeedsSuspicion: z
     .boolean()
@@ -154,41 +154,41 @@ const shape = z.strictObject({
     )
     .meta({
       advice:
-        'Turn it off only to compare: then a member that is cut off in one direction makes others declare healthy members dead.',
+        'Disable it only for experiments: an asymmetric partition then gets healthy members declared dead.',
     }),
 
-  gossipPeriodMs: ms(5, 60_000, 200).describe('Time between gossip rounds.'),
-  gossipFanout: whole(1, 32, 3).describe('How many members get news in a round.'),
+  gossipPeriodMs: ms(5, 60_000, 200).describe('Gossip interval.'),
+  gossipFanout: whole(1, 32, 3).describe('Number of members that each gossip round is sent to.'),
   retransmitMult: whole(1, 32, 4)
     .describe(
-      'A member passes each piece of news on so many times, and as often again for each power of ten of the pool size.',
+      'Retransmit multiplier. Each member sends an update this many times, multiplied by 1 + log10 of the pool size.',
     )
-    .meta({ advice: 'A higher value costs bytes, and fewer members have to wait for push/pull.' }),
+    .meta({ advice: 'A higher value costs bandwidth, and leaves fewer updates to push/pull.' }),
   gossipToTheDeadMs: ms(0, day, 30_000).describe(
-    'How long dead members still get news, so that one that was declared dead by mistake can refute.',
+    'How long dead members still receive gossip, so that one that was declared dead by mistake can refute.',
   ),
   packetBytesMax: bytes(1200, 65_507, 1400)
     .describe('Largest UDP payload.')
     .meta({ advice: 'Keep it below the path MTU.' }),
 
   pushPullPeriodMs: ms(0, day, 30_000).describe(
-    'Time between two full exchanges with another member (push/pull); 0: none. It grows with a pool above 32 members.',
+    'Interval of full state sync with another member (push/pull, anti-entropy); 0 disables it. It grows with a pool above 32 members.',
   ),
   reconnectPeriodMs: ms(0, day, 30_000).describe(
-    'Time between two tries to reach dead members over TCP, so that a partition heals; 0: none.',
+    'Interval of attempts to reconnect to dead members, which heal partitions; 0 disables them.',
   ),
-  reapAfterMs: ms(0, 30 * day, day).describe('Members that died or left are forgotten after this time.'),
+  reapAfterMs: ms(0, 30 * day, day).describe('Members that died or left are reaped after this time.'),
   verifyJoiners: z
     .boolean()
     .default(true)
     .describe(
-      'Pings a newcomer at its address before it is admitted. One that does not answer is refused, with the reason.',
+      'Pings a joining member at its advertised address, and rejects it if it does not respond.',
     )
     .meta({
       advice: 'Costs one round trip, and keeps out members whose UDP is blocked or whose address is wrong.',
     }),
   rejoinPeriodMs: ms(0, day, 5000).describe(
-    'Time between two tries of a lonely member to find others; 0: none. After a restart it tries members that it knew. When all others have died, it also tries the seeds of its last join, up to twelve times less often.',
+    'Retry interval of an isolated member that looks for its pool; 0 disables it. After a restart it tries members that it knew. When all others have died, it also tries the seeds of its last join, up to twelve times less often.',
   ),
   rejoinAfterLeave: z
     .boolean()
@@ -198,37 +198,37 @@ const shape = z.strictObject({
     .enum(['resolve', 'report'])
     .default('resolve')
     .describe(
-      '`resolve`: of two members with one name, the one that fewer others know stops, as in Serf. `report`: the conflict is only told.',
+      '`resolve`: of two members with one name, the one that fewer others know stops, as in Serf. `report`: the conflict is only reported.',
     ),
   lazyCoordinates: z
     .boolean()
     .optional()
     .describe(
-      'Sends and updates a network coordinate only once another member has sent one. Left out: false; in a manager, which needs none, true.',
+      'Sends and updates a network coordinate only once another member has sent one. Default: false; in a manager, which needs none, true.',
     ),
   forgottenMax: whole(0, 100_000, 256)
     .describe(
-      'How many addresses of forgotten members are still tried every reconnectPeriodMs, so that a partition of any length heals. Beyond it, the oldest is dropped.',
+      'How many addresses of reaped members are still tried every reconnectPeriodMs, so that a partition of any length heals. Beyond it, the oldest is dropped.',
     )
-    .meta({ advice: '0 where machines that died never come back.' }),
+    .meta({ advice: 'Use 0 if dead machines never come back.' }),
   nameReclaimMs: ms(0, 30 * day, 30_000).describe(
-    'A member may come back at another address after it was dead for so long. One that had left may as soon as nobody answers at its old address.',
+    'How long a member must be dead before its name can be used at another address. After a leave, it can as soon as the old address stops responding.',
   ),
-  leaveTimeoutMs: ms(10, 60_000, 5000).describe('Longest time that leave() waits until the others know.'),
-  streamTimeoutMs: ms(100, 120_000, 10_000).describe('Longest time of a TCP exchange, connecting included.'),
+  leaveTimeoutMs: ms(10, 60_000, 5000).describe('Maximum time that leave() waits for its announcement to spread.'),
+  streamTimeoutMs: ms(100, 120_000, 10_000).describe('Timeout of a TCP exchange, including the connection.'),
 
   eventsMax: whole(16, 1_000_000, 1024).describe(
-    'Events that may wait for one reader. Beyond it, the reader loses the oldest, and gets one Overflow.',
+    'Maximum number of events queued per consumer. Beyond it, the consumer loses the oldest, and gets one Overflow.',
   ),
-  membersMax: whole(2, 100_000, 10_000).describe('Largest number of members. More are refused and counted.'),
+  membersMax: whole(2, 100_000, 10_000).describe('Maximum number of members. More are rejected, counted and logged.'),
   broadcastsMax: whole(16, 1_000_000, 20_000).describe(
-    'Pieces of news that may wait to be sent. Beyond it, the one that was sent most often is dropped.',
+    'Maximum number of queued membership updates. Beyond it, the one that was sent most often is dropped.',
   ),
   pushPullBytesMax: bytes(65_536, 1 << 30, 20 << 20).describe(
     'Largest push/pull state; a larger one is refused.',
   ),
   inflateBytesMax: bytes(1024, 1 << 30, 20 << 20).describe(
-    'Largest size that compressed content may unfold to.',
+    'Maximum size of decompressed content.',
   ),
   userMessageBytesMax: bytes(0, 1 << 30, 1 << 20).describe(
     'Largest user message over TCP; a larger one is refused.',
@@ -241,13 +241,13 @@ const shape = z.strictObject({
       advice: 'At least pushPullBytesMax.',
     }),
   inboundStreamsMax: whole(1, 65_535, 128).describe(
-    'TCP exchanges accepted at a time; more are closed at once.',
+    'TCP exchanges accepted at a time; more are closed immediately.',
   ),
   outboundStreamsMax: whole(1, 65_535, 128).describe(
-    'TCP exchanges that this member may begin at a time; more fail at once.',
+    'Maximum number of concurrent outbound TCP exchanges; more fail immediately.',
   ),
   relaysMax: whole(1, 65_535, 1024).describe(
-    'Probes that this member makes for others at a time; more are dropped.',
+    'Maximum number of concurrent indirect probes for other members; more are dropped.',
   ),
   seedsMax: whole(1, 4096, 256).describe('Addresses that one join tries, after names are resolved.'),
   serf: z
@@ -264,7 +264,7 @@ const shape = z.strictObject({
       queryBytesMax: bytes(1, 9216, 1024).describe('Largest query that this member sends.'),
       responseBytesMax: bytes(1, 9216, 1024).describe('Largest answer that this member sends.'),
       eventBuffer: whole(16, 65_536, 512).describe(
-        'How many user events are remembered, so that none is told twice and members that missed one get it.',
+        'Number of recent Lamport times whose user events are kept for deduplication and push/pull. Older events are discarded. Serf uses 512.',
       ),
       queryBuffer: whole(16, 65_536, 512).describe(
         'How many queries are remembered, so that none is answered twice.',
@@ -272,7 +272,7 @@ const shape = z.strictObject({
       queriesMax: whole(1, 65_536, 256).describe('Own queries that may be open at a time; more are refused.'),
       queryTimeoutMaxMs: ms(100, 3_600_000, 60_000).describe('Longest time that a query waits for answers.'),
       broadcastsMax: whole(16, 1_000_000, 4096).describe(
-        'Queries, events and leaves that may wait to be sent, of each kind. Beyond it, the one that was sent most often is dropped.',
+        'Size of each gossip queue for queries, events and leaves; beyond it, the message sent most often is dropped. Also the number of own user events that may wait; more are refused.',
       ),
     })
     .prefault({})
@@ -282,9 +282,9 @@ const shape = z.strictObject({
       enabled: z
         .boolean()
         .default(true)
-        .describe('Holds a key-value map of every member. It costs a tag of four bytes.'),
+        .describe('Replicates a key-value map for every member. It costs a tag of four bytes.'),
       periodMs: ms(50, 3_600_000, 5000).describe(
-        'Time between two comparisons of all maps with another member. News does not wait for it.',
+        'Anti-entropy interval for metadata. Updates are gossiped without waiting for it.',
       ),
       keyBytesMax: bytes(1, 4096, 256).describe('Longest key that this member may write.'),
       valueBytesMax: bytes(0, 1 << 20, 16_384).describe('Largest value that this member may write.'),
@@ -297,10 +297,10 @@ const shape = z.strictObject({
         'Largest size of all maps together. Beyond it, what others write is refused and counted.',
       ),
       pieceBytesMax: bytes(4096, 64 << 20, 131_072)
-        .describe('Larger answers go over TCP in pieces of this size.')
-        .meta({ advice: 'Must be above ownerBytesMax: a map is never cut.' }),
+        .describe('Larger responses are sent over TCP in chunks of this size.')
+        .meta({ advice: 'Must be above ownerBytesMax: a map is never split.' }),
       tombstoneMs: ms(0, day, 60_000).describe(
-        'How long deleted keys are remembered. A member that was away for longer gets the whole map.',
+        'How long tombstones of deleted keys are kept. A member that was down for longer gets the whole map.',
       ),
     })
     .prefault({})
@@ -329,7 +329,7 @@ export const swimConfigSchema = shape.superRefine((config, context) => {
   if (config.gossipPeriodMs > config.suspectTimeoutMs / 2)
     refuse('gossipPeriodMs', 'must be at most half of suspectTimeoutMs, or a refutation comes too late');
   if (config.reapAfterMs < config.gossipToTheDeadMs)
-    refuse('reapAfterMs', 'must be at least gossipToTheDeadMs: the forgotten cannot be gossiped to');
+    refuse('reapAfterMs', 'must be at least gossipToTheDeadMs: reaped members cannot receive gossip');
   if (config.inboundBytesMax < config.pushPullBytesMax)
     refuse('inboundBytesMax', `must be at least pushPullBytesMax (${config.pushPullBytesMax})`);
   const { ownerBytesMax, pieceBytesMax } = config.metadata;
@@ -344,7 +344,7 @@ export const swimConfigSchema = shape.superRefine((config, context) => {
   const own = config.advertise ?? config.bind;
   const networks = config.allowedNetworks?.flatMap((text) => parseNetwork(text) ?? []);
   if (networks !== undefined && !isWildcard(own.host) && !isWithin(own.host, networks))
-    refuse('allowedNetworks', `leave out this member's own address (${own.host})`);
+    refuse('allowedNetworks', `must include this member's own address (${own.host})`);
   const metaBytes = encodeTags(tagsOf(config, config.tags)).length;
   if (metaBytes > metaBytesMax) refuse('tags', `take ${metaBytes} bytes encoded, more than ${metaBytesMax}`);
 });

@@ -4,12 +4,13 @@
  */
 import {
   type Address,
+  callUser,
   type ClusterError,
   type Done,
   Driver,
   type Logger,
+  rateLimitedLogger,
   runTask,
-  silentLogger,
   type Task,
   unpackPlain,
 } from '@cluster/core';
@@ -21,7 +22,7 @@ import { bindBoth, type Bound } from './engine/bind.ts';
 import { Executor } from './engine/executor.ts';
 import { AdmissionFilter } from './engine/admission-filter.ts';
 import { GossipKeys } from './engine/gossip-keys.ts';
-import { guardedDelegate } from './engine/guarded-delegate.ts';
+import { guardedPorts } from './engine/guarded-ports.ts';
 import { Listeners } from './engine/listeners.ts';
 import { OpenCalls } from './engine/open-calls.ts';
 import type { EngineContext } from './engine/engine-context.ts';
@@ -37,6 +38,7 @@ import { UserMessages } from './engine/user-messages.ts';
 import { memberOf } from './engine/views.ts';
 import {
   bugFound,
+  hasLeft,
   joinAborted,
   nameLost,
   leaveAborted,
@@ -73,6 +75,7 @@ export class SwimEngine {
   readonly messages: UserMessages;
   readonly #listeners: Listeners<MemberHappening>;
   readonly #userListeners: Listeners<UserEvent>;
+  readonly #missedListeners: Listeners<number>;
   readonly #elsewhereListeners: Listeners<Address>;
   // The other address at which the pool last had this member on record.
   #addressElsewhere: Address | null = null;
@@ -89,22 +92,25 @@ export class SwimEngine {
   #self: Address;
 
   /** @throws ClusterError `SWIM_CIPHER_MISSING` when there are gossip keys but no cipher. */
-  constructor(config: SwimConfig, ports: SwimPorts) {
+  constructor(config: SwimConfig, given: SwimPorts) {
+    const ports = guardedPorts(given);
     const wire = wireOptions(config, ports.cipher);
     this.#config = config;
     this.#ports = ports;
     this.#self = advertised(config, config.bind);
-    this.#logger = ports.logger ?? silentLogger;
+    this.#logger = ports.logger;
     this.#listeners = new Listeners(this.#logger);
     this.#userListeners = new Listeners(this.#logger);
+    this.#missedListeners = new Listeners(this.#logger);
     this.#elsewhereListeners = new Listeners(this.#logger);
-    this.#admissionFilter = new AdmissionFilter(config, ports.admission, this.#logger);
+    this.#admissionFilter = new AdmissionFilter(config, ports.admission);
     this.keys = new GossipKeys(config.gossipKeys, ports.cipher?.keys, ports.keys);
     const context: EngineContext = {
       config,
       ports,
       wire,
       logger: this.#logger,
+      limitedLogger: rateLimitedLogger(this.#logger, ports.clock),
       metrics: swimMetrics(ports.metrics),
       keys: this.keys,
       admissionFilter: this.#admissionFilter,
@@ -151,13 +157,16 @@ export class SwimEngine {
     const serf = hasSerf
       ? new SerfLayer(context, {
           onUserEvent: (event) => this.#userListeners.notify(event),
+          onEventsMissed: (count) => this.#missedListeners.notify(count),
+          gossipingEvents: () => this.#core.queues.event,
+          isJoining: () => this.#core.isJoining,
           onNameLost: () => this.#loseName(),
         })
       : null;
     this.#serf = serf;
     this.metadata = hasMetadata ? new MetadataLayer(context) : null;
     this.messages = new UserMessages(context);
-    const delegate = guardedDelegate(ports.delegate, this.#logger);
+    const { delegate } = ports;
     this.#streams = new Streams({
       ...context,
       delegate: serf === null ? delegate : { localState: () => serf.localState() },
@@ -294,6 +303,13 @@ export class SwimEngine {
   /** Forgets a member that is dead or has left, because it will not come back. Others that still know it forget it later, or when told. */
   forget(name: string): void {
     this.#dispatch({ type: 'FORGOTTEN', name });
+    this.#savedState.peersChanged();
+  }
+
+  /** The other members that have not left: those on record, and those that were reaped or not found since a restart, which may return. */
+  expected(): readonly string[] {
+    const [, ...others] = this.members();
+    return [...others.filter(({ state }) => state !== 'Left'), ...this.#core.missing].map(({ name }) => name);
   }
 
   /** The member is probed in the next period. Call this when the member may be down, for example when a connection to it was lost. */
@@ -308,7 +324,7 @@ export class SwimEngine {
    * A restarted member may be back in its pool before `start` is done, so an address that is known already is reported at once.
    */
   onKnownElsewhere(listener: (address: Address) => void): () => void {
-    if (this.#addressElsewhere !== null) listener(this.#addressElsewhere);
+    if (this.#addressElsewhere !== null) callUser(this.#logger, 'event listener', listener, this.#addressElsewhere);
     return this.#elsewhereListeners.add(listener);
   }
 
@@ -333,10 +349,12 @@ export class SwimEngine {
 
   /**
    * Sends an event to every member once, this one included. Members that join later, or come back after a restart, do not get it.
-   * @throws ClusterError `SWIM_EVENT_TOO_LARGE`, `SWIM_NOT_RUNNING` or `SWIM_SERF_OFF`.
+   * @throws ClusterError `SWIM_EVENT_TOO_LARGE`, `SWIM_EVENTS_BUSY`, `SWIM_LEFT`, `SWIM_NOT_RUNNING` or `SWIM_SERF_OFF`.
    */
   sendEvent(name: string, payload: Uint8Array, { coalesce = false }: { coalesce?: boolean } = {}): void {
-    this.#running().sendEvent(name, payload, coalesce);
+    const serf = this.#running();
+    if (this.#core.agentState === 'left') throw hasLeft();
+    serf.sendEvent(name, payload, coalesce);
   }
 
   /**
@@ -357,6 +375,11 @@ export class SwimEngine {
   /** @returns ends the subscription. */
   onUserEvent(listener: (event: UserEvent) => void): () => void {
     return this.#userListeners.add(listener);
+  }
+
+  /** Calls the listener with a lower bound of the user events that this member has missed for good. @returns ends the subscription. */
+  onEventsMissed(listener: (count: number) => void): () => void {
+    return this.#missedListeners.add(listener);
   }
 
   /**

@@ -33,27 +33,27 @@ export function joinFailed(failures: readonly SeedFailure[]): ClusterError {
     return new ClusterError({
       code: 'SWIM_KEY_MISMATCH',
       fault: 'caller',
-      message: `No seed could be joined: ${list}.`,
-      advice: 'The gossip key is probably wrong: give gossipKeys the same key on every node, or on none.',
+      message: `Failed to join any seed: ${list}.`,
+      advice: 'The gossip key is probably wrong: set the same gossipKeys on every node, or on none.',
     });
   }
   if (codes.has(seedFailureCode.labelMismatch)) {
     return new ClusterError({
       code: 'SWIM_LABEL_MISMATCH',
       fault: 'caller',
-      message: `No seed could be joined: ${list}.`,
+      message: `Failed to join any seed: ${list}.`,
       advice:
-        'A seed belongs to another cluster: give the same cluster name (label) on every node, or other seeds.',
+        'A seed belongs to a different cluster: use the same cluster name (label) on every node, or other seeds.',
     });
   }
   const maybeKey = codes.has(seedFailureCode.closed)
-    ? ' A seed that hangs up without an answer probably has another gossip key or label.'
+    ? ' A seed that closes the connection without a response probably has a different gossip key or label.'
     : '';
   return new ClusterError({
     code: 'SWIM_JOIN_FAILED',
     fault: 'environment',
-    message: `No seed could be joined: ${list}.`,
-    advice: `Check that at least one of them runs and can be reached over TCP and UDP at this address.${maybeKey}`,
+    message: `Failed to join any seed: ${list}.`,
+    advice: `Check that at least one seed is running and reachable over TCP and UDP.${maybeKey}`,
   });
 }
 
@@ -61,31 +61,51 @@ export const joinAborted = (): ClusterError =>
   new ClusterError({
     code: 'SWIM_JOIN_ABORTED',
     fault: 'caller',
-    message: 'The join was given up before every seed had answered.',
-    advice: 'Members learned so far are kept; join again when it is wanted.',
+    message: 'The join was aborted before every seed had responded.',
+    advice: 'Members discovered so far are kept. Call join() again to continue.',
     stateChanged: true,
     retry: 'safe',
   });
 
-/** @throws ClusterError `SWIM_ABORTED` when the signal has fired. */
-export function throwIfAborted(signal: AbortSignal | undefined): void {
-  if (signal?.aborted !== true) return;
-  throw new ClusterError({
+export const aborted = (signal: AbortSignal): ClusterError =>
+  new ClusterError({
     code: 'SWIM_ABORTED',
     fault: 'caller',
-    message: 'The signal of the call was aborted before it began.',
-    advice: 'Nothing has changed: repeat it when it is wanted.',
+    message: 'The call was aborted.',
+    advice: 'It is safe to retry.',
     retry: 'safe',
     cause: signal.reason,
   });
+
+/** @throws ClusterError `SWIM_ABORTED` if the signal has fired. */
+export function throwIfAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted === true) throw aborted(signal);
 }
+
+export const portFailed = (port: string, cause: unknown): ClusterError =>
+  new ClusterError({
+    code: 'SWIM_PORT_FAILED',
+    fault: 'caller',
+    message: `The ${port} threw: ${describeError(cause).replace(/\.$/, '')}.`,
+    advice: 'A port must report failures through its callback.',
+    cause,
+  });
+
+export const eventsBusy = (max: number): ClusterError =>
+  new ClusterError({
+    code: 'SWIM_EVENTS_BUSY',
+    fault: 'caller',
+    message: `The queue of outgoing user events is full (${max} events).`,
+    advice: 'Retry later, batch several notifications into one event, or raise serf.broadcastsMax.',
+    retry: 'safe',
+  });
 
 export const joinBusy = (): ClusterError =>
   new ClusterError({
     code: 'SWIM_JOIN_BUSY',
     fault: 'caller',
-    message: 'A join is under way already.',
-    advice: 'Wait for the one that runs, or give all seeds to one call.',
+    message: 'A join is already in progress.',
+    advice: 'Wait for it, or pass all seeds to one call.',
     retry: 'safe',
   });
 
@@ -93,16 +113,16 @@ export const memberUnknown = (member: string): ClusterError =>
   new ClusterError({
     code: 'SWIM_MEMBER_UNKNOWN',
     fault: 'caller',
-    message: `There is no member ${JSON.stringify(member)}.`,
-    advice: 'members() lists those there are.',
+    message: `Member ${JSON.stringify(member)} is unknown.`,
+    advice: 'members() lists the known members.',
   });
 
 export const hasLeft = (): ClusterError =>
   new ClusterError({
     code: 'SWIM_LEFT',
     fault: 'caller',
-    message: 'This member has left the pool, or is about to.',
-    advice: 'Stop it, and start a new one: it may have the same name, data folder and address.',
+    message: 'This member has left the pool, or is leaving.',
+    advice: 'Stop it and start a new one, which may reuse the name, data directory and address.',
   });
 
 export const tooManySeeds = (count: number, max: number): ClusterError =>
@@ -110,8 +130,8 @@ export const tooManySeeds = (count: number, max: number): ClusterError =>
     code: 'SWIM_SEEDS_INVALID',
     fault: 'caller',
     message:
-      count === 0 ? 'There is no seed to join.' : `${count} seeds are more than seedsMax allows (${max}).`,
-    advice: 'Give a few addresses of members that are usually up.',
+      count === 0 ? 'The list of seeds is empty.' : `The list of ${count} seeds exceeds seedsMax (${max}).`,
+    advice: 'Pass a few addresses of members that are usually up.',
   });
 
 export const notRunning = (): ClusterError =>
@@ -126,7 +146,7 @@ export const stopped = (): ClusterError =>
   new ClusterError({
     code: 'SWIM_STOPPED',
     fault: 'caller',
-    message: 'This member was stopped meanwhile.',
+    message: 'This member was stopped during the call.',
     advice: 'Start a new one.',
     stateChanged: true,
   });
@@ -135,8 +155,8 @@ export const leaveAborted = (): ClusterError =>
   new ClusterError({
     code: 'SWIM_LEAVE_ABORTED',
     fault: 'caller',
-    message: 'Waiting for the leave to spread was given up.',
-    advice: 'It goes on by itself; stop the member when it need not.',
+    message: 'The wait for the leave was aborted.',
+    advice: 'The leave continues until you stop the member.',
     stateChanged: true,
   });
 
@@ -144,24 +164,24 @@ export const tagsTooLarge = (bytes: number, max: number): ClusterError =>
   new ClusterError({
     code: 'SWIM_TAGS_TOO_LARGE',
     fault: 'caller',
-    message: `The tags take ${bytes} bytes encoded, more than ${max}.`,
-    advice: 'Shorten them: tags travel with every packet about this member.',
+    message: `The encoded tags (${bytes} bytes) exceed the limit of ${max} bytes.`,
+    advice: 'Shorten them, or use metadata for larger values.',
   });
 
 export const tagReserved = (tag: string): ClusterError =>
   new ClusterError({
     code: 'SWIM_TAG_RESERVED',
     fault: 'caller',
-    message: `The tag ${tag} is set by this member itself.`,
-    advice: 'Use another name; the tag says that the member exchanges metadata.',
+    message: `The tag ${tag} is reserved.`,
+    advice: 'Use another name. This tag marks members that exchange metadata.',
   });
 
 export const cipherMissing = (): ClusterError =>
   new ClusterError({
     code: 'SWIM_CIPHER_MISSING',
     fault: 'caller',
-    message: 'The configuration has gossip keys, but there is no cipher to use them.',
-    advice: 'Start through @cluster/swim/node, or give a PacketCipher made from the keys.',
+    message: 'gossipKeys is set, but the cipher port is missing.',
+    advice: 'Start through @cluster/swim/node, or pass a PacketCipher for the keys.',
   });
 
 /** @param why what is wrong with the key, without showing it. */
@@ -170,7 +190,7 @@ export const keyInvalid = (index: number, why: string): ClusterError =>
     code: 'SWIM_KEY_INVALID',
     fault: 'caller',
     message: `Gossip key ${index + 1} ${why}.`,
-    advice: 'Give 16, 24 or 32 random bytes in base64, for example from `openssl rand -base64 32`.',
+    advice: 'Use 16, 24 or 32 random bytes in base64, for example from `openssl rand -base64 32`.',
   });
 
 export const portInUse = (address: Address, cause: ClusterError): ClusterError =>
@@ -178,7 +198,7 @@ export const portInUse = (address: Address, cause: ClusterError): ClusterError =
     code: 'SWIM_PORT_IN_USE',
     fault: 'environment',
     message: `The gossip address ${formatAddress(address)} is in use.`,
-    advice: 'Stop the other process, or bind to another port (0 takes a free one).',
+    advice: 'Stop the other process, or bind to another port (0 picks a free one).',
     cause,
   });
 
@@ -187,8 +207,8 @@ export const fileDamaged = (path: string, cause?: unknown): ClusterError =>
   new ClusterError({
     code: 'SWIM_FILE_DAMAGED',
     fault: 'environment',
-    message: `The file ${path} does not hold what was written to it.`,
-    advice: 'It is passed over, and replaced with the next change.',
+    message: `The file ${path} is corrupt.`,
+    advice: 'It is ignored, and rewritten at the next change.',
     cause,
   });
 
@@ -196,9 +216,9 @@ export const keysNotStored = (cause: ClusterError): ClusterError =>
   new ClusterError({
     code: 'SWIM_KEYS_NOT_STORED',
     fault: 'environment',
-    message: 'The gossip key was changed, but the keys could not be stored.',
+    message: 'The gossip key was changed, but the keys could not be persisted.',
     advice:
-      'It is in force until the next start: mend the disk and repeat the change, or configure gossipKeys anew.',
+      'The change is lost at the next restart: fix the disk and retry it, or update gossipKeys.',
     stateChanged: true,
     retry: 'safe',
     cause,
@@ -208,16 +228,16 @@ export const nameLost = (name: string): ClusterError =>
   new ClusterError({
     code: 'SWIM_NAME_LOST',
     fault: 'caller',
-    message: `Another member bears the name ${name}, and most of the pool knows it there: this one has stopped.`,
+    message: `This member lost the name conflict for ${name}: most of the pool knows that name at another address. It has stopped.`,
     advice:
-      'Give each member a name of its own. A member that has moved can come back once the pool has forgotten where it was.',
+      'Give each member a unique name. A member that changed its address can rejoin after nameReclaimMs.',
   });
 
 export const bugFound = (cause: unknown): ClusterError =>
   new ClusterError({
     code: 'SWIM_BUG',
     fault: 'bug',
-    message: `Membership has stopped: ${describeError(cause)}`,
+    message: `Membership stopped because of an internal error: ${describeError(cause)}`,
     advice: 'This is a bug: please report it with the trace.',
     stateChanged: true,
     cause,
@@ -227,45 +247,47 @@ export const incarnationDamaged = (path: string): ClusterError =>
   new ClusterError({
     code: 'SWIM_INCARNATION_DAMAGED',
     fault: 'environment',
-    message: `The file ${path} does not hold an incarnation.`,
-    advice: 'Remove it: the member then starts at 1 and refutes what is left of its former life.',
+    message: `The incarnation file ${path} is corrupt.`,
+    advice: 'Delete it. The member then starts at incarnation 1, and refutes its old record.',
   });
 
+const subjects = { SWIM_EVENT_TOO_LARGE: 'event', SWIM_QUERY_TOO_LARGE: 'query', SWIM_MESSAGE_TOO_LARGE: 'message' };
+
 export const tooLargeToSpread = (
-  code: 'SWIM_EVENT_TOO_LARGE' | 'SWIM_QUERY_TOO_LARGE' | 'SWIM_MESSAGE_TOO_LARGE',
+  code: keyof typeof subjects,
   bytes: number,
   max: number,
 ): ClusterError =>
   new ClusterError({
     code,
     fault: 'caller',
-    message: `What is to be spread takes ${bytes} bytes, more than ${max}.`,
-    advice: 'Gossip is for short notices: send a reference, and fetch the content over the transport.',
+    message: `The ${subjects[code]} (${bytes} bytes) exceeds the limit of ${max} bytes.`,
+    advice: 'Gossip is for small messages: send a reference, and fetch the content over the transport.',
   });
 
 export const metadataTooLarge = (what: string, bytes: number, max: number): ClusterError =>
   new ClusterError({
     code: 'SWIM_METADATA_TOO_LARGE',
     fault: 'caller',
-    message: `The ${what} would take ${bytes} bytes, more than ${max}.`,
+    message: `The metadata ${what} (${bytes} bytes) exceeds the limit of ${max} bytes.`,
     advice:
-      'Every member holds the metadata of all: keep references in it, or raise the bound on every member.',
+      'Metadata is replicated to every member: store a reference, or raise the limit on every member.',
   });
 
 export const metadataOff = (): ClusterError =>
   new ClusterError({
     code: 'SWIM_METADATA_OFF',
     fault: 'caller',
-    message: 'This member exchanges no metadata.',
-    advice: 'Leave metadata.enabled on, and give no delegate of your own.',
+    message: 'Metadata is disabled on this member.',
+    advice: 'It needs metadata.enabled, and no custom delegate.',
   });
 
 export const queriesBusy = (max: number): ClusterError =>
   new ClusterError({
     code: 'SWIM_QUERIES_BUSY',
     fault: 'caller',
-    message: `${max} queries are open already.`,
-    advice: 'Wait for one to end, give it a shorter timeoutMs, or raise serf.queriesMax.',
+    message: `The limit of ${max} open queries is reached.`,
+    advice: 'Wait for one to finish, use a shorter timeoutMs, or raise serf.queriesMax.',
     retry: 'safe',
   });
 
@@ -273,25 +295,25 @@ export const filterInvalid = (pattern: string, reason: string): ClusterError =>
   new ClusterError({
     code: 'SWIM_QUERY_FILTER_INVALID',
     fault: 'caller',
-    message: `The tag filter ${JSON.stringify(pattern)} cannot be read: ${reason}.`,
+    message: `The tag filter ${JSON.stringify(pattern)} is invalid: ${reason}.`,
     advice:
-      "Give a regular expression as Go's regexp takes it (RE2), without look-around and back-references.",
+      "Use RE2 syntax, as in Go: no lookaround and no backreferences.",
   });
 
 export const serfOff = (): ClusterError =>
   new ClusterError({
     code: 'SWIM_SERF_OFF',
     fault: 'caller',
-    message: 'Events and queries need the Serf layer, which is off here.',
-    advice: 'Leave serf.enabled on, and give no delegate of your own.',
+    message: 'Events and queries need the Serf layer, which is disabled.',
+    advice: 'It needs serf.enabled, and no custom delegate.',
   });
 
 export const delegateMissing = (): ClusterError =>
   new ClusterError({
     code: 'SWIM_DELEGATE_MISSING',
     fault: 'caller',
-    message: 'Messages of the application need a delegate at every member, in the place of the Serf layer.',
-    advice: 'Use sendEvent and query, or give a delegate.',
+    message: 'broadcast() and sendTo() need a delegate on every member.',
+    advice: 'Use sendEvent and query, or pass a delegate, which replaces the Serf layer.',
   });
 
 export const keyRefused = (reason: string): ClusterError =>
@@ -299,14 +321,14 @@ export const keyRefused = (reason: string): ClusterError =>
     code: 'SWIM_KEY_REFUSED',
     fault: 'caller',
     message: `The gossip key was not changed: ${reason}.`,
-    advice: 'Install a key of 16, 24 or 32 bytes before it is used, and use another before one is removed.',
+    advice: 'Rotate in order: install the new key (16, 24 or 32 bytes), use it, then remove the old one.',
   });
 
 export const leaseAnswerUnreadable = (): ClusterError =>
   new ClusterError({
     code: 'SWIM_LEASE_UNREADABLE',
     fault: 'peer',
-    message: 'The log answered the request for the lease with something that is no answer.',
-    advice: 'The next request follows by itself. If this goes on, run the same version on all nodes.',
+    message: 'The Raft group returned a malformed response to a lease request.',
+    advice: 'The request is retried automatically. If this persists, run the same version on all nodes.',
     retry: 'safe',
   });

@@ -1,4 +1,4 @@
-/** @packageDocumentation Who is in the cluster: SWIM with Lifeguard on the memberlist wire. */
+/** @packageDocumentation Gossip membership and failure detection: SWIM with Lifeguard, wire-compatible with memberlist and Serf. */
 export { ClusterError, type SwimErrorCode, swimErrors } from './error-codes.ts';
 export {
   parseSwimConfig,

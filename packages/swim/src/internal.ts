@@ -1,4 +1,4 @@
-/** @packageDocumentation What this package is made of, for tests and tools. It may change with every release. */
+/** @packageDocumentation Internals, for tests and tools. They may change in any release. */
 export type { MemberRecord, SeedFailure, SwimEffect, SwimInput } from './core/effects.ts';
 export type { Message, PeerRecord } from './core/messages.ts';
 export type { CoreOptions } from './core/core-context.ts';

@@ -2,7 +2,7 @@
 import type { Address, Coalescing } from '@cluster/core';
 import type { Tags } from './wire/meta.ts';
 
-/** The state of a member, as this one believes it. */
+/** The state of a member, in the local view. */
 export type MemberState = 'Alive' | 'Suspect' | 'Dead' | 'Left';
 
 /** A member of the pool, as this one knows it. */
@@ -34,7 +34,7 @@ export interface SavedPeer {
  */
 export type MemberEventType = 'Joined' | 'Updated' | 'Suspect' | 'Dead' | 'Left' | 'Reaped' | 'Conflict';
 
-/** Something that happened to a member. */
+/** A membership change. */
 export interface MemberHappening {
   readonly type: MemberEventType;
   readonly member: Member;
@@ -43,7 +43,7 @@ export interface MemberHappening {
   readonly lost?: boolean | undefined;
 }
 
-/** Replaces `dropped` events that a slow reader lost. Read `members()` again. */
+/** At least `dropped` events were lost: this consumer was too slow, or user events never reached this member. Resynchronise your state. */
 export interface Overflow {
   readonly type: 'Overflow';
   readonly member: null;
@@ -57,7 +57,7 @@ export interface UserEvent {
   readonly member: null;
   readonly name: string;
   readonly payload: Uint8Array;
-  /** Lamport time: an event sent after another was received bears a later one. */
+  /** Lamport time: an event sent after another was received has a later one. */
   readonly lTime: number;
   /** Whether only the latest event of this name matters, as the sender says. */
   readonly coalesce: boolean;
@@ -70,7 +70,7 @@ export interface UserEvent {
  */
 export type PartitionEventType = 'PartitionDetected' | 'PartitionHealed' | 'QuorumLost' | 'QuorumRegained';
 
-/** Something that happened in a partition. */
+/** A change of partition or quorum state. */
 export interface PartitionHappening {
   readonly type: PartitionEventType;
   readonly member: null;

@@ -4,13 +4,13 @@ import { calls } from './arguments.ts';
 import type { MetadataChange, MetadataLayer } from './engine/metadata-layer.ts';
 import { metadataOff } from './errors.ts';
 
-/** In the place of `dropped` changes that a reader was too slow for: read `entries` afresh. */
+/** A slow consumer lost `dropped` changes. Read `entries` again. */
 export interface MetadataOverflow {
   readonly member: null;
   readonly dropped: number;
 }
 
-/** A key-value map of every member, each written by its owner and held by all. */
+/** One key-value map per member, written by its owner and replicated to all. */
 export class Metadata {
   readonly #layer: MetadataLayer | null;
   readonly #self: string;
@@ -26,7 +26,7 @@ export class Metadata {
 
   /**
    * Writes a key of this member's map, which spreads to every member. The map does not survive a restart of this member.
-   * @param value text is kept as UTF-8.
+   * @param value a string is stored as UTF-8.
    * @throws ClusterError `SWIM_METADATA_TOO_LARGE`, with nothing changed; `SWIM_METADATA_OFF`.
    */
   set(key: string, value: Uint8Array | string): void {
@@ -45,7 +45,7 @@ export class Metadata {
     return this.#layer?.map(member).entries.get(key)?.value ?? undefined;
   }
 
-  /** As `get`, as text. */
+  /** Like `get`, decoded as UTF-8. */
   getText(key: string, member?: string): string | undefined {
     const value = this.get(key, member);
     return value === undefined ? undefined : new TextDecoder().decode(value);
@@ -64,7 +64,7 @@ export class Metadata {
     return this.#layer?.owners().filter((owner) => this.entries(owner).size > 0) ?? [];
   }
 
-  /** Changes from now on, our own included. A reader more than 1,024 behind loses the oldest, told by one overflow. */
+  /** Streams changes from now on, including local ones. A consumer more than 1,024 behind loses the oldest, and gets one overflow. */
   events(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncIterableIterator<MetadataChange | MetadataOverflow> {

@@ -31,7 +31,7 @@ function onFirstUse<Label>(create: (label: Label) => Counter): (label: Label) =>
 export type SwimMetrics = ReturnType<typeof swimMetrics>;
 
 export function swimMetrics(metrics: Metrics = noMetrics) {
-  const changes = metrics.counter('topology_changes', { help: 'Members that came, died or left.' });
+  const changes = metrics.counter('topology_changes', { help: 'Members that joined, failed or left.' });
   const queued = (['claim', 'intent', 'query', 'event'] as const).map((queue) => ({
     queue,
     gauge: metrics.gauge('broadcast_queue_depth', {
@@ -45,38 +45,38 @@ export function swimMetrics(metrics: Metrics = noMetrics) {
   }));
   const countEvent = onFirstUse((type: MemberEventType) =>
     metrics.counter('member_events', {
-      help: 'What has happened to members, as this one came to know it.',
+      help: 'Membership events, by type.',
       labels: { type },
     }),
   );
   const rejected = {
     packets: onFirstUse((reason: RejectReason) =>
       metrics.counter('packets_rejected', {
-        help: 'Packets, or parts of them, refused.',
+        help: 'Rejected packets or messages in them, by reason.',
         labels: { reason },
       }),
     ),
     streams: onFirstUse((reason: RejectReason) =>
-      metrics.counter('streams_rejected', { help: 'TCP exchanges refused.', labels: { reason } }),
+      metrics.counter('streams_rejected', { help: 'Rejected TCP exchanges, by reason.', labels: { reason } }),
     ),
   };
   return {
-    pings: metrics.counter('ping_count', { help: 'Pings sent, our own and for others.' }),
-    acks: metrics.counter('ack_count', { help: 'Probe rounds that were answered.' }),
+    pings: metrics.counter('ping_count', { help: 'Pings sent, including indirect probes for other members.' }),
+    acks: metrics.counter('ack_count', { help: 'Successful probe rounds.' }),
     pingFailures: together(
-      metrics.counter('ping_failures', { help: 'Probe rounds without any answer.' }),
+      metrics.counter('ping_failures', { help: 'Failed probe rounds.' }),
       metrics.counter('failed_ping_count', { help: 'The same as ping_failures.' }),
     ),
     streamOnlyPings: metrics.counter('ping_stream_only', {
       help: 'Probe rounds answered over TCP only: UDP is blocked.',
     }),
-    pingMs: metrics.histogram('ping_duration_ms', { help: 'Answer time of a direct or relayed ping.' }),
+    pingMs: metrics.histogram('ping_duration_ms', { help: 'Round-trip time of direct and indirect probes.' }),
     suspicions: together(
       metrics.counter('suspicion_count', { help: 'Members that became suspect here.' }),
       metrics.counter('suspect_count', { help: 'The same as suspicion_count.' }),
     ),
     refutations: metrics.counter('refutation_count', {
-      help: 'Times that this member has raised its incarnation against what was said of it.',
+      help: 'Suspicions and stale records that this member refuted.',
     }),
     packetsSent: together(
       metrics.counter('messages_sent', { help: 'Gossip packets sent.' }),
@@ -89,16 +89,16 @@ export function swimMetrics(metrics: Metrics = noMetrics) {
     bytesSent: metrics.counter('gossip_bytes_sent', { help: 'UDP payload sent.' }),
     bytesReceived: metrics.counter('gossip_bytes_received', { help: 'UDP payload received.' }),
     packetBytes: metrics.histogram('gossip_packet_bytes', { help: 'Size of the packets sent.' }),
-    exchanges: metrics.counter('push_pull_count', { help: 'Push/pull exchanges begun here.' }),
-    exchangeBytes: metrics.histogram('push_pull_bytes', { help: 'Size of a push/pull half that was sent.' }),
+    exchanges: metrics.counter('push_pull_count', { help: 'Push/pull exchanges initiated by this member.' }),
+    exchangeBytes: metrics.histogram('push_pull_bytes', { help: 'Size of the push/pull states sent.' }),
     droppedBroadcasts: metrics.counter('broadcasts_dropped', {
-      help: 'Broadcasts dropped because the queue was full.',
+      help: 'Broadcasts dropped because the queue was full, or they fit into no packet.',
     }),
-    health: metrics.gauge('local_health_score', { help: '0 is well; the probe period grows with it.' }),
+    health: metrics.gauge('local_health_score', { help: 'Lifeguard health score. 0 is healthy; the probe period grows with it.' }),
     incarnation: metrics.gauge('incarnation', {
-      help: 'Of this member: rises with every refutation and change of tags.',
+      help: 'Incarnation number of this member. It rises with each refutation and tag change.',
     }),
-    inboundStreams: metrics.gauge('inbound_streams', { help: 'TCP exchanges that others have open here.' }),
+    inboundStreams: metrics.gauge('inbound_streams', { help: 'Open inbound TCP exchanges.' }),
     setMembers(counts: Readonly<Record<PeerState, number>>, self: PeerState): void {
       for (const { state, gauge } of members) gauge.set(counts[state] + (state === self ? 1 : 0));
     },

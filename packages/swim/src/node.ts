@@ -1,5 +1,5 @@
-/** @packageDocumentation Membership on Node: sockets, keys and the incarnation file. */
-import type { Logger, Metrics, Tracer } from '@cluster/core';
+/** @packageDocumentation Membership on Node, with UDP and TCP sockets, AES-GCM encryption and a data directory. */
+import { type Logger, type Metrics, startWithSignal, type TraceOptions, type Tracer } from '@cluster/core';
 import {
   fileDisk,
   resolveAddress,
@@ -7,18 +7,25 @@ import {
   systemRandom,
   tcpStreams,
   udpDatagrams,
+  withRecording,
 } from '@cluster/core/node';
+import { calls } from './arguments.ts';
 import type { SwimConfigInput } from './generated/options.ts';
 import { type DatacenterConfigInput, parseDatacenterConfig } from './datacenter/config.ts';
 import { Datacenter } from './datacenter/datacenter.ts';
 import { keyring } from './node/keyring.ts';
 import type { Admission, IncarnationStore, KeyStore, PeerStore, SwimDelegate, SwimPorts } from './ports.ts';
 import { diskIncarnations, diskKeys, diskPeers } from './stores.ts';
-import { Swim } from './swim.ts';
+import { type Cancellable, Swim } from './swim.ts';
 
 export { keyring } from './node/keyring.ts';
 
-/** What a member on Node may be given besides its settings. */
+/** The settings of a member, and how to start it. `signal` aborts the start, or stops the member, without leaving, if it fires later. */
+export type StartSwimOptions = SwimConfigInput & TraceOptions & Cancellable;
+
+const signalCodes = { abortedCode: 'SWIM_ABORTED', invalidCode: 'SWIM_ARGUMENT_INVALID' };
+
+/** Optional ports of a member on Node. */
 export interface SwimExtras {
   readonly logger?: Logger | undefined;
   readonly metrics?: Metrics | undefined;
@@ -34,7 +41,7 @@ export interface SwimExtras {
   readonly onFailure?: SwimPorts['onFailure'];
 }
 
-/** The ports that a configuration asks for. @throws ClusterError `SWIM_KEY_INVALID`. */
+/** Creates the Node ports for a configuration. @throws ClusterError `SWIM_KEY_INVALID`. */
 export function swimPorts(config: SwimConfigInput, extras: SwimExtras = {}): SwimPorts {
   const { gossipKeys = [], dataDir } = config ?? {};
   const disk = dataDir === undefined ? null : fileDisk(dataDir);
@@ -56,21 +63,30 @@ export function swimPorts(config: SwimConfigInput, extras: SwimExtras = {}): Swi
 }
 
 /**
- * Starts a member of a datacenter, and of the pool between datacenters, on real sockets.
+ * Starts a member of a datacenter's LAN pool and of the WAN pool.
  * @throws ClusterError `SWIM_DATACENTER_CONFIG_INVALID`, or as `startSwim`.
  */
 export async function startDatacenter(
-  config: DatacenterConfigInput,
+  { signal, ...config }: DatacenterConfigInput & Cancellable,
   extras: { readonly lan?: SwimExtras; readonly wan?: SwimExtras } = {},
 ): Promise<Datacenter> {
   const { lan, wan } = parseDatacenterConfig(config);
-  return Datacenter.start(config, { lan: swimPorts(lan, extras.lan), wan: swimPorts(wan, extras.wan) });
+  return startWithSignal({ ...signalCodes, signal, logger: extras.lan?.logger }, () =>
+    Datacenter.start(config, { lan: swimPorts(lan, extras.lan), wan: swimPorts(wan, extras.wan) }),
+  );
 }
 
 /**
- * Starts a member on real sockets.
- * @throws ClusterError `SWIM_CONFIG_INVALID`, `SWIM_KEY_INVALID`, `SWIM_PORT_IN_USE`, or an error of the disk or the network.
+ * Starts a member. It is alone until it joins, or rejoins the members stored in `dataDir`.
+ * @throws ClusterError `SWIM_CONFIG_INVALID`, `SWIM_KEY_INVALID`, `SWIM_PORT_IN_USE`, `SWIM_ABORTED`, or a disk or network error.
  */
-export async function startSwim(config: SwimConfigInput, extras: SwimExtras = {}): Promise<Swim> {
-  return Swim.start(config, swimPorts(config, extras));
+export async function startSwim(options: StartSwimOptions, extras: SwimExtras = {}): Promise<Swim> {
+  calls.check('startSwim', { options, ports: extras });
+  const { signal, trace, inspect, ...config } = options;
+  const { logger, tracer } = extras;
+  return startWithSignal({ ...signalCodes, signal, logger }, () =>
+    withRecording({ trace, inspect }, { nodeId: config.name, code: 'SWIM_CONFIG_INVALID', logger, tracer }, (recording) =>
+      Swim.start(config, { ...swimPorts(config, extras), tracer: recording.tracer, recording }),
+    ),
+  );
 }

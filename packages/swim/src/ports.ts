@@ -8,6 +8,7 @@ import type {
   DuplexPort,
   Logger,
   Metrics,
+  Recording,
   Tracer,
 } from '@cluster/core';
 import type { SavedPeer } from './member.ts';
@@ -27,9 +28,9 @@ export interface Keys {
 export interface PacketCipher {
   /** Bytes that encryption adds. */
   readonly overheadBytes: number;
-  /** @param aad bound to the message without being in it. */
+  /** @param aad additional authenticated data. */
   seal(plain: Uint8Array, aad: Uint8Array): Uint8Array;
-  /** Null when no key opens it. */
+  /** Null if no key decrypts it. */
   open(sealed: Uint8Array, aad: Uint8Array): Uint8Array | null;
   /** Present when the keys can be changed. */
   readonly keys?: Keys | undefined;
@@ -75,7 +76,7 @@ export interface NameResolver {
   resolve(host: string, done: Done<readonly string[]>): void;
 }
 
-/** A member by its own claim, before this member accepts it. */
+/** A member as it announces itself, before it is admitted. */
 export interface Candidate {
   readonly name: string;
   readonly address: Address;
@@ -84,7 +85,7 @@ export interface Candidate {
 
 /**
  * Hooks by which the application admits or refuses members. They are called often, so they must be quick, and they must not call this
- * member. A hook that throws refuses. All members of a pool should decide alike, or they will know different members.
+ * member. A hook that throws or returns a promise refuses. All members of a pool should decide alike, or they will know different members.
  */
 export interface Admission {
   /** Called for each claim that a member is alive, whether the member is known or not. False: the claim is ignored. */
@@ -119,9 +120,11 @@ export interface SwimPorts {
   readonly keys?: KeyStore | undefined;
   readonly delegate?: SwimDelegate | undefined;
   readonly admission?: Admission | undefined;
-  /** Called once when this member has stopped by itself: its name was lost to another (`SWIM_NAME_LOST`), or a bug (`SWIM_BUG`). */
+  /** Called once if this member stops by itself: it lost a name conflict (`SWIM_NAME_LOST`), or hit an internal error (`SWIM_BUG`). */
   readonly onFailure?: ((error: ClusterError) => void) | undefined;
   readonly logger?: Logger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;
+  /** Backs `dumpTrace()` and `inspectUrl`. Set by `startSwim`. */
+  readonly recording?: Recording | undefined;
 }

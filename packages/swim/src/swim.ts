@@ -1,5 +1,5 @@
 /** The API of membership: promises and an asynchronous stream of events over the engine. */
-import { type Address, type Done, EventHub, fromBase64, onAbort, withReason } from '@cluster/core';
+import { abortable, type Address, type Done, type DumpTraceOptions, EventHub, fromBase64, noRecording, onAbort, type Recording, withReason } from '@cluster/core';
 import { calls } from './arguments.ts';
 import { parseSwimConfig } from './config.ts';
 import type { SwimConfigInput } from './generated/options.ts';
@@ -7,7 +7,7 @@ import { SwimEngine } from './engine.ts';
 import type { KeyChange } from './engine/gossip-keys.ts';
 import type { PingTrain } from './engine/path-pings.ts';
 import type { Query, QueryAnswer } from './engine/serf-layer.ts';
-import { throwIfAborted } from './errors.ts';
+import { aborted, throwIfAborted } from './errors.ts';
 import { Metadata } from './metadata.ts';
 import { coalescing, type Member, type MembershipEvent } from './member.ts';
 import type { SwimPorts } from './ports.ts';
@@ -27,18 +27,18 @@ export interface Cancellable {
 }
 
 /** How a member is pinged. */
-export interface PingOptions {
+export interface PingOptions extends Cancellable {
   /** Datagrams in the train. Default 1. */
   readonly count?: number | undefined;
   /** Time to wait for answers after the last datagram. Default 2000. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** Which members a query asks, and for how long. */
+/** The recipients and timeout of a query. */
 export interface QueryOptions extends Cancellable {
   /** Only these members. Default: all. */
   readonly nodes?: readonly string[] | undefined;
-  /** Only members whose tags match these regular expressions, of the kind that Go and RE2 take; a match anywhere in the tag counts. */
+  /** Only members whose tags match these regular expressions, in RE2 syntax; a match anywhere in the tag counts. */
   readonly tags?: Readonly<Record<string, string>> | undefined;
   /** Also yield an `ack` from every member that has received the query. */
   readonly acks?: boolean | undefined;
@@ -52,28 +52,31 @@ export interface QueryOptions extends Cancellable {
 export interface PoolKeyChange {
   readonly changed: readonly string[];
   readonly refused: readonly { readonly member: string; readonly reason: string }[];
-  /** Members that are alive and did not answer in time. */
+  /** Every member that has not left and did not respond, including suspect and dead ones. `forget` one that will never return. */
   readonly silent: readonly string[];
 }
 
-/** The answer of a handler to a query; undefined sends none. */
+/** The response of a query handler; undefined sends none. */
 export type QueryReply = Uint8Array | string | undefined;
 
 const answersMax = 200_000;
 const bytesOf = (payload: Uint8Array | string): Uint8Array =>
   typeof payload === 'string' ? new TextEncoder().encode(payload) : payload;
 
-/** Every call checks its arguments first: `SWIM_ARGUMENT_INVALID` says that one is wrong, and that nothing has changed. */
+/** A member of a gossip pool. Calls validate their arguments first, and throw `SWIM_ARGUMENT_INVALID` without changing anything. */
 export class Swim {
   readonly #engine: SwimEngine;
   readonly #events: EventHub<MembershipEvent>;
+  readonly #recording: Recording;
   readonly #quorums: QuorumEngine[] = [];
-  /** A key-value map of every member, each written by its owner and held by all. */
+  /** One key-value map per member, written by its owner and replicated to all. */
   readonly metadata: Metadata;
-  #joining: Promise<unknown> = Promise.resolve();
+  /** Settles when all pending joins have, because they run one after another. */
+  #joining: Promise<void> | null = null;
 
-  private constructor(engine: SwimEngine, eventsMax: number, { clock, logger }: SwimPorts) {
+  private constructor(engine: SwimEngine, eventsMax: number, { clock, logger, recording = noRecording }: SwimPorts) {
     this.#engine = engine;
+    this.#recording = recording;
     this.#events = new EventHub<MembershipEvent>({
       capacity: eventsMax,
       coalesce: coalescing,
@@ -86,6 +89,7 @@ export class Swim {
       if (event.lost) this.#close();
     });
     engine.onUserEvent((event) => this.#events.publish(event));
+    engine.onEventsMissed((dropped) => this.#events.publish({ type: 'Overflow', member: null, dropped, atMs: clock.nowMs() }));
   }
 
   /**
@@ -99,7 +103,7 @@ export class Swim {
       // Ends the readers of events, too: after a bug no event follows.
       onFailure: (error) => {
         swim.#close();
-        ports.onFailure?.(error);
+        return ports.onFailure?.(error);
       },
     });
     const swim = new Swim(engine, parsed.eventsMax, ports);
@@ -108,9 +112,9 @@ export class Swim {
   }
 
   /**
-   * Joins the pool through members that are there already. One that answers is enough.
+   * Joins a pool through seed members. One that responds is enough.
    * @param seeds one `host:port` or several; names are resolved, and IPv6 is written `[::1]:7000`.
-   * @returns how many seeds answered.
+   * @returns the number of seeds that responded.
    * @throws ClusterError `SWIM_JOIN_FAILED`, `SWIM_KEY_MISMATCH` or `SWIM_LABEL_MISMATCH` when none did, naming each and why;
    * `SWIM_SEED_INVALID`; `SWIM_LEFT` after `leave`.
    */
@@ -120,10 +124,12 @@ export class Swim {
     throwIfAborted(signal);
     const addresses = (typeof seeds === 'string' ? [seeds] : seeds).map(parseAddress);
     const before = this.#joining;
-    const joined = before.then(() =>
-      cancellable<number>((done) => this.#engine.join(addresses, done), signal),
-    );
-    this.#joining = joined.catch(() => undefined);
+    const turn = before === null ? Promise.resolve() : abortable(signal, aborted, () => before);
+    const joined = turn.then(() => cancellable<number>((done) => this.#engine.join(addresses, done), signal));
+    const last = Promise.allSettled([before, joined]).then(() => {
+      if (this.#joining === last) this.#joining = null;
+    });
+    this.#joining = last;
     return joined;
   }
 
@@ -142,28 +148,29 @@ export class Swim {
   }
 
   /**
-   * Everything that happens from now on, in order. For a slow reader, later events replace earlier ones of the same member (see
-   * {@link MembershipEvent}). A reader that is more than `eventsMax` behind loses the oldest, and gets one `Overflow`.
+   * Streams events from now on, in order. For a slow consumer, events about the same member are coalesced (see
+   * {@link MembershipEvent}). A consumer that is more than `eventsMax` behind loses the oldest, and gets one `Overflow`.
    */
   events(options: Cancellable = {}): AsyncIterableIterator<MembershipEvent> {
     return this.#events.subscribe(options);
   }
 
-  /** Calls the listener with each event from now on, as it happens. @returns a function that ends it. */
-  onEvent(listener: (event: MembershipEvent) => void): () => void {
+  /** Calls the listener with each event from now on. Its errors are logged. @returns a function that unsubscribes. */
+  onEvent(listener: (event: MembershipEvent) => unknown): () => void {
     return this.#events.listen(listener);
   }
 
-  /** Replaces the tags and spreads them. @throws ClusterError `SWIM_TAGS_TOO_LARGE`. */
+  /** Replaces this member's tags and gossips them. @throws ClusterError `SWIM_TAGS_TOO_LARGE`. */
   setTags(tags: Tags): void {
     calls.check('setTags', { tags });
     this.#engine.setTags(tags);
   }
 
   /**
-   * Tells every member once, this one included: they get a `UserEvent`.
-   * @param payload text is sent as UTF-8.
-   * @throws ClusterError `SWIM_EVENT_TOO_LARGE` above `serf.eventBytesMax`.
+   * Broadcasts a `UserEvent` to every member, including this one. Delivery is best effort, unordered and at most once. A burst is queued,
+   * and sent at the rate that gossip sustains. Identical events that two members send concurrently may count as one, as in Serf.
+   * @param payload a string is sent as UTF-8.
+   * @throws ClusterError `SWIM_EVENT_TOO_LARGE` above `serf.eventBytesMax`, `SWIM_EVENTS_BUSY` if the queue is full, or `SWIM_LEFT`.
    */
   sendEvent(name: string, payload: Uint8Array | string = '', options: { coalesce?: boolean } = {}): void {
     calls.check('sendEvent', { name, payload }, options);
@@ -171,7 +178,7 @@ export class Swim {
   }
 
   /**
-   * Asks the pool; yields each member's answer (and `ack`, where asked for) until the time is over or `signal` aborts.
+   * Sends a query to the pool. Yields each member's response, and its `ack` if requested, until the timeout or until `signal` aborts.
    * @throws ClusterError `SWIM_QUERY_FILTER_INVALID`, `SWIM_QUERY_TOO_LARGE` or `SWIM_QUERIES_BUSY`.
    */
   query(
@@ -211,18 +218,14 @@ export class Swim {
   }
 
   /**
-   * Answers queries of this name with what the handler returns. `undefined` sends no answer.
+   * Responds to queries of this name with the handler's result. If it returns `undefined`, nothing is sent. If it fails, that is logged too.
    * @returns a function that removes the handler.
    */
   onQuery(name: string, handler: (query: Query) => QueryReply | Promise<QueryReply>): () => void {
     calls.check('onQuery', { name, handler });
-    return this.#engine.onQuery(name, (query, respond) => {
-      const answer = async (): Promise<void> => {
-        const reply = await handler(query);
-        if (reply !== undefined) respond(bytesOf(reply));
-      };
-      // When a handler fails, no answer is sent, and the asker's query times out.
-      answer().catch(() => undefined);
+    return this.#engine.onQuery(name, async (query, respond) => {
+      const reply = await handler(query);
+      if (reply !== undefined) respond(bytesOf(reply));
     });
   }
 
@@ -255,8 +258,8 @@ export class Swim {
   }
 
   /**
-   * Probes this member next, before it has its turn. Call it when the member may be down, for example when a connection to it was lost.
-   * If it is down, all members agree on it seconds sooner.
+   * Probes this member next, out of turn. Call it if the member may be down, for example after a lost connection: a failure is then
+   * detected seconds sooner.
    */
   probeNext(member: string): void {
     calls.check('probeNext', { member });
@@ -264,8 +267,8 @@ export class Swim {
   }
 
   /**
-   * Forgets a member that will not come back. It has to be dead, or to have left; otherwise nothing happens. Call it at every member: each
-   * has a list of its own.
+   * Removes a member that will not return, so that it is no longer dialled or expected in a key rotation. No effect if it is alive or
+   * suspect. It changes only this member's list, so call it on every member.
    */
   forget(member: string): void {
     calls.check('forget', { member });
@@ -284,8 +287,8 @@ export class Swim {
    */
   ping(member: string, options: PingOptions = {}): Promise<PingTrain> {
     calls.check('ping', { member }, options);
-    const { count = 1, timeoutMs = 2000 } = options;
-    return cancellable<PingTrain>((done) => this.#engine.ping(member, { count, timeoutMs }, done));
+    const { count = 1, timeoutMs = 2000, signal } = options;
+    return abortable(signal, aborted, () => cancellable<PingTrain>((done) => this.#engine.ping(member, { count, timeoutMs }, done)));
   }
 
   /** Milliseconds since a datagram last came directly from this member; null: none has. */
@@ -299,13 +302,13 @@ export class Swim {
     return this.#engine.coordinate(member);
   }
 
-  /** Estimated round trip between two members (default: from this one), also where nobody has measured it. */
+  /** Estimates the round trip between two members (default: from this one) by their Vivaldi coordinates. */
   estimateRttMs(a: string, b?: string): number | undefined {
     return this.#engine.estimateRttMs(a, b);
   }
 
   /**
-   * Begins to decide whether this member may act in a partition. Its events come in the stream of this member, and it ends with the member.
+   * Starts split-brain protection. Its events appear in this member's stream, and it stops with the member.
    * @throws ClusterError `SWIM_QUORUM_CONFIG_INVALID`, `SWIM_QUORUM_PORT_MISSING`.
    */
   quorum(config: Omit<QuorumConfigInput, 'name'>, ports: Omit<QuorumPorts, 'membership'>): QuorumEngine {
@@ -317,7 +320,7 @@ export class Swim {
     return engine;
   }
 
-  /** The gossip keys of this member, in base64. The first one encrypts. None in a plain pool. */
+  /** The gossip keys of this member, in base64. The first one encrypts. Empty without encryption. */
   gossipKeys(): readonly string[] {
     return this.#engine.keys.list() ?? [];
   }
@@ -328,15 +331,15 @@ export class Swim {
    * one, change `gossipKeys` for the next start, too.
    * @throws ClusterError `SWIM_KEY_REFUSED` with the reason, nothing changed; `SWIM_KEYS_NOT_STORED`.
    */
-  async changeKey(change: KeyChange, key: string): Promise<void> {
-    calls.check('changeKey', { change, key });
-    await cancellable<void>((done) => this.#engine.keys.change(change, fromBase64(key), done));
+  async changeKey(change: KeyChange, key: string, options: Cancellable = {}): Promise<void> {
+    calls.check('changeKey', { change, key }, options);
+    await abortable(options.signal, aborted, () => cancellable<void>((done) => this.#engine.keys.change(change, fromBase64(key), done)));
   }
 
   /**
-   * Changes the keys of this member, and asks all others to do the same, as `serf keys` does. Ours obey with `keyring.acceptRemote`.
-   * Resolves when all have answered, or when the time is over. Take the next step of a rotation (`install`, `use`, `remove`) only when
-   * nobody refused and nobody was silent.
+   * Changes the keys of this member, and asks all others to do the same, as `serf keys` does. They need `keyring.acceptRemote`.
+   * Resolves when all have responded, or at the query timeout. Take the next step of a key rotation (`install`, `use`, `remove`) only if
+   * `refused` and `silent` are empty. Otherwise those members are locked out.
    * @throws ClusterError `SWIM_KEY_REFUSED`, nothing changed anywhere; `SWIM_KEYS_NOT_STORED`; what `query` throws.
    */
   async changePoolKey(change: KeyChange, key: string, options: Cancellable = {}): Promise<PoolKeyChange> {
@@ -345,32 +348,48 @@ export class Swim {
     throwIfAborted(signal);
     await this.changeKey(change, key);
     const own = this.self.name;
-    const silent = new Set(this.members().flatMap(({ name, state }) => (state === 'Alive' ? [name] : [])));
-    silent.delete(own);
+    const responded = new Set([own]);
+    // A function, because members may join or leave during the query.
+    const silent = (): readonly string[] => this.#engine.expected().filter((name) => !responded.has(name));
     const changed = [own];
     const refused: { member: string; reason: string }[] = [];
-    if (silent.size === 0) return { changed, refused, silent: [] };
+    let outstanding = silent().length;
+    if (outstanding === 0) return { changed, refused, silent: [] };
     const answers = this.query(`_serf_${change}-key`, encodeKeyRequest(fromBase64(key)), { signal });
     for await (const { from: member, payload } of answers) {
       const answer = member === own ? null : decodeKeyAnswer(payload);
       if (answer === null) continue;
-      silent.delete(member);
+      responded.add(member);
       if (answer.ok) changed.push(member);
       else refused.push({ member, reason: answer.message });
-      if (silent.size === 0) break;
+      if (--outstanding <= 0) outstanding = silent().length;
+      if (outstanding === 0) break;
     }
-    return { changed, refused, silent: [...silent] };
+    return { changed, refused, silent: silent() };
   }
 
-  /** Tells the others that this member leaves, and waits until they know. Then call `stop()`. */
-  async leave({ signal }: Cancellable = {}): Promise<void> {
+  /** Leaves gracefully: announces the leave, and waits until it has been gossiped. Queued user events are discarded. Then call `stop()`. */
+  async leave(options: Cancellable = {}): Promise<void> {
+    calls.check('leave', {}, options);
+    const { signal } = options;
     throwIfAborted(signal);
     await cancellable<void>((done) => this.#engine.leave(done), signal);
   }
 
-  /** Closes everything, without telling the others. You may call it more than once. */
-  stop(): Promise<void> {
-    return new Promise((resolve) => this.#close(resolve));
+  /** Writes the recent steps to a file for `cluster-lab`, or returns them without a path. Needs `trace: true` in `startSwim`. */
+  dumpTrace(path?: string, options?: DumpTraceOptions): Promise<string> {
+    return this.#recording.dump(path, options);
+  }
+
+  /** The URL for `cluster-lab --live`; null unless started with `inspect: true`. */
+  get inspectUrl(): string | null {
+    return this.#recording.inspectUrl;
+  }
+
+  /** Closes the sockets without announcing a leave, so the other members see a failure. Idempotent. */
+  async stop(): Promise<void> {
+    await new Promise<void>((resolve) => this.#close(resolve));
+    await this.#recording.close();
   }
 
   #close(done: () => void = () => undefined): void {
@@ -380,7 +399,7 @@ export class Swim {
     this.metadata.close();
   }
 
-  /** Stops. Call `leave()` before, so that the others know. */
+  /** Same as `stop()`. Call `leave()` first for a graceful exit. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop();
   }

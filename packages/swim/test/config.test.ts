@@ -81,7 +81,7 @@ describe('the configuration', () => {
 
   it('with keys but no cipher does not quietly run in the clear', () => {
     const config = parseSwimConfig({ name: 'n', gossipKeys: ['AAAAAAAAAAAAAAAAAAAAAA=='] });
-    expect(() => new SwimEngine(config, {} as never)).toThrow(/there is no cipher/);
+    expect(() => new SwimEngine(config, {} as never)).toThrow(/cipher port is missing/);
   });
 });
 
@@ -97,7 +97,7 @@ describe('a seed', () => {
   it.each(['10.0.0.1', ':7000', 'a:0', 'a:70000', '::1:7000', '[zz]:7000', 'a b:1', '[10.0.0.1:7000'])(
     'is not %j',
     (text) => {
-      expect(() => parseAddress(text)).toThrow(/is not an address/);
+      expect(() => parseAddress(text)).toThrow(/is not a valid address/);
     },
   );
 });

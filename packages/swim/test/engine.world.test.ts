@@ -213,8 +213,8 @@ describe('a join', () => {
     pool.world.spawn('late', () => ({}));
     const late = { host: pool.world.addressOf('late'), port: 7946 };
     expect(outcomeOf(pool, [pool.seedsFor('n1'), late].flat())).toEqual({ ok: true, value: 1 });
-    expect(logged.filter((line) => !line.endsWith('Joined'))).toEqual([
-      expect.stringMatching(/^info: A seed could not be joined: 10\.[0-9.]+:7946: .*[^.]\.$/),
+    expect(logged.filter((line) => !line.endsWith('member joined'))).toEqual([
+      expect.stringMatching(/^info: failed to join seed 10\.[0-9.]+:7946: .*[^.]$/),
     ]);
   });
 

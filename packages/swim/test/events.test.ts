@@ -171,25 +171,25 @@ describe('a call of a member', () => {
       });
     };
     const before = swim.self;
-    await wrong(() => swim.join([7946] as never), 'join(seeds) must be "host:port", or an array of such');
+    await wrong(() => swim.join([7946] as never), 'join(seeds) must be "host:port", or an array of them');
     await wrong(
       () => swim.join(['a:1'], { signal: 5 as never }),
       'join(options.signal) must be an AbortSignal',
     );
     await wrong(
       () => swim.setTags({ rack: 7 as never }),
-      'setTags(tags) must be an object whose values are text',
+      'setTags(tags) must be an object with string values',
     );
     await wrong(
       () => swim.sendEvent('a', 5 as never),
-      'sendEvent(payload) must be text or a Uint8Array (it is 5)',
+      'sendEvent(payload) must be a string or a Uint8Array (it is 5)',
     );
     await wrong(() => swim.query('a', '', { timeout: 5 } as never), 'did you mean "timeoutMs"?');
     await wrong(() => swim.onQuery('a', null as never), 'onQuery(handler) must be a function (it is null)');
     await wrong(() => swim.vouch('n2', '10.0.0.1:1' as never), 'vouch(address) must be an address');
     await wrong(() => swim.probeNext(7 as never), 'probeNext(member) must be');
     await wrong(() => swim.changeKey('Install' as never, 'x'), 'did you mean "install"?');
-    await wrong(() => swim.metadata.set('a', 7 as never), 'metadata.set(value) must be text or a Uint8Array');
+    await wrong(() => swim.metadata.set('a', 7 as never), 'metadata.set(value) must be a string or a Uint8Array');
     expect(swim.self).toMatchObject({ incarnation: before.incarnation, tags: before.tags });
     const joined = other.join(`${world.addressOf('n1')}:7946`);
     // Names are looked at before the network is.

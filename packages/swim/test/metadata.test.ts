@@ -20,7 +20,7 @@ import {
   type OwnerMap,
   write,
 } from '../src/metadata/owner-map.ts';
-import { digests, pieces } from '../src/metadata/pieces.ts';
+import { digests, chunks } from '../src/metadata/chunks.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const addressOf = (name: string): { host: string; port: number } => ({ host: name, port: 7946 });
@@ -445,7 +445,7 @@ describe('pieces', () => {
     expect([list[0]?.after, list.at(-1)?.until]).toEqual(['', '']);
     for (const [at, digest] of list.slice(1).entries()) expect(digest.after).toBe(list[at]?.until);
     expect(digests('me', [], 200)).toHaveLength(1);
-    expect(pieces([], 200)).toEqual([]);
+    expect(chunks([], 200)).toEqual([]);
   });
 });
 

@@ -97,9 +97,9 @@ it('a listener or a delegate that throws is logged, and the member runs on', () 
   expect(pool.converged(['a', 'b'])).toBe(true);
   expect(new Set(errors.map((error) => error.replace(/:.*/, '')))).toEqual(
     new Set([
-      'A listener of events failed',
-      'The hook localState of the delegate failed',
-      'The hook onUserMessage of the delegate failed',
+      'event listener threw',
+      'localState hook threw',
+      'onUserMessage hook threw',
     ]),
   );
 });
@@ -157,7 +157,7 @@ describe('a caller', () => {
     const swim = await start();
     const { signal } = new AbortController();
     const open = swim.query('q');
-    expect(() => swim.query('q', '', { signal })).toThrow('1 queries are open already');
+    expect(() => swim.query('q', '', { signal })).toThrow('limit of 1 open queries');
     await swim.stop();
     await expect(swim.leave({ signal })).rejects.toMatchObject({ code: 'SWIM_NOT_RUNNING' });
     expect(getEventListeners(signal, 'abort')).toEqual([]);

@@ -210,7 +210,7 @@ describe('a member whose record cannot be taken', () => {
     const count = (reason: string): number =>
       pool.metrics.get('ours')?.value('streams_rejected', { reason }) ?? 0;
     expect([count('field'), count('too_large')]).toEqual([2, 2]);
-    expect(other.logged.filter((line) => line.includes('passed over'))).toHaveLength(2);
+    expect(other.logged.filter((line) => line.includes('ignoring member'))).toHaveLength(2);
   });
 
   it('gets its pings answered, so that it does not take ours for dead', () => {
@@ -244,10 +244,10 @@ it('a query whose filter cannot be read is named in the log once', () => {
       payload: noBytes,
     });
   for (const id of [1, 2]) other.ask(encodeStreamUser(query(id)));
-  const said = other.logged.filter((line) => line.includes('is not answered'));
+  const said = other.logged.filter((line) => line.includes('ignoring query'));
   expect(said).toEqual([
     expect.stringMatching(
-      /^The query "load" of "other" is not answered: its filter "\(\?=web\)" cannot be read/,
+      /^ignoring query "load" from "other": invalid filter "\(\?=web\)"/,
     ),
   ]);
 });

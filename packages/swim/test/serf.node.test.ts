@@ -98,6 +98,10 @@ const readEvents = (swim: Swim): MembershipEvent[] => {
   return read;
 };
 
+/** An agent logs each user event that it delivers. */
+const deliveredAt = ({ log }: Agent, name: string): number =>
+  log.join('').split(`Received event: user-event: ${name}\n`).length - 1;
+
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
 /** @param net the pools run beside each other, each in a part of loopback of its own. */
@@ -210,6 +214,25 @@ describe.skipIf(!hasSerf && !isCi).concurrent('a pool with Serf', () => {
     },
     60_000,
   );
+
+  it('a burst of 1,000 events reaches it, and it merges identical events with one Lamport time', async () => {
+    const agent = await startAgent('s1', '127.0.24.1', []);
+    const sender = await startOurs('o1', '127.0.24.2', []);
+    await sender.join(agent.address);
+    for (let i = 0; i < 1000; i++) sender.sendEvent('burst', `key-${i}`);
+    await until(() => deliveredAt(agent, 'burst') === 1000, 'the agent has all events', 100_000);
+
+    // Two members that do not know each other yet use the same time.
+    const other = await startAgent('s2', '127.0.24.3', []);
+    const twins = [await startOurs('o2', '127.0.24.4', []), await startOurs('o3', '127.0.24.5', [])];
+    for (const twin of twins) {
+      twin.sendEvent('identical');
+      twin.sendEvent('distinct', twin.self.name);
+    }
+    for (const twin of twins) await twin.join(other.address);
+    await until(() => deliveredAt(other, 'distinct') === 2, 'the agent has the events of both');
+    expect(deliveredAt(other, 'identical')).toBe(1);
+  }, 150_000);
 
   it('its key rotation reaches ours', async () => {
     const net = 23;

@@ -129,6 +129,21 @@ describe('user events', () => {
     expect(rig.hear(event(84))).toEqual([]);
   });
 
+  it('of 200 members that send at the same Lamport time are all delivered', () => {
+    const rig = new SerfRig();
+    const effects = Array.from({ length: 200 }, (_, i) => rig.hear(event(5, 'ready', `n${i}`))).flat();
+    expect(effects.filter(({ type }) => type === 'deliverEvent')).toHaveLength(200);
+  });
+
+  it('beyond the memory bound are reported as missed', () => {
+    const rig = new SerfRig({ serf: { eventBuffer: 16 } });
+    for (let i = 0; i < 16 * 64; i++) rig.hear(event(5, 'ready', `n${i}`));
+    expect(rig.hear(event(5, 'one more'))).toEqual([{ type: 'eventsMissed', count: 1 }]);
+    // The next time in the same slot frees the memory.
+    rig.hear(event(21));
+    expect(rig.hear(event(21, 'other'))[0]?.type).toBe('deliverEvent');
+  });
+
   it('of an absurd time or size are refused and counted', () => {
     const rig = new SerfRig();
     expect(rig.hear(event(2 ** 40))).toEqual([{ type: 'countRefused', reason: 'lamport' }]);
@@ -764,7 +779,7 @@ describe('key changes asked for by the pool', () => {
     const { keys, changes, ask, result } = make(true);
     expect(ask('use-key', request(two))).toContain('not in the keyring');
     expect(ask('install-key', request(bytes('short')))).toContain('16, 24 or 32');
-    expect(ask('install-key', bytes('junk'))).toContain('cannot be read');
+    expect(ask('install-key', bytes('junk'))).toContain('malformed');
     expect(result('install-key', request(two))).toBe(true);
     expect(result('install-key', request(two))).toBe(true);
     expect(keys.list()).toHaveLength(2);
@@ -854,14 +869,14 @@ describe('a pool of ours in the simulated world', () => {
       timeoutMs: 100,
     };
     const sink = { answer: () => undefined, finished: () => undefined };
-    expect(() => engine?.sendEvent('e', new Uint8Array(513))).toThrow(/more than 512/);
+    expect(() => engine?.sendEvent('e', new Uint8Array(513))).toThrow(/limit of 512/);
     expect(() => engine?.query({ ...request, payload: new Uint8Array(1024) }, sink)).toThrow(
-      /more than 1024/,
+      /limit of 1024/,
     );
     const filters = [{ kind: 'tag', tag: 'n', pattern: '(?=1)' }] as const;
-    expect(() => engine?.query({ ...request, filters }, sink)).toThrow(/The tag filter .* cannot be read/);
+    expect(() => engine?.query({ ...request, filters }, sink)).toThrow(/The tag filter .* is invalid/);
     engine?.query(request, sink);
-    expect(() => engine?.query(request, sink)).toThrow(/open already/);
+    expect(() => engine?.query(request, sink)).toThrow(/open queries/);
   });
 
   it('hears what happened in the pool of a joiner, also while it joins elsewhere itself', () => {
@@ -917,6 +932,6 @@ describe('a pool of ours in the simulated world', () => {
   it('has no Serf layer where it is switched off', () => {
     const { engines } = pool(2, 6, { serf: { enabled: false } });
     expect(engines[0]?.members()).toHaveLength(2);
-    expect(() => engines[0]?.sendEvent('e', bytes(''))).toThrow(/off here/);
+    expect(() => engines[0]?.sendEvent('e', bytes(''))).toThrow(/is disabled/);
   });
 });

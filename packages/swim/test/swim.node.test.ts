@@ -173,7 +173,7 @@ describe('a join with the wrong key', () => {
     const joiner = await start({ name: 'joiner', label: ours, gossipKeys });
     const error = await failure(joiner.join([at(seed)]));
     expect(error.code).toBe('SWIM_LABEL_MISMATCH');
-    expect(error.message).toContain('another label');
+    expect(error.message).toContain('different label');
   });
 });
 

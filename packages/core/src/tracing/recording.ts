@@ -27,7 +27,7 @@ export interface TraceSettings {
 
 /** What `dumpTrace()` includes. */
 export interface DumpTraceOptions {
-  /** Includes application data: Raft commands, results, snapshot chunks and SQL statements. Default: they are redacted. */
+  /** Includes application data: Raft commands, results, snapshot chunks, SQL statements and gossip payloads (which may hold gossip keys). Default: they are redacted. */
   readonly values?: boolean | undefined;
 }
 

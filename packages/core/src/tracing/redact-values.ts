@@ -1,6 +1,6 @@
 /**
- * Redacts application data, so that a trace can be shared. Raft commands, results and snapshot chunks become zeros of the same length,
- * and SQL statements become numbers.
+ * Redacts application data, so that a trace can be shared. Raft commands, results, snapshot chunks and gossip payloads become zeros of the
+ * same length, and SQL statements become numbers.
  */
 import { packPlain, unpackPlain } from '../plain.ts';
 import type { TraceRecord } from '../trace.ts';
@@ -9,11 +9,11 @@ import type { TraceRecord } from '../trace.ts';
 type Replace = (value: unknown, field: string) => unknown;
 
 export function redactValues(records: readonly TraceRecord[]): readonly TraceRecord[] {
-  const inBalancer = numberingStatements();
+  const byCore: Readonly<Record<string, Replace>> = { balancer: numberingStatements(), swim: inGossip, serf: inGossip, metadata: inGossip };
   return records.map((record) => {
     if (record.kind === 'header') return record;
-    const replace = record.core.startsWith('raft:') ? inLog : record.core === 'balancer' ? inBalancer : null;
-    if (replace === null) return record;
+    const replace = record.core.startsWith('raft:') ? inLog : byCore[record.core];
+    if (replace === undefined) return record;
     if (record.kind !== 'checkpoint') return replaced(record, replace) as TraceRecord;
     return { ...record, state: packPlain(replaced(unpackPlain(record.state), replace)) };
   });
@@ -26,6 +26,10 @@ const inLog: Replace = (value) => {
   // The protocol has written these entries itself, and reads them in a replay.
   return kind === 'configuration' || kind === 'noop' ? value : undefined;
 };
+
+/** Besides user events and metadata, payloads carry the gossip key during a key rotation. Only tags and protocol versions are kept. */
+const inGossip: Replace = (value, field) =>
+  value instanceof Uint8Array && field !== 'meta' && field !== 'vsn' ? new Uint8Array(value.length) : undefined;
 
 /** Equal statements stay equal, and long ones long. The balancer looks at nothing else. */
 function numberingStatements(): Replace {

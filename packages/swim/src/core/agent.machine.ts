@@ -94,7 +94,7 @@ export const agentMachine = setup({
       },
       states: {
         settled: {
-          description: 'No join is under way.',
+          description: 'No join is in progress.',
           on: { JOIN: 'joining' },
         },
         joining: {
@@ -110,7 +110,7 @@ export const agentMachine = setup({
     },
     leaving: {
       description:
-        'The news of the leave spreads. This member still answers pings, but no longer probes or refutes.',
+        'The leave is being gossiped. This member still answers pings, but no longer probes or refutes.',
       after: { leaveTimeout: 'left' },
       on: {
         LEAVE_SPREAD: 'left',
@@ -119,7 +119,7 @@ export const agentMachine = setup({
       },
     },
     left: {
-      description: 'No longer a member. The news of the leave has been sent often enough.',
+      description: 'No longer a member. The leave has been gossiped.',
       entry: ['stopSchedule', 'closeLeave'],
     },
   },

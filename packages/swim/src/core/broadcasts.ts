@@ -2,6 +2,8 @@
  * The queue of messages to gossip. The order is: fewest transmissions, then largest, then newest, so that fresh news goes first and
  * packets are filled. A claim about a member replaces the older claim about it. When the queue is full, it drops the message that was
  * sent most often.
+ *
+ * Deviation: user events go oldest first instead of largest first. They expire when newer ones overtake them, so none may starve.
  */
 import type { CheckpointOf } from '@cluster/core';
 
@@ -16,10 +18,16 @@ export interface Broadcast<M> {
 }
 
 export class Broadcasts<M> {
-  // One list for each number of transmissions, sorted by size, then age.
+  // One list for each number of transmissions, in order.
   readonly #tiers: Broadcast<M>[][] = [];
   readonly #byName = new Map<string, Broadcast<M>>();
+  readonly #comesBefore: Order;
   #nextId = 0;
+
+  /** @param order among messages with the same number of transmissions. */
+  constructor(order: 'largest' | 'oldest' = 'largest') {
+    this.#comesBefore = order === 'largest' ? largestFirst : oldestFirst;
+  }
 
   get size(): number {
     return this.#byName.size;
@@ -49,7 +57,7 @@ export class Broadcasts<M> {
     for (const tier of this.#tiers) {
       let at = 0;
       while (messages.length < countMax) {
-        at = firstThatFits(tier, room - overheadBytes, at);
+        if (this.#comesBefore === largestFirst) at = firstThatFits(tier, room - overheadBytes, at);
         // Takes neighbours that fit in one splice: usually they fill the packet.
         let end = at;
         for (let item = tier[end]; item !== undefined && messages.length < countMax; item = tier[++end]) {
@@ -77,10 +85,10 @@ export class Broadcasts<M> {
     const tier = this.#tier(first.transmits);
     for (let from = 0, to = 0; from < run.length; from = to) {
       // Inserts neighbours in one splice: usually that is the whole run.
-      const at = indexOf(tier, run[from] as Broadcast<M>);
+      const at = indexOf(tier, run[from] as Broadcast<M>, this.#comesBefore);
       const next = tier[at];
       for (to = from + 1; to < run.length; to++)
-        if (next !== undefined && !comesBefore(run[to] as Broadcast<M>, next)) break;
+        if (next !== undefined && !this.#comesBefore(run[to] as Broadcast<M>, next)) break;
       tier.splice(at, 0, ...run.slice(from, to));
     }
   }
@@ -98,7 +106,7 @@ export class Broadcasts<M> {
 
   #insert(item: Broadcast<M>): void {
     const tier = this.#tier(item.transmits);
-    tier.splice(indexOf(tier, item), 0, item);
+    tier.splice(indexOf(tier, item, this.#comesBefore), 0, item);
     this.#byName.set(item.name, item);
   }
 
@@ -110,16 +118,18 @@ export class Broadcasts<M> {
   #remove(item: Broadcast<M> | undefined): void {
     if (item === undefined) return;
     const tier = this.#tiers[item.transmits] as Broadcast<M>[];
-    tier.splice(indexOf(tier, item), 1);
+    tier.splice(indexOf(tier, item, this.#comesBefore), 1);
     this.#byName.delete(item.name);
   }
 }
 
-const comesBefore = <M>(a: Broadcast<M>, b: Broadcast<M>): boolean =>
-  a.bytes === b.bytes ? a.id > b.id : a.bytes > b.bytes;
+type Order = (a: Broadcast<unknown>, b: Broadcast<unknown>) => boolean;
+
+const largestFirst: Order = (a, b) => (a.bytes === b.bytes ? a.id > b.id : a.bytes > b.bytes);
+const oldestFirst: Order = (a, b) => a.id < b.id;
 
 /** The index of an item in a sorted tier, or the index at which to insert it. */
-function indexOf<M>(tier: readonly Broadcast<M>[], item: Broadcast<M>): number {
+function indexOf<M>(tier: readonly Broadcast<M>[], item: Broadcast<M>, comesBefore: Order): number {
   let [low, high] = [0, tier.length];
   while (low < high) {
     const middle = (low + high) >> 1;

@@ -71,6 +71,8 @@ export type SwimInput =
   | { readonly type: 'USER_SEND'; readonly to: Address; readonly payload: Uint8Array }
   /** The layer above knows that a member did not die, but left. */
   | { readonly type: 'DECLARED_LEFT'; readonly name: string }
+  /** The layer above needs a push/pull before the next periodic one. */
+  | { readonly type: 'SYNC_REQUESTED' }
   | { readonly type: 'LEAVE' }
   | { readonly type: 'STOP' };
 

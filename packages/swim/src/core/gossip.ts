@@ -24,7 +24,7 @@ export class Gossip {
   readonly #users = {
     intent: new Broadcasts<User>(),
     query: new Broadcasts<User>(),
-    event: new Broadcasts<User>(),
+    event: new Broadcasts<User>('oldest'),
   };
   // When claims and user messages wait, they alternate in filling a packet first, so that neither starves the other.
   #usersFirst = false;
@@ -58,9 +58,12 @@ export class Gossip {
 
   /** Queues a payload of the layer above. */
   spreadUser(rank: UserRank, name: string, payload: Uint8Array, out: Sink<SwimEffect>): void {
-    const { config, bytesOf } = this.#context.options;
+    const { config, bytesOf, envelopeBytes } = this.#context.options;
     const message = { type: 'user', payload } as const;
-    if (this.#users[rank].add(name, message, bytesOf(message), config.serf.broadcastsMax))
+    const bytes = bytesOf(message);
+    // A message that fits into no packet would stay in the queue forever.
+    const fits = envelopeBytes + compoundBytes + partBytes + bytes <= config.packetBytesMax;
+    if (!fits || this.#users[rank].add(name, message, bytes, config.serf.broadcastsMax))
       out.emit({ type: 'countDroppedBroadcast' });
   }
 

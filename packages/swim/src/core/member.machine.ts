@@ -148,7 +148,7 @@ export const memberMachine = setup({
     },
     left: {
       description:
-        'It has left. Its name is free for another address as soon as no process answers at the old one.',
+        'It has left. Its name is free for another address as soon as the old one stops responding.',
       on: {
         ALIVE_HEARD: [
           // Deviation: memberlist believes the new address at once. One packet with a forged leave and a forged address would then take
@@ -164,7 +164,7 @@ export const memberMachine = setup({
     },
     reaped: {
       type: 'final',
-      description: 'Forgotten: it is no longer in the member table.',
+      description: 'Reaped: it is no longer in the member table.',
     },
   },
 });

@@ -138,6 +138,7 @@ export class Membership {
 
   /** Somebody has decided that this member will not come back. Only a member that is dead, or has left, is forgotten. */
   forgetNow(name: string, nowMs: number, out: Out): void {
+    this.forgotten.remove(name);
     if (!this.isIn(name, 'dead', 'left')) return;
     // Nobody searches for a member that has left.
     this.declareLeft(name, nowMs, out);

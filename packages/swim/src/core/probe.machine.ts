@@ -106,7 +106,7 @@ export const probeMachine = setup({
       on: { START: { target: 'waiting', actions: 'waitForFirst' } },
     },
     waiting: {
-      description: 'No answer is awaited, and the next period has not begun.',
+      description: 'No probe is in flight, and the next period has not started.',
       after: { restOfPeriod: 'choosing' },
       // ACK_RECEIVED: a late answer to a round that is over.
     },
@@ -128,7 +128,7 @@ export const probeMachine = setup({
     },
     indirect: {
       description:
-        'No answer came in time. Other members ping the target, and this one tries TCP (SWIM 3.1, ping-req).',
+        'The direct ping timed out. Other members probe the target indirectly, and this one tries TCP (SWIM 3.1, ping-req).',
       entry: { type: 'askOthers', params: pingOfRound },
       after: {
         endOfPeriod: [

@@ -49,7 +49,7 @@ export const rejoinMachine = setup({
   initial: 'settled',
   states: {
     settled: {
-      description: 'No search: this member is not alone, or knows no other members, or leaves.',
+      description: 'Not rejoining: this member has peers, knows none to try, or is leaving.',
       on: {
         REMEMBERED: { target: 'searching', actions: 'keepPeriod' },
         DESERTED: { target: 'deserted', actions: 'keepPeriod' },
@@ -63,7 +63,7 @@ export const rejoinMachine = setup({
     },
     deserted: {
       description:
-        'All other members have died. They may have moved, or hold this member dead at an old address. Seeds and dead members are tried, less and less often.',
+        'All other members have died. They may have moved, or consider this member dead. Seeds and dead members are retried with backoff.',
       after: {
         growingWait: { target: 'deserted', reenter: true, actions: ['contactLost', 'waitLonger'] },
       },

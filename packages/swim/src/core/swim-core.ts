@@ -137,6 +137,11 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     return this.#members.forgotten.savedPeers();
   }
 
+  /** Whether a join, or the rejoin after a restart, is in progress. */
+  get isJoining(): boolean {
+    return this.#rejoin.isSearching || this.agentState === 'running.joining';
+  }
+
   self(nowMs: number): MemberRecord {
     return this.#agent.record(nowMs);
   }
@@ -282,6 +287,9 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
         if (this.#agent.isActive)
           this.#gossip.send(input.to, [{ type: 'user', payload: input.payload }], false, out);
         return;
+      case 'SYNC_REQUESTED':
+        if (this.#agent.isActive) this.#schedule.pushPullNow(out);
+        return;
       case 'DECLARED_LEFT':
         return this.#members.declareLeft(input.name, nowMs, out);
       case 'LEAVE':
@@ -421,7 +429,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     const failure = {
       seed,
       code: versionMismatch,
-      reason: 'its pool speaks protocol versions that ours does not',
+      reason: 'its protocol versions are incompatible',
     };
     this.#agent.seedSettled(agree ? null : failure, nowMs, out);
   }

@@ -9,13 +9,13 @@ const shape = z.strictObject({
   name: z
     .string()
     .regex(/^[A-Za-z0-9_-]{1,63}$/, 'must be 1 to 63 letters, digits, dashes or underscores')
-    .describe('Name of this member in its datacenter; between datacenters it is name.datacenter.'),
+    .describe('Name of this member in its datacenter; in the WAN pool it is name.datacenter.'),
   datacenter: z
     .string()
     .regex(/^[A-Za-z0-9_-]{1,63}$/, 'must be 1 to 63 letters, digits, dashes or underscores')
     .describe('Name of its datacenter.'),
   floodPeriodMs: ms(10, 3_600_000, 10_000).describe(
-    'Members of the datacenter that are missing between datacenters are joined so often.',
+    'Interval at which LAN members that are missing from the WAN pool are joined to it.',
   ),
 });
 

@@ -1,5 +1,5 @@
 /** The API of a member of a datacenter and of the pool between datacenters. */
-import { complete, formatAddress, silentLogger } from '@cluster/core';
+import { complete, formatAddress, guardedLogger } from '@cluster/core';
 import { calls } from '../arguments.ts';
 import type { Member } from '../member.ts';
 import type { SwimPorts } from '../ports.ts';
@@ -37,7 +37,7 @@ export class Datacenter {
       datacenter: config.datacenter,
       periodMs: config.floodPeriodMs,
       clock,
-      logger: logger ?? silentLogger,
+      logger: guardedLogger(logger),
       lan,
       wan: poolOf(wan),
     });

@@ -74,7 +74,7 @@ export class FloodJoin {
     wan.join(targets, (outcome) => {
       this.#joining = false;
       // Tried again in the next period, as long as they are missing.
-      if (!outcome.ok) logger.log('debug', `The pool between datacenters: ${outcome.error.line}`);
+      if (!outcome.ok) logger.log('debug', 'failed to join the WAN pool', { error: outcome.error.line });
     });
   }
 

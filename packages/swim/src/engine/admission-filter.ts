@@ -5,7 +5,7 @@
  * The filter is not part of the core, because the answers of the application's hooks cannot be replayed. The core's recorded inputs
  * contain only what has passed the filter.
  */
-import { type Address, describeError, type Logger } from '@cluster/core';
+import type { Address } from '@cluster/core';
 import type { SwimConfig } from '../config.ts';
 import type { Message, PeerRecord, PushPull, RejectReason } from '../core/messages.ts';
 import type { Admission, Candidate } from '../ports.ts';
@@ -27,13 +27,11 @@ export class AdmissionFilter {
   /** Null when every address is allowed. */
   readonly #networks: readonly Network[] | null;
   readonly #admission: Admission | undefined;
-  readonly #logger: Logger;
 
-  constructor({ name, allowedNetworks }: SwimConfig, admission: Admission | undefined, logger: Logger) {
+  constructor({ name, allowedNetworks }: SwimConfig, admission: Admission | undefined) {
     this.#name = name;
     this.#networks = allowedNetworks?.flatMap((text) => parseNetwork(text) ?? []) ?? null;
     this.#admission = admission;
-    this.#logger = logger;
   }
 
   allows({ host }: Address): boolean {
@@ -94,22 +92,12 @@ export class AdmissionFilter {
   #refusalOf(claimed: ClaimedMember): RejectReason | null {
     if (!this.allows(claimed.address)) return 'network';
     if (claimed.name === this.#name) return null;
-    return this.#callHook(() => this.#admission?.admits?.(candidateOf(claimed))) ? null : 'vetoed';
+    return (this.#admission?.admits?.(candidateOf(claimed)) ?? true) ? null : 'vetoed';
   }
 
   #admitsMerge(members: readonly PeerRecord[], from: Address, join: boolean): boolean {
     const candidates = members.filter(({ state }) => state === 'alive').map(candidateOf);
-    return this.#callHook(() => this.#admission?.admitsMerge?.(candidates, { from, join }));
-  }
-
-  /** Without a hook every member is admitted. A hook that throws admits none. */
-  #callHook(hook: () => boolean | undefined): boolean {
-    try {
-      return hook() ?? true;
-    } catch (error) {
-      this.#logger.log('error', `A hook of admission failed, so nobody is admitted: ${describeError(error)}`);
-      return false;
-    }
+    return this.#admission?.admitsMerge?.(candidates, { from, join }) ?? true;
   }
 }
 

@@ -14,6 +14,8 @@ export interface EngineContext {
   readonly ports: SwimPorts;
   readonly wire: StreamOptions;
   readonly logger: Logger;
+  /** For conditions that can recur with every packet. */
+  readonly limitedLogger: Logger;
   readonly metrics: SwimMetrics;
   readonly keys: GossipKeys;
   readonly admissionFilter: AdmissionFilter;

@@ -5,6 +5,7 @@ import type { SwimCore } from '../core/swim-core.ts';
 import { describeFailures, hasLeft, isSuspicious, joinAborted, joinBusy, joinFailed } from '../errors.ts';
 import type { MemberHappening } from '../member.ts';
 import type { SwimDelegate } from '../ports.ts';
+import type { RejectReason } from '../core/messages.ts';
 import { isMetadata } from '../wire/metadata.ts';
 import type { EngineContext } from './engine-context.ts';
 import type { MetadataLayer } from './metadata-layer.ts';
@@ -15,6 +16,17 @@ import type { Streams } from './streams.ts';
 import { memberOf, readMeta } from './views.ts';
 
 type Effect<T extends SwimEffect['type']> = Extract<SwimEffect, { type: T }>;
+
+const keyMismatch = 'rejecting push/pull: gossip key mismatch';
+
+/** Rejected exchanges that an operator can fix. UDP packets are only counted: a misconfigured peer also tries a push/pull. */
+const streamWarnings: Partial<Record<RejectReason, string>> = {
+  key: keyMismatch,
+  plaintext: keyMismatch,
+  encrypted: keyMismatch,
+  label: 'rejecting push/pull: label mismatch',
+  too_large: 'rejecting TCP message: size limit exceeded',
+};
 
 export interface ExecutorParts extends EngineContext {
   readonly core: SwimCore;
@@ -88,18 +100,28 @@ export class Executor {
         // Copied, because equal messages share their bytes, and the application may change what it gets.
         return delegate?.onUserMessage?.(effect.payload.slice(), effect.from);
       case 'countRejected':
-        return metrics.rejected(effect.channel, effect.reason);
+        return this.#rejected(effect);
       case 'countProbe':
         return this.#countProbe(effect);
       case 'countRefutation':
         return metrics.refutations.add();
       case 'countDroppedBroadcast':
+        this.#parts.limitedLogger.log('warn', 'dropping broadcast: the queue is full, or it exceeds packetBytesMax');
         return metrics.droppedBroadcasts.add();
     }
   }
 
+  #rejected({ channel, reason }: Effect<'countRejected'>): void {
+    const { limitedLogger, metrics } = this.#parts;
+    metrics.rejected(channel, reason);
+    if (reason === 'members') return limitedLogger.log('warn', 'rejecting new member: membersMax reached');
+    const warning = channel === 'streams' ? streamWarnings[reason] : undefined;
+    if (warning !== undefined) limitedLogger.log('warn', warning);
+  }
+
   #send({ to, messages, checksum }: Effect<'send'>): void {
-    const { core, metrics, packets } = this.#parts;
+    const { core, metrics, packets, serf } = this.#parts;
+    serf?.transmitted();
     if (this.socket !== null) packets.send(this.socket, to, messages, checksum);
     metrics.setQueued(core.queues);
   }
@@ -114,7 +136,7 @@ export class Executor {
     else metrics.acks.add();
     if (outcome === 'only_stream') {
       metrics.streamOnlyPings.add();
-      logger.log('warn', `${target} answers over TCP but not over UDP: check the firewall.`, {
+      logger.log('warn', 'member responds over TCP but not over UDP: check the firewall', {
         member: target,
       });
     }
@@ -133,10 +155,10 @@ export class Executor {
     if (notice === 'Conflict')
       logger.log(
         'warn',
-        `${name} is at another address now: it was restarted there, or another process uses its name.`,
+        'member name conflict: it restarted at another address, or another process uses its name',
         { member: name },
       );
-    else logger.log('info', `${name}: ${notice}`, { member: name, incarnation: record.incarnation });
+    else logger.log('info', `member ${notice.toLowerCase()}`, { member: name, incarnation: record.incarnation });
     const event: MemberHappening = { type: notice, member: memberOf(record), atMs: ports.clock.nowMs() };
     serf?.handleMemberEvent(event);
     metadata?.handleMemberEvent(event, readMeta(record.meta).exchangesMetadata);
@@ -147,7 +169,7 @@ export class Executor {
     const { dispatch, logger, storeIncarnation } = this.#parts;
     storeIncarnation(reserve, (outcome) => {
       // The member refutes all the same: staying alive now matters more. After the next start it may have to refute once more.
-      if (!outcome.ok) logger.log('warn', `The incarnation was not stored: ${outcome.error.line}`);
+      if (!outcome.ok) logger.log('warn', 'failed to persist the incarnation', { error: outcome.error.line });
       dispatch({ type: 'INCARNATION_STORED', reserved: reserve });
     });
   }
@@ -162,7 +184,7 @@ export class Executor {
       for (const failure of all)
         logger.log(
           isSuspicious(failure) ? 'warn' : 'info',
-          `A seed could not be joined: ${describeFailures([failure])}.`,
+          `failed to join seed ${describeFailures([failure])}`,
         );
       return { ok: true, value: reached };
     });

@@ -48,9 +48,9 @@ export class InternalQueries {
   #change(change: KeyChange, payload: Uint8Array, respond: (answer: KeyAnswer) => void): void {
     const { keys, acceptRemoteKeys, onKeysChanged } = this.#options;
     if (!acceptRemoteKeys)
-      return respond(refusal('this member takes no keys from the pool (keyring.acceptRemote)'));
+      return respond(refusal('remote key changes are disabled (keyring.acceptRemote)'));
     const key = decodeKeyRequest(payload);
-    if (key === null) return respond(refusal('the request cannot be read'));
+    if (key === null) return respond(refusal('the request is malformed'));
     keys.change(change, key, (outcome) => {
       if (!outcome.ok) return respond(refusal(outcome.error.message));
       onKeysChanged();

@@ -1,5 +1,5 @@
-/** Listeners that are told each event in turn. A listener that ends its subscription while it is told gets no further event. */
-import { describeError, type Logger } from '@cluster/core';
+/** A set of event listeners. One that throws or rejects is logged, and does not affect the member or the other listeners. */
+import { callUser, type Logger } from '@cluster/core';
 
 export class Listeners<T> {
   readonly #listeners = new Set<(event: T) => void>();
@@ -15,14 +15,7 @@ export class Listeners<T> {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** A listener that throws is logged: its mistake must not stop the member. */
   notify(event: T): void {
-    for (const listener of this.#listeners) {
-      try {
-        listener(event);
-      } catch (error) {
-        this.#logger.log('error', `A listener of events failed: ${describeError(error)}`);
-      }
-    }
+    for (const listener of this.#listeners) callUser(this.#logger, 'event listener', listener, event);
   }
 }

@@ -9,6 +9,7 @@ import { textBytes } from '../metadata/owner-map.ts';
 import { decodeMetadata, encodeMetadata } from '../wire/metadata.ts';
 import { envelopeBytes } from '../wire/packet.ts';
 import type { EngineContext } from './engine-context.ts';
+import { Listeners } from './listeners.ts';
 
 /** A change of one key in a member's map. */
 export interface MetadataChange {
@@ -25,12 +26,13 @@ export class MetadataLayer {
   readonly #context: EngineContext;
   readonly #core: MetadataCore;
   readonly #driver: Driver<MetadataInput, MetadataEffect>;
-  readonly #listeners = new Set<(change: MetadataChange) => void>();
+  readonly #listeners: Listeners<MetadataChange>;
 
   constructor(context: EngineContext) {
     const { config, ports, onBug } = context;
     const { seed, clock, tracer } = ports;
     this.#context = context;
+    this.#listeners = new Listeners(context.logger);
     this.#core = new MetadataCore({ config, seed });
     this.#driver = new Driver({
       node: config.name,
@@ -58,8 +60,7 @@ export class MetadataLayer {
 
   /** @returns ends the subscription. */
   onChange(listener: (change: MetadataChange) => void): () => void {
-    this.#listeners.add(listener);
-    return () => void this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   receive(bytes: Uint8Array): void {
@@ -103,7 +104,7 @@ export class MetadataLayer {
   }
 
   #execute(effect: MetadataEffect): void {
-    const { config, wire, dispatch, sendOverStream, metrics } = this.#context;
+    const { config, wire, dispatch, sendOverStream, metrics, limitedLogger } = this.#context;
     switch (effect.type) {
       case 'send': {
         const { to, message } = effect;
@@ -113,10 +114,11 @@ export class MetadataLayer {
       }
       case 'changed':
         for (const { key, value } of effect.changes)
-          for (const listener of this.#listeners)
-            listener({ member: effect.owner, key, value: value ?? undefined });
+          this.#listeners.notify({ member: effect.owner, key, value: value ?? undefined });
         return;
       case 'countRefused':
+        if (effect.reason === 'too_large')
+          limitedLogger.log('warn', 'ignoring metadata of another member: ownerBytesMax or totalBytesMax exceeded');
         return metrics.rejected('packets', effect.reason);
     }
   }

@@ -55,7 +55,7 @@ export class PeerSaver {
   #write(peers: readonly SavedPeer[]): void {
     this.#writer.write(peers, (outcome) => {
       if (!outcome.ok)
-        this.#context.logger.log('warn', `The members known were not stored: ${outcome.error.line}`);
+        this.#context.logger.log('warn', 'failed to persist the member list', { error: outcome.error.line });
     });
   }
 }

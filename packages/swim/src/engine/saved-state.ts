@@ -35,8 +35,8 @@ export class SavedState {
   *load(): Task<RestoredState> {
     const { ports, keys } = this.#context;
     const { incarnations } = ports;
-    keys.restore(yield* this.#read('The gossip keys', ports.keys, null));
-    const peers = yield* this.#read('The members known', ports.peers, []);
+    keys.restore(yield* this.#read('gossip keys', ports.keys, null));
+    const peers = yield* this.#read('member list', ports.peers, []);
     const former = incarnations ? yield* wait<number>((done) => incarnations.load(done)) : 0;
     const incarnation = Math.min(former + 1, incarnationMax);
     const reserved = incarnations ? blockEnd(incarnation) : incarnationMax;
@@ -49,6 +49,10 @@ export class SavedState {
     const { name, rejoinAfterLeave } = this.#context.config;
     if (type === 'Left' && member.name === name && !rejoinAfterLeave) this.#peerSaver?.clear();
     else this.#peerSaver?.handleEvent(type);
+  }
+
+  peersChanged(): void {
+    this.#peerSaver?.handleEvent('Reaped');
   }
 
   storeIncarnation(incarnation: number, done: Done<void>): void {
@@ -72,7 +76,7 @@ export class SavedState {
     try {
       return yield* wait<T>((done) => store.load(done));
     } catch (error) {
-      this.#context.logger.log('warn', `${what} were not read: ${describeError(error)}`);
+      this.#context.logger.log('warn', `ignoring the stored ${what}: read failed`, { error: describeError(error) });
       return none;
     }
   }

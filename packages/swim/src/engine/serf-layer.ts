@@ -1,11 +1,11 @@
 /** Runs the Serf core, and connects it to membership and to the API for events and queries. */
-import { type Address, Driver } from '@cluster/core';
-import { type RejectReason, sameAddress } from '../core/messages.ts';
+import { type Address, callUser, Driver } from '@cluster/core';
+import { bytesEqual, type RejectReason, sameAddress } from '../core/messages.ts';
 import { filterInvalid, queriesBusy, tooLargeToSpread } from '../errors.ts';
 import type { MemberHappening, UserEvent } from '../member.ts';
 import type { SerfEffect, SerfInput } from '../serf/effects.ts';
 import { refusedFilter } from '../serf/filters.ts';
-import type { QueryMessage, QueryRequest } from '../serf/messages.ts';
+import type { EventMessage, QueryMessage, QueryRequest } from '../serf/messages.ts';
 import { SerfCore } from '../serf/serf-core.ts';
 import { type Coordinate, distance } from '../serf/vivaldi.ts';
 import { dialable } from '../wire/addresses.ts';
@@ -20,6 +20,7 @@ import {
   encodeSerfState,
 } from '../wire/serf.ts';
 import type { EngineContext } from './engine-context.ts';
+import { EventOutbox, type OutgoingEvent } from './event-outbox.ts';
 import { InternalQueries } from './internal-queries.ts';
 import { LogOnce } from './log-once.ts';
 
@@ -47,41 +48,58 @@ export interface QuerySink {
 }
 
 /** @param respond at most once; late or repeated answers are dropped. */
-export type QueryHandler = (query: Query, respond: (payload: Uint8Array) => void) => void;
+export type QueryHandler = (query: Query, respond: (payload: Uint8Array) => void) => unknown;
 
-/** What the engine is told. */
-export interface SerfListener {
+/** What the layer needs from the engine. */
+export interface SerfHost {
   onUserEvent(event: UserEvent): void;
+  onEventsMissed(count: number): void;
   onNameLost(): void;
+  /** The number of user events in the gossip queue. */
+  gossipingEvents(): number;
+  isJoining(): boolean;
 }
 
 export class SerfLayer {
   readonly #context: EngineContext;
-  readonly #listener: SerfListener;
+  readonly #host: SerfHost;
   readonly #internal: InternalQueries;
   readonly #core: SerfCore;
   readonly #driver: Driver<SerfInput, SerfEffect>;
   readonly #handlers = new Map<string, QueryHandler>();
   readonly #open = new Map<string, QuerySink>();
   readonly #log: LogOnce;
+  readonly #outbox: EventOutbox;
+  /** Own events that have certainly not left this member yet, by payload, with their Lamport time once they have one. */
+  readonly #untransmitted = new Map<Uint8Array, OutgoingEvent & { readonly lTime?: number }>();
   #sendsCoordinate: boolean;
+  /** The Lamport time of events at the last push/pull. */
+  #syncedTime = 0;
   #nextQuery = 1;
   #address: Address | null = null;
 
-  constructor(context: EngineContext, listener: SerfListener) {
+  constructor(context: EngineContext, host: SerfHost) {
     const { config, ports, logger, keys, members, onBug } = context;
     const { seed, clock, tracer } = ports;
     this.#context = context;
-    this.#listener = listener;
+    this.#host = host;
     this.#sendsCoordinate = config.lazyCoordinates !== true;
     this.#internal = new InternalQueries({
       keys,
       named: (name) => members().find((member) => member.name === name && name !== config.name),
       acceptRemoteKeys: config.keyring.acceptRemote,
-      onKeysChanged: () => logger.log('info', 'The gossip keys were changed by the pool.'),
+      onKeysChanged: () => logger.log('info', 'gossip keys changed at the request of another member'),
     });
     this.#log = new LogOnce(logger);
     this.#core = new SerfCore({ config, seed, encode: encodeSerf });
+    this.#outbox = new EventOutbox(context, {
+      send: (event) => {
+        if (this.#untransmitted.size < config.serf.eventBuffer) this.#untransmitted.set(event.payload, event);
+        this.#driver.dispatch({ type: 'SEND_EVENT', ...event });
+      },
+      gossiping: () => host.gossipingEvents(),
+      awaitsClock: () => !this.#core.knowsClocks && host.isJoining(),
+    });
     this.#driver = new Driver({
       node: config.name,
       name: 'serf',
@@ -117,6 +135,7 @@ export class SerfLayer {
   }
 
   leave(): void {
+    this.#outbox.close();
     this.#driver.dispatch({ type: 'LEAVE' });
   }
 
@@ -137,13 +156,20 @@ export class SerfLayer {
     return from && to ? distance(from, to) * 1000 : undefined;
   }
 
+  /** Call this before a packet or a push/pull is sent: it may carry any queued event. */
+  transmitted(): void {
+    this.#untransmitted.clear();
+  }
+
   localState(): Uint8Array {
+    this.transmitted();
     return encodeSerfState(this.#core.state());
   }
 
   mergeState(bytes: Uint8Array, isJoin: boolean): void {
     const state = decodeSerfState(bytes);
     if (typeof state === 'string') return this.#countRejected(state);
+    this.#syncedTime = state.eventLTime;
     this.#driver.dispatch({ type: 'STATE_HEARD', state, isJoin });
   }
 
@@ -157,16 +183,29 @@ export class SerfLayer {
     if (answersTo !== null && !this.#context.admissionFilter.allows(answersTo))
       return this.#countRejected('network');
     this.#driver.dispatch({ type: 'HEARD', message, bytes });
+    if (message.type === 'event') this.#resendIfMerged(message);
   }
 
-  /** @throws ClusterError `SWIM_EVENT_TOO_LARGE` */
+  /**
+   * Serf's events name no sender, so identical events with the same Lamport time count as one. That is detectable only if the other
+   * member's event arrives before ours has left. Ours is then sent again, with a later time.
+   */
+  #resendIfMerged(heard: EventMessage): void {
+    for (const { lTime, ...own } of this.#untransmitted.values()) {
+      if (lTime !== heard.lTime || own.name !== heard.name || !bytesEqual(own.payload, heard.payload)) continue;
+      this.#untransmitted.delete(own.payload);
+      return this.#outbox.push({ ...own, payload: new Uint8Array(own.payload) });
+    }
+  }
+
+  /** @throws ClusterError `SWIM_EVENT_TOO_LARGE` or `SWIM_EVENTS_BUSY` */
   sendEvent(name: string, payload: Uint8Array, coalesce: boolean): void {
     const bytes = new TextEncoder().encode(name).length + payload.length;
     const { eventBytesMax } = this.#context.config.serf;
     if (bytes > eventBytesMax) throw tooLargeToSpread('SWIM_EVENT_TOO_LARGE', bytes, eventBytesMax);
     // Copied, because the event is kept for push/pull and for slow readers: callers may reuse their buffer immediately.
     // Not by `slice`, because that of a Buffer shares its memory.
-    this.#driver.dispatch({ type: 'SEND_EVENT', name, payload: new Uint8Array(payload), coalesce });
+    this.#outbox.add({ name, payload: new Uint8Array(payload), coalesce });
   }
 
   /** @returns cancels the query. @throws ClusterError `SWIM_QUERY_FILTER_INVALID`, `SWIM_QUERY_TOO_LARGE` or `SWIM_QUERIES_BUSY` */
@@ -193,8 +232,16 @@ export class SerfLayer {
 
   stop(): void {
     this.#driver.stop();
+    this.#outbox.close();
     for (const sink of this.#open.values()) sink.finished();
     this.#open.clear();
+  }
+
+  /** Push/pull repairs what gossip misses, but only within `eventBuffer`. During a burst, the periodic one would come too late. */
+  #syncBeforeExpiry(lTime: number): void {
+    if (lTime - this.#syncedTime < this.#context.config.serf.eventBuffer / 3) return;
+    this.#syncedTime = lTime;
+    this.#context.dispatch({ type: 'SYNC_REQUESTED' });
   }
 
   #countRejected(reason: RejectReason): void {
@@ -216,18 +263,24 @@ export class SerfLayer {
       case 'askForVotes':
         return this.#askForVotes();
       case 'nameLost':
-        return this.#listener.onNameLost();
+        return this.#host.onNameLost();
       case 'leaveAnnounced':
         return dispatch({ type: 'LEAVE' });
       case 'deliverEvent': {
+        this.#syncBeforeExpiry(effect.lTime);
+        const own = this.#untransmitted.get(effect.payload);
+        if (own !== undefined) this.#untransmitted.set(own.payload, { ...own, lTime: effect.lTime });
         const atMs = this.#context.ports.clock.nowMs();
-        return this.#listener.onUserEvent({ ...effect, type: 'UserEvent', member: null, atMs });
+        return this.#host.onUserEvent({ ...effect, type: 'UserEvent', member: null, atMs });
       }
+      case 'eventsMissed':
+        this.#context.limitedLogger.log('warn', 'missed user events: they exceeded serf.eventBuffer', { count: effect.count });
+        return this.#host.onEventsMissed(effect.count);
       case 'refuseFilter': {
         const { query, from, filter } = effect;
         const [name, asker, pattern] = [query, from, filter.pattern].map((text) => JSON.stringify(text));
         return this.#log.warn(
-          `The query ${name} of ${asker} is not answered: its filter ${pattern} cannot be read (${filter.reason}).`,
+          `ignoring query ${name} from ${asker}: invalid filter ${pattern} (${filter.reason})`,
         );
       }
       case 'deliverQuery':
@@ -272,20 +325,23 @@ export class SerfLayer {
   }
 
   #deliver(message: QueryMessage, deadlineMs: number): void {
-    const { config, ports } = this.#context;
+    const { config, ports, logger, limitedLogger } = this.#context;
     let answered = false;
     const respond = (payload: Uint8Array): void => {
       if (answered || ports.clock.nowMs() > deadlineMs) return;
       answered = true;
-      if (payload.length + responseOverheadBytes + config.name.length > config.serf.responseBytesMax)
+      const bytes = payload.length + responseOverheadBytes + config.name.length;
+      if (bytes > config.serf.responseBytesMax) {
+        limitedLogger.log('warn', 'dropping query response: it exceeds serf.responseBytesMax', { query: message.name, bytes });
         return this.#countRejected('too_large');
+      }
       this.#driver.dispatch({ type: 'ANSWER', to: message, payload: new Uint8Array(payload) });
     };
     if (message.name.startsWith(internalPrefix)) {
       return this.#internal.answer(message.name.slice(internalPrefix.length), message.payload, respond);
     }
     const { name, payload, sourceNode: from } = message;
-    this.#handlers.get(name)?.({ name, payload, from, deadlineMs }, respond);
+    callUser(logger, 'query handler', this.#handlers.get(name), { name, payload, from, deadlineMs }, respond);
   }
 }
 

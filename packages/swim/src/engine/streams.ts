@@ -132,7 +132,7 @@ export class Streams {
         const content = this.#admitted(message, to);
         if (content !== null) this.#options.dispatch({ type: 'EXCHANGE_ANSWERED', exchange, content });
         else {
-          const reason = 'the application vetoed what it knows';
+          const reason = 'the admission hook vetoed its member list';
           this.#options.dispatch({ type: 'EXCHANGE_FAILED', exchange, code: seedFailureCode.vetoed, reason });
         }
         return true;
@@ -241,7 +241,7 @@ export class Streams {
     const { dispatch, admissionFilter } = this.#options;
     for (const { name, reason } of skipped) {
       dispatch({ type: 'STREAM_REJECTED', from, reason });
-      this.#log.warn(`The member ${JSON.stringify(name)} is passed over: ${skipTexts[reason] ?? reason}.`);
+      this.#log.warn(`ignoring member ${JSON.stringify(name)}: ${skipTexts[reason] ?? reason}`);
     }
     const { passed, rejected } = admissionFilter.filterExchange(content, from);
     for (const reason of rejected) dispatch({ type: 'STREAM_REJECTED', from, reason });
@@ -326,9 +326,9 @@ export class Streams {
 
 const skipTexts: Partial<Record<RejectReason, string>> = {
   too_large: `a field is too long (a name may have ${nameBytesMax} bytes)`,
-  field: 'a field does not hold what it should (a name has no control characters)',
+  field: 'a field is invalid (a name must not contain control characters)',
   address: 'it has no address',
-  versions: 'its protocol versions make no sense',
+  versions: 'its protocol versions are invalid',
 };
 
 const refusedPrefix = 'refused: ';
@@ -342,13 +342,13 @@ const refusalTexts: Partial<Record<RejectReason, string>> = {
 };
 
 const mismatches: Partial<Record<RejectReason, SeedProblem>> = {
-  key: { code: seedFailureCode.keyMismatch, reason: 'none of our gossip keys opens its answer' },
-  plaintext: { code: seedFailureCode.keyMismatch, reason: 'it does not encrypt, and we do' },
-  encrypted: { code: seedFailureCode.keyMismatch, reason: 'it encrypts, and we have no gossip key' },
-  label: { code: seedFailureCode.labelMismatch, reason: 'its pool has another label' },
+  key: { code: seedFailureCode.keyMismatch, reason: 'no gossip key decrypts its response' },
+  plaintext: { code: seedFailureCode.keyMismatch, reason: 'it has encryption disabled' },
+  encrypted: { code: seedFailureCode.keyMismatch, reason: 'it requires encryption, and gossipKeys is empty' },
+  label: { code: seedFailureCode.labelMismatch, reason: 'it has a different label' },
   versions: {
     code: seedFailureCode.versions,
-    reason: 'its pool speaks protocol versions that ours does not',
+    reason: 'its protocol versions are incompatible',
   },
 };
 
@@ -368,6 +368,6 @@ function failureOf(message: StreamMessage): SeedProblem | null {
     };
   }
   if (message.kind !== 'rejected') return null;
-  const reason = `its answer cannot be read (${message.content})`;
+  const reason = `its response is malformed (${message.content})`;
   return mismatches[message.content] ?? { code: seedFailureCode.unreadable, reason };
 }

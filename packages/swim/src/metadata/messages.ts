@@ -1,5 +1,5 @@
 /** The messages by which members exchange their maps. Serf agents never get them. */
-import type { Life, Version } from './life.ts';
+import type { Generation, Version } from './version.ts';
 
 export interface WrittenEntry {
   readonly key: string;
@@ -10,7 +10,7 @@ export interface WrittenEntry {
 }
 
 /** The writes of an owner after `from`, up to `upTo`; or its whole map. */
-export interface MapDelta extends Life {
+export interface MapDelta extends Generation {
   readonly owner: string;
   readonly from: number;
   readonly upTo: number;

@@ -22,13 +22,13 @@ import {
 import type { SwimConfig } from '../config.ts';
 import { retransmitLimit } from '../core/scaling.ts';
 import type { MetadataEffect, MetadataInput } from './effects.ts';
-import { compareLives, compareVersions, epochMax, type Life, noVersion, type Version } from './life.ts';
+import { compareGenerations, compareVersions, epochMax, type Generation, noVersion, type Version } from './version.ts';
 import { Maps } from './maps.ts';
 import { metadataMachine } from './metadata.machine.ts';
 import type { Deltas, Digest, MapDelta, MetadataMessage, OwnerVersion } from './messages.ts';
 import { bytesWith, changes, collect, deltaSince, inLife, merge, type OwnerMap, write } from './owner-map.ts';
 import { Peers } from './peers.ts';
-import { digests, pieces } from './pieces.ts';
+import { digests, chunks } from './chunks.ts';
 
 type Out = Sink<MetadataEffect>;
 type Of<T extends MetadataInput['type']> = Extract<MetadataInput, { type: T }>;
@@ -251,7 +251,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
     const deltas = versions
       .map((version) => deltaSince(version.owner, this.#maps.get(version.owner), version))
       .filter((delta) => delta !== null);
-    const all = pieces(deltas, this.#config.metadata.pieceBytesMax);
+    const all = chunks(deltas, this.#config.metadata.pieceBytesMax);
     for (const [at, piece] of all.slice(0, answerPiecesMax).entries()) {
       const more = at === answerPiecesMax - 1 && all.length > answerPiecesMax;
       out.emit({ type: 'send', to, message: { type: 'deltas', from: this.#self, more, deltas: piece } });
@@ -287,7 +287,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
   /** Another member holds a map that our former life wrote. Our current map must get a higher version, even if it is empty. */
   #handleOwnVersion(heard: Version, nowMs: number, out: Out): void {
     const own = this.#own.version;
-    const isForeign = compareLives(heard, own) !== 0 || heard.counter > own.counter;
+    const isForeign = compareGenerations(heard, own) !== 0 || heard.counter > own.counter;
     // Our next epoch is one above the received one, and must not exceed the highest.
     if (!isForeign || this.#isTooFarAhead(heard, own, out, epochMax - 1)) return;
     const isAbove = compareVersions(heard, own) > 0;
@@ -300,7 +300,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
   }
 
   /** Whether an epoch is so far ahead that it must be forged. The owner could hardly get above it. */
-  #isTooFarAhead({ epoch }: Life, known: Life, out: Out, ceiling: number = epochMax): boolean {
+  #isTooFarAhead({ epoch }: Generation, known: Generation, out: Out, ceiling: number = epochMax): boolean {
     if (epoch <= Math.min(known.epoch + this.#config.incarnationJumpMax, ceiling)) return false;
     out.emit({ type: 'countRefused', reason: 'incarnation' });
     return true;

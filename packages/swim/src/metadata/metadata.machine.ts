@@ -44,16 +44,16 @@ export const metadataMachine = setup({
   states: {
     antiEntropy: {
       description:
-        'Comparison with one peer in each period finds what rumours have missed (Demers et al. 1987, 1.3).',
+        'Anti-entropy with one peer per period repairs what gossip has missed (Demers et al. 1987, 1.3).',
       initial: 'starting',
       states: {
         starting: {
-          description: 'The first comparison comes at a random moment of the period.',
+          description: 'The first anti-entropy round starts at a random point in the period.',
           after: { firstComparison: { target: 'comparing', actions: 'compare' } },
           on: { ACQUAINTED: { target: 'comparing', actions: 'introduce' } },
         },
         comparing: {
-          description: 'One comparison in each period.',
+          description: 'One anti-entropy round per period.',
           after: { comparisonPeriod: { target: 'comparing', reenter: true, actions: 'compare' } },
           on: { ACQUAINTED: { target: 'comparing', reenter: true, actions: 'introduce' } },
         },
@@ -61,15 +61,15 @@ export const metadataMachine = setup({
     },
     rumour: {
       description:
-        'News is offered like gossip, until every member should know it (Demers et al. 1987, 1.4).',
+        'Rumour mongering: updates are offered until every member should have them (Demers et al. 1987, 1.4).',
       initial: 'silent',
       states: {
         silent: {
-          description: 'There is no news.',
+          description: 'No update is pending.',
           on: { NEWS: { target: 'spreading', actions: 'offerNews' } },
         },
         spreading: {
-          description: 'News is offered to a few members in each gossip period.',
+          description: 'Updates are offered to a few members in each gossip period.',
           after: { gossipPeriod: { target: 'spreading', reenter: true, actions: 'offerNews' } },
           on: {
             NEWS_SPREAD: 'silent',

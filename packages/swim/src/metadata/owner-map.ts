@@ -5,7 +5,7 @@
  * write whose tombstone has been removed. A member that is behind that write cannot learn of these deletions one by one any more, so it
  * gets the whole map. In this way deleted keys do not come back, however long a member was away.
  */
-import { compareLives, type Life, noVersion, type Version } from './life.ts';
+import { compareGenerations, type Generation, noVersion, type Version } from './version.ts';
 import type { MapDelta, WrittenEntry } from './messages.ts';
 
 export interface Entry {
@@ -81,7 +81,7 @@ export function write(map: OwnerMap, key: string, value: Uint8Array | null, nowM
 }
 
 /** The same content, with the version of another life. */
-export const inLife = (map: OwnerMap, { epoch, boot }: Life): OwnerMap => ({
+export const inLife = (map: OwnerMap, { epoch, boot }: Generation): OwnerMap => ({
   ...map,
   version: { epoch, boot, counter: map.version.counter },
 });
@@ -89,9 +89,9 @@ export const inLife = (map: OwnerMap, { epoch, boot }: Life): OwnerMap => ({
 /** The writes that are missing at a member with the version `known`; null when none are. */
 export function deltaSince(owner: string, map: OwnerMap, known: Version): MapDelta | null {
   const { epoch, boot, counter } = map.version;
-  const isSameLife = compareLives(known, map.version) === 0;
+  const isSameLife = compareGenerations(known, map.version) === 0;
   const from = isSameLife ? known.counter : 0;
-  if (compareLives(known, map.version) > 0 || from >= counter) return null;
+  if (compareGenerations(known, map.version) > 0 || from >= counter) return null;
   const whole = from < map.collectedTo;
   const entries: WrittenEntry[] = [];
   for (const [key, { value, counter: written }] of map.entries)
@@ -102,7 +102,7 @@ export function deltaSince(owner: string, map: OwnerMap, known: Version): MapDel
 
 /** The map after a delta. @returns the same map when the delta has nothing new, or begins after the version known here. */
 export function merge(map: OwnerMap, delta: MapDelta, nowMs: number): OwnerMap {
-  const order = compareLives(delta, map.version);
+  const order = compareGenerations(delta, map.version);
   if (order < 0) return map;
   const base = order > 0 ? emptyMap : map;
   const { counter } = base.version;

@@ -13,8 +13,8 @@ const shape = z.strictObject({
   strategy: z
     .enum(['lease-majority', 'roster-majority', 'static-quorum', 'keep-oldest', 'down-all', 'keep-majority'])
     .default('roster-majority')
-    .describe('Decides which side of a partition goes on.')
-    .meta({ advice: 'Use lease-majority wherever a coordinator runs. keep-majority promises nothing.' }),
+    .describe('Split-brain resolution: which side of a partition stays active.')
+    .meta({ advice: 'Use lease-majority wherever a coordinator runs. keep-majority gives no guarantee.' }),
   staticQuorum: z
     .int()
     .min(1)
@@ -25,44 +25,44 @@ const shape = z.strictObject({
   downIfAlone: z
     .boolean()
     .default(true)
-    .describe('keep-oldest: when the oldest member is alone, the others go on instead.'),
+    .describe('keep-oldest: when the oldest member is alone, the others stay active instead.'),
   beatPeriodMs: ms(5, 60_000, 1000)
-    .describe('Time between two requests for grants, or for the lease.')
-    .meta({ advice: 'Each member asks every other: n(n-1) small messages in a period.' }),
+    .describe('Heartbeat interval for grants or lease renewals.')
+    .meta({ advice: 'Costs n(n-1) small messages per interval.' }),
   quorumTtlMs: ms(20, 600_000, 5000)
-    .describe('How long a grant or a lease counts, from when it was asked for.')
-    .meta({ advice: 'A minority goes on for at most so long after it was cut off.' }),
+    .describe('TTL of a grant or lease, measured from the request.')
+    .meta({ advice: 'A minority stays active for at most this long after a partition.' }),
   clockMargin: decimal(0.01, 1, 0.1)
-    .describe('Share by which others wait longer, before they take a grant or a lease for expired.')
-    .meta({ advice: 'Above the largest difference in the rate of two clocks.' }),
+    .describe('Clock drift allowance: other nodes wait this share longer before they treat a grant or lease as expired.')
+    .meta({ advice: 'Set it above the largest clock drift between two nodes.' }),
   stabilityMs: z
     .number()
     .min(0)
     .max(600_000)
     .optional()
-    .describe('How long nothing may change before a partition is decided.')
+    .describe('How long reachability must be stable before a partition is resolved.')
     .meta({ unit: 'ms', advice: 'Default by roster size: 7 s for 5, 10 s for 10, 30 s for 1000 members.' }),
   unstableRatio: decimal(0.1, 10, 0.75).describe(
-    'When members keep coming and going for the stability window and this share of it more, the node stands down.',
+    'If members keep flapping for the stability window plus this share of it, the node stands down.',
   ),
   minorityDelayMs: ms(0, 60_000, 2000).describe(
     'lease-majority: how long a side without a majority waits before it asks for the lease.',
   ),
   leaseTimeoutMs: ms(20, 600_000, 12_000)
-    .describe('lease-majority: a side that has not got the lease within this time stands down.')
-    .meta({ advice: 'Above quorumTtlMs, which the other side may still have.' }),
+    .describe('lease-majority: a side that has not acquired the lease within this time stands down.')
+    .meta({ advice: 'Set it above quorumTtlMs, for which the other side may still hold the lease.' }),
   shrink: z
     .boolean()
     .default(false)
-    .describe('Removes members that stay away from the roster, one at a time.')
-    .meta({ advice: 'Needs a roster that changes by agreement.' }),
+    .describe('Removes unreachable members from the roster, one at a time.')
+    .meta({ advice: 'Needs a roster that is changed through consensus.' }),
   shrinkAfterMs: ms(20, 86_400_000, 10_000).describe(
-    'How long a side must have gone on before each removal.',
+    'How long the surviving side waits before each removal.',
   ),
-  rosterFloor: whole(1, 128, 3).describe('The roster never gets smaller than this.'),
+  rosterFloor: whole(1, 128, 3).describe('Minimum roster size.'),
   rosterMax: whole(1, 128, 128).describe('A roster larger than this has no quorum.'),
   fencesMax: whole(16, 65_536, 1024).describe(
-    'How many refused lives of members are remembered. Beyond it, the oldest is forgotten.',
+    'Maximum number of fenced boot IDs that are remembered. The oldest is evicted first.',
   ),
 });
 

@@ -93,7 +93,7 @@ export const partitionMachine = setup({
       },
       states: {
         entering: {
-          description: 'A new life, which owns nothing yet. It waits until a quorum grants to it.',
+          description: 'A new boot ID, which owns nothing yet. It waits for grants from a quorum.',
           on: {
             QUORUM_REGAINED: [
               { guard: 'nobodyIsMissing', target: 'whole', actions: 'reportHealed' },
@@ -120,7 +120,7 @@ export const partitionMachine = setup({
           states: {
             settling: {
               description:
-                'Members have only been lost. Each loss restarts the window and the deadline, because gossip finds the members of a lost side dead one after another. In a large pool that takes longer than the window.',
+                'Members have only been lost. Each loss restarts the window and the deadline, because gossip detects the failures one after another. In a large pool that takes longer than the window.',
               after: { stabilityWindow: '#partitionDeciding' },
               on: {
                 SIDE_CHANGED: [
@@ -145,7 +145,7 @@ export const partitionMachine = setup({
         },
         deciding: {
           id: 'partitionDeciding',
-          description: 'The partition is certain. The strategy decides which side goes on.',
+          description: 'The partition is certain. The strategy decides which side stays active.',
           entry: 'weigh',
           on: {
             JUDGED: [
@@ -176,7 +176,7 @@ export const partitionMachine = setup({
         },
         upheld: {
           description:
-            'This side goes on. The missing members get no grants, and are taken over once none of their old grants can count any more.',
+            'This side stays active. The missing members get no grants, and are taken over once their old grants have expired.',
           entry: 'fenceMissing',
           after: { shrinkWindow: { target: 'upheld', reenter: true, actions: 'proposeShrink' } },
           on: {
@@ -192,7 +192,7 @@ export const partitionMachine = setup({
     downed: {
       id: 'partitionDowned',
       description:
-        'This node has stood down: it refuses writes and releases its ownership. It comes back only as a new life.',
+        'This node has stood down: it refuses writes and releases its ownership. It can rejoin only with a new boot ID.',
       on: { REJOIN: [{ guard: 'isRostered', target: 'rostered' }, { target: 'joining' }] },
     },
   },

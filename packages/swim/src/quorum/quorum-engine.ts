@@ -1,6 +1,9 @@
 /** Runs the quorum core with its ports, as an API of callbacks. It runs in the simulator as in production. */
-import { ClusterError, describeError, type Done, Driver, type Logger, silentLogger } from '@cluster/core';
+import { callUser, ClusterError, describeError, type Done, Driver, guardedLogger, type Logger } from '@cluster/core';
+import { callPort } from '../engine/guarded-ports.ts';
+import { Listeners } from '../engine/listeners.ts';
 import { type QuorumConfig, ruleOf } from './config.ts';
+import type { LeaseAnswer } from './lease-ledger.ts';
 import { decodeQuorumMessage, encodeQuorumMessage, type QuorumMessage } from './messages.ts';
 import { type PartitionMode, type Permission, permits } from './modes.ts';
 import { QuorumCore } from './quorum-core.ts';
@@ -17,7 +20,7 @@ export class QuorumEngine {
   readonly #logger: Logger;
   readonly #core: QuorumCore;
   readonly #driver: Driver<QuorumInput, QuorumEffect>;
-  readonly #listeners = new Set<(event: PartitionHappening) => void>();
+  readonly #listeners: Listeners<PartitionHappening>;
   readonly #subscriptions: (() => void)[] = [];
   readonly #metrics: ReturnType<typeof quorumMetrics>;
   #encoded: { readonly message: QuorumMessage; readonly bytes: Uint8Array } | null = null;
@@ -35,7 +38,8 @@ export class QuorumEngine {
       if (ports[port] === undefined) throw portMissing(config.strategy, port);
     this.#config = config;
     this.#ports = ports;
-    this.#logger = ports.logger ?? silentLogger;
+    this.#logger = guardedLogger(ports.logger);
+    this.#listeners = new Listeners(this.#logger);
     this.#metrics = quorumMetrics(ports.metrics);
     this.#core = new QuorumCore(config);
     this.#driver = new Driver({
@@ -67,14 +71,14 @@ export class QuorumEngine {
     this.#dispatch({ type: 'START', boot });
   }
 
-  /** Stops for good: from now on this node does not hold quorum. Idempotent. */
+  /** Stops permanently: this node no longer holds quorum. Idempotent. */
   stop(): void {
     this.#phase = 'stopped';
     this.#driver.stop();
     for (const end of this.#subscriptions.splice(0)) end();
   }
 
-  /** Starts a new life after `standDown`. @param boot different from every earlier boot id of this node. */
+  /** Rejoins after `standDown`, under a new boot ID. @param boot different from every earlier boot id of this node. */
   rejoin(boot: string): void {
     this.#dispatch({ type: 'REJOIN', boot });
   }
@@ -105,7 +109,7 @@ export class QuorumEngine {
     return this.#core.missing;
   }
 
-  /** Lives (`name/boot`) whose ownership has been taken over. */
+  /** Process instances (`name/boot`) whose ownership has been taken over. */
   get taken(): readonly string[] {
     return this.#core.taken;
   }
@@ -125,13 +129,12 @@ export class QuorumEngine {
     const error = this.#objection(change);
     if (error !== null || roster?.propose === undefined)
       return done({ ok: false, error: error ?? changeInvalid(change, 'it is fixed') });
-    roster.propose(change, this.#core.roster.epoch, done);
+    callPort('roster', (own) => roster.propose?.(change, this.#core.roster.epoch, own), done);
   }
 
   /** @returns ends the subscription. */
   onEvent(listener: (event: PartitionHappening) => void): () => void {
-    this.#listeners.add(listener);
-    return () => void this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   #objection(change: RosterChange): ClusterError | null {
@@ -141,9 +144,9 @@ export class QuorumEngine {
     const why = changeObjection(ruleOf(this.#config), length, change.type);
     if (why !== null) return changeInvalid(change, why);
     if (change.type === 'add' && length >= rosterMax)
-      return changeInvalid(change, `${rosterMax} members are the most`);
+      return changeInvalid(change, `rosterMax is ${rosterMax}`);
     if (change.type === 'remove' && length <= rosterFloor)
-      return changeInvalid(change, `${rosterFloor} members are the least`);
+      return changeInvalid(change, `rosterFloor is ${rosterFloor}`);
     return null;
   }
 
@@ -153,12 +156,12 @@ export class QuorumEngine {
     if (strategy === 'static-quorum' && length > staticMembersMax(staticQuorum))
       this.#logger.log(
         'error',
-        `static-quorum ${staticQuorum} allows ${staticMembersMax(staticQuorum)} members, and the roster has ${length}: nobody holds quorum.`,
+        `static-quorum ${staticQuorum} allows ${staticMembersMax(staticQuorum)} members, and the roster has ${length}: no node holds quorum`,
       );
     if (length > rosterMax)
       this.#logger.log(
         'error',
-        `The roster has ${length} members, more than rosterMax (${rosterMax}): nobody holds quorum.`,
+        `roster of ${length} members exceeds rosterMax (${rosterMax}): no node holds quorum`,
       );
     this.#dispatch({ type: 'ROSTER', roster });
     this.#metrics.roster(this.#core.roster);
@@ -187,22 +190,22 @@ export class QuorumEngine {
     const { channel, roster, owner } = this.#ports;
     switch (effect.type) {
       case 'send':
-        return channel?.send(effect.to, this.#encode(effect.message));
+        return callUser(this.#logger, 'quorum channel', () => channel?.send(effect.to, this.#encode(effect.message)));
       case 'takeLease':
         return this.#takeLease(effect);
       case 'proposeRoster':
         if (roster?.propose === undefined) return;
-        return roster.propose(effect.change, effect.epoch, () =>
+        return callPort<Roster>('roster', (done) => roster.propose?.(effect.change, effect.epoch, done), () =>
           this.#dispatch({ type: 'PROPOSAL_SETTLED' }),
         );
       case 'report':
         return this.#report(effect);
       case 'standDown':
-        this.#logger.log('warn', `This node stands down: ${effect.reason}.`);
-        return owner.standDown(effect.reason);
+        this.#logger.log('warn', `standing down: ${effect.reason}`);
+        return callUser(this.#logger, 'standDown callback', () => owner.standDown(effect.reason));
       case 'takeOver':
-        this.#logger.log('info', `Taken over from: ${effect.names.join(', ')}.`);
-        return owner.takeOver?.(effect.names, effect.epoch);
+        this.#logger.log('info', 'taking over from fenced members', { members: effect.names });
+        return callUser(this.#logger, 'takeOver callback', () => owner.takeOver?.(effect.names, effect.epoch));
     }
   }
 
@@ -214,7 +217,9 @@ export class QuorumEngine {
 
   #takeLease({ boot, without, askedAtMs }: Extract<QuorumEffect, { type: 'takeLease' }>): void {
     const { lease } = this.#ports;
-    lease?.take({ node: this.#config.name, boot, without }, (outcome) => {
+    const request = { node: this.#config.name, boot, without };
+    callPort<LeaseAnswer>('lease coordinator', (done) => lease?.take(request, done), (outcome) => {
+      if (!outcome.ok && outcome.error.code === 'SWIM_PORT_FAILED') this.#logger.log('error', outcome.error.line);
       const answer = outcome.ok ? outcome.value : null;
       this.#dispatch({ type: 'LEASE_ANSWERED', boot, askedAtMs, without, answer });
     });
@@ -224,13 +229,13 @@ export class QuorumEngine {
     this.#logger.log('info', type, { side, missing });
     this.#metrics.report(type, missing.length);
     const event: PartitionHappening = { type, member: null, side, missing, atMs: this.#ports.clock.nowMs() };
-    for (const listener of this.#listeners) listener(event);
+    this.#listeners.notify(event);
   }
 
   #failOnBug(error: unknown): void {
-    this.#logger.log('error', `Quorum has stopped on a bug: ${describeError(error)}`);
+    this.#logger.log('error', 'quorum stopped because of an internal error', { error: describeError(error) });
     this.stop();
-    this.#ports.owner.standDown('unrostered');
+    callUser(this.#logger, 'standDown callback', () => this.#ports.owner.standDown('unrostered'));
   }
 }
 
@@ -246,7 +251,7 @@ const noQuorum = (): ClusterError =>
   new ClusterError({
     code: 'SWIM_NO_QUORUM',
     fault: 'environment',
-    message: 'This node does not hold quorum, so it cannot propose a change of the roster.',
-    advice: 'Ask a node that does, or wait until the partition has healed.',
+    message: 'This node does not hold quorum, so it cannot propose a roster change.',
+    advice: 'Use a node that does, or wait until the partition has healed.',
     retry: 'safe',
   });

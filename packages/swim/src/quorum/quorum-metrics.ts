@@ -13,7 +13,7 @@ export function quorumMetrics(metrics: Metrics = noMetrics) {
   for (const gauge of [epoch, members, missing, held]) gauge.set(0);
   return {
     rejected: metrics.counter('quorum_messages_rejected', {
-      help: 'Messages of quorum that could not be read.',
+      help: 'Malformed quorum messages.',
     }),
     roster(roster: Roster): void {
       epoch.set(roster.epoch);
@@ -22,7 +22,7 @@ export function quorumMetrics(metrics: Metrics = noMetrics) {
     report(type: PartitionHappening['type'], missingCount: number): void {
       missing.set(missingCount);
       metrics
-        .counter('partition_events', { help: 'Partitions and quorum, as reported.', labels: { type } })
+        .counter('partition_events', { help: 'Partition and quorum events, by type.', labels: { type } })
         .add();
       if (type === 'PartitionDetected') partitions.add();
       if (type === 'QuorumLost') held.set(0);

@@ -38,7 +38,7 @@ export function changeRoster(roster: Roster, change: RosterChange): Roster {
   const { epoch, members } = roster;
   const isMember = members.includes(change.name);
   if (change.type === 'add' ? isMember : !isMember || members.length === 1)
-    throw changeInvalid(change, isMember ? 'it is on it, or alone on it' : 'it is not on it');
+    throw changeInvalid(change, isMember ? (change.type === 'add' ? 'it is already a member' : 'it is the last member') : 'it is not a member');
   const next =
     change.type === 'add' ? [...members, change.name] : members.filter((name) => name !== change.name);
   return { epoch: epoch + 1, members: next };
@@ -49,6 +49,6 @@ export const changeInvalid = ({ type, name }: RosterChange, why: string): Cluste
   new ClusterError({
     code: 'SWIM_ROSTER_CHANGE_INVALID',
     fault: 'caller',
-    message: `The roster cannot ${type} ${name}: ${why}.`,
-    advice: 'Read the roster and propose what still makes sense.',
+    message: `Cannot ${type} roster member ${name}: ${why}.`,
+    advice: 'Read the current roster before you propose another change.',
   });

@@ -29,7 +29,7 @@ export const conflictMachine = setup({
   states: {
     undisputed: {
       description:
-        'No other process is known to answer to our name, or the pool has decided for this member.',
+        'No name conflict is known, or this member has won it.',
       on: { RIVAL_ANSWERED: { guard: 'isToBeResolved', target: 'voting' } },
     },
     voting: {

@@ -51,6 +51,8 @@ export type SerfEffect =
     }
   | { readonly type: 'sendTo'; readonly to: Address; readonly payload: Uint8Array }
   | ({ readonly type: 'deliverEvent' } & Omit<EventMessage, 'type'>)
+  /** At least this many events can no longer be delivered here. */
+  | { readonly type: 'eventsMissed'; readonly count: number }
   /** A received query has a filter that cannot be compiled, so it is unknown whether the query is for this member. */
   | {
       readonly type: 'refuseFilter';

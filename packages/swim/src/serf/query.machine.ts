@@ -27,7 +27,7 @@ export const queryMachine = setup({
       on: { ASKED: 'open' },
     },
     open: {
-      description: 'The query has been sent. Each member may send one ack and one answer.',
+      description: 'The query has been sent. Each member may send one ack and one response.',
       after: { queryTimeout: { target: 'closed', actions: 'finish' } },
       on: {
         ANSWERED: { guard: 'answerIsNew', actions: 'deliverAnswer' },

@@ -45,8 +45,8 @@ interface EventContent {
   readonly payload: Uint8Array;
 }
 
-// Bound for messages with one Lamport time. Several members can send at the same time before they receive each other's messages.
-const sameTimeMax = 64;
+// Bound for the average number of messages with one Lamport time. Members that send concurrently use the same time.
+const sameTimeMean = 64;
 // Serf's default time for a query: so many gossip rounds, times log10 of the pool size.
 const queryTimeoutMult = 16;
 const leaveTimer = 'leave';
@@ -74,6 +74,8 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
   #address: Address;
   #tags: Readonly<Record<string, string>>;
   #eventsFrom = 0;
+  /** The event time at the first push/pull. Earlier events were sent before this member took part; null until then. */
+  #expectsFrom: number | null = null;
   #broadcasts = 0;
   #isLeaving = false;
 
@@ -87,8 +89,8 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
     this.#intents = new Intents(config.membersMax, seed);
     this.#queries = new Queries(config.membersMax);
     this.#conflict.start(undefined, 0, discardEffects);
-    this.#recentEvents = new LamportBuffer(config.serf.eventBuffer, sameTimeMax);
-    this.#recentQueries = new LamportBuffer(config.serf.queryBuffer, sameTimeMax);
+    this.#recentEvents = new LamportBuffer(config.serf.eventBuffer, config.serf.eventBuffer * sameTimeMean);
+    this.#recentQueries = new LamportBuffer(config.serf.queryBuffer, config.serf.queryBuffer * sameTimeMean);
   }
 
   /** `alive`, `leaving`, `failed` or `left`; undefined for an unknown node. */
@@ -119,6 +121,11 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
   isOldNews(message: SerfMessage): boolean {
     const isIntent = message.type === 'join' || message.type === 'leave';
     return isIntent && message.lTime < this.#clock.time && this.#intents.isOld(message);
+  }
+
+  /** Whether a push/pull has told this member the Lamport times of its pool. */
+  get knowsClocks(): boolean {
+    return this.#expectsFrom !== null;
   }
 
   /** Number of this member's open queries. */
@@ -198,6 +205,7 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
       tags: this.#tags,
       times: [this.#clock.time, this.#eventClock.time, this.#queryClock.time] as const,
       eventsFrom: this.#eventsFrom,
+      expectsFrom: this.#expectsFrom,
       broadcasts: this.#broadcasts,
       isLeaving: this.#isLeaving,
       prng: this.#prng.state,
@@ -223,6 +231,8 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
     this.#address = checkpoint.address;
     this.#tags = checkpoint.tags;
     this.#eventsFrom = checkpoint.eventsFrom;
+    // Absent in checkpoints of 0.3.
+    this.#expectsFrom = checkpoint.expectsFrom ?? null;
     this.#broadcasts = checkpoint.broadcasts;
     this.#isLeaving = checkpoint.isLeaving;
     this.#prng.restore(checkpoint.prng);
@@ -279,13 +289,25 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
       out.emit({ type: 'countRefused', reason: 'too_large' });
       return false;
     }
-    this.#eventClock.witness(lTime);
+    this.#witnessEvent(lTime, out);
     if (lTime < this.#eventsFrom || this.#recentEvents.isOld(lTime, this.#eventClock.time)) return false;
     const isSame = (other: EventContent): boolean =>
       other.name === name && bytesEqual(other.payload, payload);
-    if (!this.#recentEvents.add(lTime, { name, payload }, isSame)) return false;
-    out.emit({ type: 'deliverEvent', name, payload, lTime, coalesce });
-    return true;
+    const added = this.#recentEvents.add(lTime, { name, payload }, isSame);
+    if (added === 'new') out.emit({ type: 'deliverEvent', name, payload, lTime, coalesce });
+    if (added === 'full') out.emit({ type: 'eventsMissed', count: 1 });
+    return added === 'new';
+  }
+
+  /** Only events advance the event clock, so a time that leaves the buffer without one belongs to an event that never arrived. */
+  #witnessEvent(lTime: number, out: Out): void {
+    const { eventBuffer } = this.#options.config.serf;
+    const oldestBefore = this.#eventClock.time - eventBuffer;
+    this.#eventClock.witness(lTime);
+    if (this.#expectsFrom === null) return;
+    const from = Math.max(oldestBefore, this.#expectsFrom);
+    const count = this.#recentEvents.gapsIn(from, this.#eventClock.time - eventBuffer);
+    if (count > 0) out.emit({ type: 'eventsMissed', count });
   }
 
   #handleQuery(message: QueryMessage, nowMs: number, out: Out): boolean {
@@ -296,7 +318,7 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
     }
     this.#queryClock.witness(lTime);
     if (this.#recentQueries.isOld(lTime, this.#queryClock.time)) return false;
-    if (!this.#recentQueries.add(lTime, id, (other) => other === id)) return false;
+    if (this.#recentQueries.add(lTime, id, (other) => other === id) !== 'new') return false;
     const verdict = isForUs(message.filters, { name: this.#options.config.name, tags: this.#tags });
     if (typeof verdict === 'object')
       out.emit({ type: 'refuseFilter', query: message.name, from: message.sourceNode, filter: verdict });
@@ -320,12 +342,14 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
     if (isTooFarAhead) return out.emit({ type: 'countRefused', reason: 'lamport' });
     // The peer's clock is one ahead of the latest time that it has witnessed.
     this.#clock.witness(lTime - 1);
-    this.#eventClock.witness(eventLTime - 1);
+    // Only the first join skips the past. A later one must not skip events that are still spreading.
+    if (isJoin && !this.knowsClocks) this.#eventsFrom = eventLTime;
+    this.#witnessEvent(eventLTime - 1, out);
+    this.#expectsFrom ??= this.#eventClock.time;
     this.#queryClock.witness(queryLTime - 1);
     const left = new Set(state.left);
     for (const [node, nodeTime] of state.statusLTimes)
       this.#handleIntent({ type: left.has(node) ? 'leave' : 'join', lTime: nodeTime, node }, nowMs, out);
-    if (isJoin) this.#eventsFrom = Math.max(this.#eventsFrom, eventLTime);
     for (const { lTime: eventTime, events } of state.events)
       for (const event of events)
         this.#handleEvent({ type: 'event', lTime: eventTime, coalesce: false, ...event }, out);

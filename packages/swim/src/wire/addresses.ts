@@ -104,8 +104,8 @@ export function parseAddress(text: string): Address {
     throw new ClusterError({
       code: 'SWIM_SEED_INVALID',
       fault: 'caller',
-      message: `"${text}" is not an address.`,
-      advice: 'Write host:port, for example 10.0.0.1:7000, db.internal:7000 or [::1]:7000.',
+      message: `"${text}" is not a valid address.`,
+      advice: 'Use host:port, for example 10.0.0.1:7000, db.internal:7000 or [::1]:7000.',
     });
   }
   return { host, port };

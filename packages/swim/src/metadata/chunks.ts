@@ -1,4 +1,4 @@
-/** Splits large states into pieces. Each piece is a complete message, so losing one does not affect the others. */
+/** Splits large states into chunks. Each chunk is a complete message, so losing one does not affect the others. */
 import type { Digest, MapDelta, OwnerVersion } from './messages.ts';
 import { textBytes } from './owner-map.ts';
 
@@ -33,7 +33,7 @@ function split<T>(items: readonly T[], bytesOf: (item: T) => number, bytesMax: n
   return lists;
 }
 
-export const pieces = (deltas: readonly MapDelta[], bytesMax: number): readonly MapDelta[][] =>
+export const chunks = (deltas: readonly MapDelta[], bytesMax: number): readonly MapDelta[][] =>
   split(deltas, deltaBytes, bytesMax);
 
 /** @param versions sorted by owner. */
