@@ -181,9 +181,7 @@ const shape = z.strictObject({
   verifyJoiners: z
     .boolean()
     .default(true)
-    .describe(
-      'Pings a joining member at its advertised address, and rejects it if it does not respond.',
-    )
+    .describe('Pings a joining member at its advertised address, and rejects it if it does not respond.')
     .meta({
       advice: 'Costs one round trip, and keeps out members whose UDP is blocked or whose address is wrong.',
     }),
@@ -214,22 +212,24 @@ const shape = z.strictObject({
   nameReclaimMs: ms(0, 30 * day, 30_000).describe(
     'How long a member must be dead before its name can be used at another address. After a leave, it can as soon as the old address stops responding.',
   ),
-  leaveTimeoutMs: ms(10, 60_000, 5000).describe('Maximum time that leave() waits for its announcement to spread.'),
+  leaveTimeoutMs: ms(10, 60_000, 5000).describe(
+    'Maximum time that leave() waits for its announcement to spread.',
+  ),
   streamTimeoutMs: ms(100, 120_000, 10_000).describe('Timeout of a TCP exchange, including the connection.'),
 
   eventsMax: whole(16, 1_000_000, 1024).describe(
     'Maximum number of events queued per consumer. Beyond it, the consumer loses the oldest, and gets one Overflow.',
   ),
-  membersMax: whole(2, 100_000, 10_000).describe('Maximum number of members. More are rejected, counted and logged.'),
+  membersMax: whole(2, 100_000, 10_000).describe(
+    'Maximum number of members. More are rejected, counted and logged.',
+  ),
   broadcastsMax: whole(16, 1_000_000, 20_000).describe(
     'Maximum number of queued membership updates. Beyond it, the one that was sent most often is dropped.',
   ),
   pushPullBytesMax: bytes(65_536, 1 << 30, 20 << 20).describe(
     'Largest push/pull state; a larger one is refused.',
   ),
-  inflateBytesMax: bytes(1024, 1 << 30, 20 << 20).describe(
-    'Maximum size of decompressed content.',
-  ),
+  inflateBytesMax: bytes(1024, 1 << 30, 20 << 20).describe('Maximum size of decompressed content.'),
   userMessageBytesMax: bytes(0, 1 << 30, 1 << 20).describe(
     'Largest user message over TCP; a larger one is refused.',
   ),

@@ -324,7 +324,8 @@ export class SwimEngine {
    * A restarted member may be back in its pool before `start` is done, so an address that is known already is reported at once.
    */
   onKnownElsewhere(listener: (address: Address) => void): () => void {
-    if (this.#addressElsewhere !== null) callUser(this.#logger, 'event listener', listener, this.#addressElsewhere);
+    if (this.#addressElsewhere !== null)
+      callUser(this.#logger, 'event listener', listener, this.#addressElsewhere);
     return this.#elsewhereListeners.add(listener);
   }
 

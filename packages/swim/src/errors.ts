@@ -217,8 +217,7 @@ export const keysNotStored = (cause: ClusterError): ClusterError =>
     code: 'SWIM_KEYS_NOT_STORED',
     fault: 'environment',
     message: 'The gossip key was changed, but the keys could not be persisted.',
-    advice:
-      'The change is lost at the next restart: fix the disk and retry it, or update gossipKeys.',
+    advice: 'The change is lost at the next restart: fix the disk and retry it, or update gossipKeys.',
     stateChanged: true,
     retry: 'safe',
     cause,
@@ -251,13 +250,13 @@ export const incarnationDamaged = (path: string): ClusterError =>
     advice: 'Delete it. The member then starts at incarnation 1, and refutes its old record.',
   });
 
-const subjects = { SWIM_EVENT_TOO_LARGE: 'event', SWIM_QUERY_TOO_LARGE: 'query', SWIM_MESSAGE_TOO_LARGE: 'message' };
+const subjects = {
+  SWIM_EVENT_TOO_LARGE: 'event',
+  SWIM_QUERY_TOO_LARGE: 'query',
+  SWIM_MESSAGE_TOO_LARGE: 'message',
+};
 
-export const tooLargeToSpread = (
-  code: keyof typeof subjects,
-  bytes: number,
-  max: number,
-): ClusterError =>
+export const tooLargeToSpread = (code: keyof typeof subjects, bytes: number, max: number): ClusterError =>
   new ClusterError({
     code,
     fault: 'caller',
@@ -270,8 +269,7 @@ export const metadataTooLarge = (what: string, bytes: number, max: number): Clus
     code: 'SWIM_METADATA_TOO_LARGE',
     fault: 'caller',
     message: `The metadata ${what} (${bytes} bytes) exceeds the limit of ${max} bytes.`,
-    advice:
-      'Metadata is replicated to every member: store a reference, or raise the limit on every member.',
+    advice: 'Metadata is replicated to every member: store a reference, or raise the limit on every member.',
   });
 
 export const metadataOff = (): ClusterError =>
@@ -296,8 +294,7 @@ export const filterInvalid = (pattern: string, reason: string): ClusterError =>
     code: 'SWIM_QUERY_FILTER_INVALID',
     fault: 'caller',
     message: `The tag filter ${JSON.stringify(pattern)} is invalid: ${reason}.`,
-    advice:
-      "Use RE2 syntax, as in Go: no lookaround and no backreferences.",
+    advice: 'Use RE2 syntax, as in Go: no lookaround and no backreferences.',
   });
 
 export const serfOff = (): ClusterError =>

@@ -61,7 +61,9 @@ export function swimMetrics(metrics: Metrics = noMetrics) {
     ),
   };
   return {
-    pings: metrics.counter('ping_count', { help: 'Pings sent, including indirect probes for other members.' }),
+    pings: metrics.counter('ping_count', {
+      help: 'Pings sent, including indirect probes for other members.',
+    }),
     acks: metrics.counter('ack_count', { help: 'Successful probe rounds.' }),
     pingFailures: together(
       metrics.counter('ping_failures', { help: 'Failed probe rounds.' }),
@@ -94,7 +96,9 @@ export function swimMetrics(metrics: Metrics = noMetrics) {
     droppedBroadcasts: metrics.counter('broadcasts_dropped', {
       help: 'Broadcasts dropped because the queue was full, or they fit into no packet.',
     }),
-    health: metrics.gauge('local_health_score', { help: 'Lifeguard health score. 0 is healthy; the probe period grows with it.' }),
+    health: metrics.gauge('local_health_score', {
+      help: 'Lifeguard health score. 0 is healthy; the probe period grows with it.',
+    }),
     incarnation: metrics.gauge('incarnation', {
       help: 'Incarnation number of this member. It rises with each refutation and tag change.',
     }),

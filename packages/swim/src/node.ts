@@ -85,8 +85,11 @@ export async function startSwim(options: StartSwimOptions, extras: SwimExtras = 
   const { signal, trace, inspect, ...config } = options;
   const { logger, tracer } = extras;
   return startWithSignal({ ...signalCodes, signal, logger }, () =>
-    withRecording({ trace, inspect }, { nodeId: config.name, code: 'SWIM_CONFIG_INVALID', logger, tracer }, (recording) =>
-      Swim.start(config, { ...swimPorts(config, extras), tracer: recording.tracer, recording }),
+    withRecording(
+      { trace, inspect },
+      { nodeId: config.name, code: 'SWIM_CONFIG_INVALID', logger, tracer },
+      (recording) =>
+        Swim.start(config, { ...swimPorts(config, extras), tracer: recording.tracer, recording }),
     ),
   );
 }

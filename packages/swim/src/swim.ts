@@ -1,5 +1,16 @@
 /** The API of membership: promises and an asynchronous stream of events over the engine. */
-import { abortable, type Address, type Done, type DumpTraceOptions, EventHub, fromBase64, noRecording, onAbort, type Recording, withReason } from '@cluster/core';
+import {
+  abortable,
+  type Address,
+  type Done,
+  type DumpTraceOptions,
+  EventHub,
+  fromBase64,
+  noRecording,
+  onAbort,
+  type Recording,
+  withReason,
+} from '@cluster/core';
 import { calls } from './arguments.ts';
 import { parseSwimConfig } from './config.ts';
 import type { SwimConfigInput } from './generated/options.ts';
@@ -72,9 +83,13 @@ export class Swim {
   /** One key-value map per member, written by its owner and replicated to all. */
   readonly metadata: Metadata;
   /** Settles when all pending joins have, because they run one after another. */
-  #joining: Promise<void> | null = null;
+  #joining: Promise<unknown> | null = null;
 
-  private constructor(engine: SwimEngine, eventsMax: number, { clock, logger, recording = noRecording }: SwimPorts) {
+  private constructor(
+    engine: SwimEngine,
+    eventsMax: number,
+    { clock, logger, recording = noRecording }: SwimPorts,
+  ) {
     this.#engine = engine;
     this.#recording = recording;
     this.#events = new EventHub<MembershipEvent>({
@@ -89,7 +104,9 @@ export class Swim {
       if (event.lost) this.#close();
     });
     engine.onUserEvent((event) => this.#events.publish(event));
-    engine.onEventsMissed((dropped) => this.#events.publish({ type: 'Overflow', member: null, dropped, atMs: clock.nowMs() }));
+    engine.onEventsMissed((dropped) =>
+      this.#events.publish({ type: 'Overflow', member: null, dropped, atMs: clock.nowMs() }),
+    );
   }
 
   /**
@@ -126,7 +143,7 @@ export class Swim {
     const before = this.#joining;
     const turn = before === null ? Promise.resolve() : abortable(signal, aborted, () => before);
     const joined = turn.then(() => cancellable<number>((done) => this.#engine.join(addresses, done), signal));
-    const last = Promise.allSettled([before, joined]).then(() => {
+    const last = Promise.allSettled([before, joined]).finally(() => {
       if (this.#joining === last) this.#joining = null;
     });
     this.#joining = last;
@@ -288,7 +305,9 @@ export class Swim {
   ping(member: string, options: PingOptions = {}): Promise<PingTrain> {
     calls.check('ping', { member }, options);
     const { count = 1, timeoutMs = 2000, signal } = options;
-    return abortable(signal, aborted, () => cancellable<PingTrain>((done) => this.#engine.ping(member, { count, timeoutMs }, done)));
+    return abortable(signal, aborted, () =>
+      cancellable<PingTrain>((done) => this.#engine.ping(member, { count, timeoutMs }, done)),
+    );
   }
 
   /** Milliseconds since a datagram last came directly from this member; null: none has. */
@@ -333,7 +352,9 @@ export class Swim {
    */
   async changeKey(change: KeyChange, key: string, options: Cancellable = {}): Promise<void> {
     calls.check('changeKey', { change, key }, options);
-    await abortable(options.signal, aborted, () => cancellable<void>((done) => this.#engine.keys.change(change, fromBase64(key), done)));
+    await abortable(options.signal, aborted, () =>
+      cancellable<void>((done) => this.#engine.keys.change(change, fromBase64(key), done)),
+    );
   }
 
   /**

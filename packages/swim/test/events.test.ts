@@ -189,7 +189,10 @@ describe('a call of a member', () => {
     await wrong(() => swim.vouch('n2', '10.0.0.1:1' as never), 'vouch(address) must be an address');
     await wrong(() => swim.probeNext(7 as never), 'probeNext(member) must be');
     await wrong(() => swim.changeKey('Install' as never, 'x'), 'did you mean "install"?');
-    await wrong(() => swim.metadata.set('a', 7 as never), 'metadata.set(value) must be a string or a Uint8Array');
+    await wrong(
+      () => swim.metadata.set('a', 7 as never),
+      'metadata.set(value) must be a string or a Uint8Array',
+    );
     expect(swim.self).toMatchObject({ incarnation: before.incarnation, tags: before.tags });
     const joined = other.join(`${world.addressOf('n1')}:7946`);
     // Names are looked at before the network is.

@@ -96,11 +96,7 @@ it('a listener or a delegate that throws is logged, and the member runs on', () 
   pool.world.runFor(1000);
   expect(pool.converged(['a', 'b'])).toBe(true);
   expect(new Set(errors.map((error) => error.replace(/:.*/, '')))).toEqual(
-    new Set([
-      'event listener threw',
-      'localState hook threw',
-      'onUserMessage hook threw',
-    ]),
+    new Set(['event listener threw', 'localState hook threw', 'onUserMessage hook threw']),
   );
 });
 

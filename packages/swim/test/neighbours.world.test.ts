@@ -246,9 +246,7 @@ it('a query whose filter cannot be read is named in the log once', () => {
   for (const id of [1, 2]) other.ask(encodeStreamUser(query(id)));
   const said = other.logged.filter((line) => line.includes('ignoring query'));
   expect(said).toEqual([
-    expect.stringMatching(
-      /^ignoring query "load" from "other": invalid filter "\(\?=web\)"/,
-    ),
+    expect.stringMatching(/^ignoring query "load" from "other": invalid filter "\(\?=web\)"/),
   ]);
 });
 

@@ -870,9 +870,7 @@ describe('a pool of ours in the simulated world', () => {
     };
     const sink = { answer: () => undefined, finished: () => undefined };
     expect(() => engine?.sendEvent('e', new Uint8Array(513))).toThrow(/limit of 512/);
-    expect(() => engine?.query({ ...request, payload: new Uint8Array(1024) }, sink)).toThrow(
-      /limit of 1024/,
-    );
+    expect(() => engine?.query({ ...request, payload: new Uint8Array(1024) }, sink)).toThrow(/limit of 1024/);
     const filters = [{ kind: 'tag', tag: 'n', pattern: '(?=1)' }] as const;
     expect(() => engine?.query({ ...request, filters }, sink)).toThrow(/The tag filter .* is invalid/);
     engine?.query(request, sink);

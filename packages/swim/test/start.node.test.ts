@@ -5,7 +5,13 @@ import { join } from 'node:path';
 import { decodeTrace, formatAddress } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
 import { fixedRoster, parseQuorumConfig, QuorumEngine, Swim } from '@cluster/swim';
-import { startDatacenter, startSwim, type StartSwimOptions, type SwimExtras, swimPorts } from '@cluster/swim/node';
+import {
+  startDatacenter,
+  startSwim,
+  type StartSwimOptions,
+  type SwimExtras,
+  swimPorts,
+} from '@cluster/swim/node';
 import { rejection, until } from '@cluster/sim/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
@@ -13,7 +19,10 @@ const [oldKey, newKey] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('b
 const at = (swim: Swim): string => formatAddress(swim.self.address);
 const rejects = (): never => Promise.reject(new Error('store is down')) as never;
 
-async function start(options: StartSwimOptions, extras: SwimExtras = {}): Promise<Swim & { readonly logged: string[] }> {
+async function start(
+  options: StartSwimOptions,
+  extras: SwimExtras = {},
+): Promise<Swim & { readonly logged: string[] }> {
   const logged: string[] = [];
   const logger = { log: (level: string, message: string) => void logged.push(`${level} ${message}`) };
   const swim = await startSwim(options, { logger, ...extras });
@@ -63,10 +72,19 @@ describe('startSwim', () => {
 });
 
 describe('changePoolKey names as silent', () => {
-  const quick = { gossipKeys: [oldKey], keyring: { acceptRemote: true }, probePeriodMs: 100, pingTimeoutMs: 50, gossipPeriodMs: 20 };
+  const quick = {
+    gossipKeys: [oldKey],
+    keyring: { acceptRemote: true },
+    probePeriodMs: 100,
+    pingTimeoutMs: 50,
+    gossipPeriodMs: 20,
+  };
 
   it.each([
-    ['Suspect', { suspicionMult: 100, suspicionMaxMult: 100, suspectTimeoutMs: 600_000, suspicionConfirmations: 0 }],
+    [
+      'Suspect',
+      { suspicionMult: 100, suspicionMaxMult: 100, suspectTimeoutMs: 600_000, suspicionConfirmations: 0 },
+    ],
     ['Dead', {}],
     ['reaped', { gossipToTheDeadMs: 0, reapAfterMs: 0 }],
   ])('a member that is %s', async (state, options) => {
@@ -81,7 +99,11 @@ describe('changePoolKey names as silent', () => {
     const dataDir = mkdtempSync(join(tmpdir(), 'swim-keys-'));
     onTestFinished(() => rmSync(dataDir, { recursive: true }));
     const options = { name: 'a', ...quick, dataDir };
-    const [a, b, c] = [await start(options), await start({ name: 'b', ...quick }), await start({ name: 'c', ...quick })];
+    const [a, b, c] = [
+      await start(options),
+      await start({ name: 'b', ...quick }),
+      await start({ name: 'c', ...quick }),
+    ];
     await c.join(at(a));
     await c.leave();
     await until(() => a.members()[1]?.state === 'Left');
@@ -105,18 +127,29 @@ describe('the log reports', () => {
     a.onQuery('large', () => new Uint8Array(2000));
     await b.join(at(a));
     for (const name of ['fails', 'large']) a.query(name);
-    const expected = ['error event listener threw', 'error query handler threw', 'responseBytesMax', 'stored member list', 'persist the member list'];
+    const expected = [
+      'error event listener threw',
+      'error query handler threw',
+      'responseBytesMax',
+      'stored member list',
+      'persist the member list',
+    ];
     await until(() => expected.every((text) => a.logged.some((line) => line.includes(text))));
     expect(a.members()).toHaveLength(2);
   });
 
   it('a delegate that rejects', async () => {
-    const a = await start({ name: 'a' }, { delegate: { localState: rejects, mergeRemoteState: rejects, onUserMessage: rejects } });
+    const a = await start(
+      { name: 'a' },
+      { delegate: { localState: rejects, mergeRemoteState: rejects, onUserMessage: rejects } },
+    );
     const b = await start({ name: 'b' }, { delegate: { localState: () => Uint8Array.of(1) } });
     await b.join(at(a));
     b.sendTo(a.self.address, 'hello');
     await until(() => a.logged.includes('error onUserMessage hook threw'));
-    expect(a.logged).toEqual(expect.arrayContaining(['error localState hook threw', 'error mergeRemoteState hook threw']));
+    expect(a.logged).toEqual(
+      expect.arrayContaining(['error localState hook threw', 'error mergeRemoteState hook threw']),
+    );
   });
 
   it.each(['admits', 'admitsMerge'])('an async %s hook, which admits no member', async (hook) => {
@@ -139,7 +172,10 @@ describe('the log reports', () => {
     };
     a.quorum({}, ports);
     await until(() => logged.has('quorum channel threw'));
-    const alone = new QuorumEngine(parseQuorumConfig({ name: 'a' }), { ...ports, roster: fixedRoster(['a']) });
+    const alone = new QuorumEngine(parseQuorumConfig({ name: 'a' }), {
+      ...ports,
+      roster: fixedRoster(['a']),
+    });
     onTestFinished(() => alone.stop());
     alone.onEvent(rejects);
     alone.start();
@@ -156,7 +192,9 @@ describe('the log reports', () => {
     await rejection((await start({ name: 'c', gossipKeys })).join(at(a)));
     await rejection((await start({ name: 'd', gossipKeys: [newKey] })).join(at(a)));
     const expected = ['gossip key mismatch', 'membersMax', 'ownerBytesMax'];
-    await until(() => expected.every((text) => a.logged.some((line) => line.startsWith('warn') && line.includes(text))));
+    await until(() =>
+      expected.every((text) => a.logged.some((line) => line.startsWith('warn') && line.includes(text))),
+    );
     expect(a.metadata.get('large', 'b')).toBeUndefined();
   });
 });

@@ -12,7 +12,9 @@ class Listening {
   constructor(count: number, seed: number, config: Partial<SwimConfigInput> = {}) {
     this.pool = new Pool(count, seed, config, {}, (name, { disk }) => ({
       peers: diskPeers(disk, 'swim'),
-      logger: { log: (level, message) => void (level === 'warn' && this.warnings.push(`${name}: ${message}`)) },
+      logger: {
+        log: (level, message) => void (level === 'warn' && this.warnings.push(`${name}: ${message}`)),
+      },
     }));
     this.pool.world.runWhileNot(() => this.pool.converged(), 30_000);
     this.pool.world.runFor(5000);
@@ -66,7 +68,9 @@ describe('a burst of user events', () => {
     const test = new Listening(3, 3, { serf: { broadcastsMax: 200 } });
     // 128 go to gossip immediately, and 200 wait.
     const accepted = test.send('n1', 328);
-    expect(() => test.send('n1', 1, 'late')).toThrow(expect.objectContaining({ code: 'SWIM_EVENTS_BUSY' }) as Error);
+    expect(() => test.send('n1', 1, 'late')).toThrow(
+      expect.objectContaining({ code: 'SWIM_EVENTS_BUSY' }) as Error,
+    );
     test.pool.world.runFor(30_000);
     expect(test.heard('n2')).toEqual(accepted);
   });

@@ -9,7 +9,12 @@ import type { TraceRecord } from '../trace.ts';
 type Replace = (value: unknown, field: string) => unknown;
 
 export function redactValues(records: readonly TraceRecord[]): readonly TraceRecord[] {
-  const byCore: Readonly<Record<string, Replace>> = { balancer: numberingStatements(), swim: inGossip, serf: inGossip, metadata: inGossip };
+  const byCore: Readonly<Record<string, Replace>> = {
+    balancer: numberingStatements(),
+    swim: inGossip,
+    serf: inGossip,
+    metadata: inGossip,
+  };
   return records.map((record) => {
     if (record.kind === 'header') return record;
     const replace = record.core.startsWith('raft:') ? inLog : byCore[record.core];
@@ -29,7 +34,9 @@ const inLog: Replace = (value) => {
 
 /** Besides user events and metadata, payloads carry the gossip key during a key rotation. Only tags and protocol versions are kept. */
 const inGossip: Replace = (value, field) =>
-  value instanceof Uint8Array && field !== 'meta' && field !== 'vsn' ? new Uint8Array(value.length) : undefined;
+  value instanceof Uint8Array && field !== 'meta' && field !== 'vsn'
+    ? new Uint8Array(value.length)
+    : undefined;
 
 /** Equal statements stay equal, and long ones long. The balancer looks at nothing else. */
 function numberingStatements(): Replace {

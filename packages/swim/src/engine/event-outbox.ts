@@ -61,7 +61,8 @@ export class EventOutbox {
     this.#timer?.cancel();
     this.#timer = null;
     const count = this.#waiting.size;
-    if (count > 0) this.#context.logger.log('warn', 'discarding user events that were not sent yet', { count });
+    if (count > 0)
+      this.#context.logger.log('warn', 'discarding user events that were not sent yet', { count });
     this.#waiting.clear();
   }
 

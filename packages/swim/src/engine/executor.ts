@@ -106,7 +106,10 @@ export class Executor {
       case 'countRefutation':
         return metrics.refutations.add();
       case 'countDroppedBroadcast':
-        this.#parts.limitedLogger.log('warn', 'dropping broadcast: the queue is full, or it exceeds packetBytesMax');
+        this.#parts.limitedLogger.log(
+          'warn',
+          'dropping broadcast: the queue is full, or it exceeds packetBytesMax',
+        );
         return metrics.droppedBroadcasts.add();
     }
   }
@@ -158,7 +161,8 @@ export class Executor {
         'member name conflict: it restarted at another address, or another process uses its name',
         { member: name },
       );
-    else logger.log('info', `member ${notice.toLowerCase()}`, { member: name, incarnation: record.incarnation });
+    else
+      logger.log('info', `member ${notice.toLowerCase()}`, { member: name, incarnation: record.incarnation });
     const event: MemberHappening = { type: notice, member: memberOf(record), atMs: ports.clock.nowMs() };
     serf?.handleMemberEvent(event);
     metadata?.handleMemberEvent(event, readMeta(record.meta).exchangesMetadata);

@@ -15,7 +15,9 @@ export function guardedPorts(ports: SwimPorts): SwimPorts & { readonly logger: L
     incarnations: incarnations && guardedStore('incarnation store', incarnations),
     keys: keys && guardedStore('key store', keys),
     peers: peers && guardedStore('peer store', peers),
-    resolver: resolver && { resolve: (host, done) => callPort('resolver', (own) => resolver.resolve(host, own), done) },
+    resolver: resolver && {
+      resolve: (host, done) => callPort('resolver', (own) => resolver.resolve(host, own), done),
+    },
     onFailure: (error) => callUser(logger, 'onFailure callback', ports.onFailure, error),
   };
 }
@@ -52,11 +54,13 @@ const guardedStore = <Loaded, Stored>(name: string, store: Store<Loaded, Stored>
 /** Fails closed: a hook that throws, or returns a promise, refuses. */
 const guardedAdmission = (admission: Admission, logger: Logger): Admission => ({
   admits: (...args) => askUser(logger, 'admits hook', () => admission.admits?.(...args) ?? true) ?? false,
-  admitsMerge: (...args) => askUser(logger, 'admitsMerge hook', () => admission.admitsMerge?.(...args) ?? true) ?? false,
+  admitsMerge: (...args) =>
+    askUser(logger, 'admitsMerge hook', () => admission.admitsMerge?.(...args) ?? true) ?? false,
 });
 
 const guardedDelegate = (delegate: SwimDelegate, logger: Logger): SwimDelegate => ({
   localState: (join) => askUser(logger, 'localState hook', () => delegate.localState?.(join)) ?? noBytes,
-  mergeRemoteState: (...args) => callUser(logger, 'mergeRemoteState hook', () => delegate.mergeRemoteState?.(...args)),
+  mergeRemoteState: (...args) =>
+    callUser(logger, 'mergeRemoteState hook', () => delegate.mergeRemoteState?.(...args)),
   onUserMessage: (...args) => callUser(logger, 'onUserMessage hook', () => delegate.onUserMessage?.(...args)),
 });

@@ -47,8 +47,7 @@ export class InternalQueries {
 
   #change(change: KeyChange, payload: Uint8Array, respond: (answer: KeyAnswer) => void): void {
     const { keys, acceptRemoteKeys, onKeysChanged } = this.#options;
-    if (!acceptRemoteKeys)
-      return respond(refusal('remote key changes are disabled (keyring.acceptRemote)'));
+    if (!acceptRemoteKeys) return respond(refusal('remote key changes are disabled (keyring.acceptRemote)'));
     const key = decodeKeyRequest(payload);
     if (key === null) return respond(refusal('the request is malformed'));
     keys.change(change, key, (outcome) => {

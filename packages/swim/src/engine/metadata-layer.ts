@@ -118,7 +118,10 @@ export class MetadataLayer {
         return;
       case 'countRefused':
         if (effect.reason === 'too_large')
-          limitedLogger.log('warn', 'ignoring metadata of another member: ownerBytesMax or totalBytesMax exceeded');
+          limitedLogger.log(
+            'warn',
+            'ignoring metadata of another member: ownerBytesMax or totalBytesMax exceeded',
+          );
         return metrics.rejected('packets', effect.reason);
     }
   }

@@ -76,7 +76,9 @@ export class SavedState {
     try {
       return yield* wait<T>((done) => store.load(done));
     } catch (error) {
-      this.#context.logger.log('warn', `ignoring the stored ${what}: read failed`, { error: describeError(error) });
+      this.#context.logger.log('warn', `ignoring the stored ${what}: read failed`, {
+        error: describeError(error),
+      });
       return none;
     }
   }

@@ -192,7 +192,8 @@ export class SerfLayer {
    */
   #resendIfMerged(heard: EventMessage): void {
     for (const { lTime, ...own } of this.#untransmitted.values()) {
-      if (lTime !== heard.lTime || own.name !== heard.name || !bytesEqual(own.payload, heard.payload)) continue;
+      if (lTime !== heard.lTime || own.name !== heard.name || !bytesEqual(own.payload, heard.payload))
+        continue;
       this.#untransmitted.delete(own.payload);
       return this.#outbox.push({ ...own, payload: new Uint8Array(own.payload) });
     }
@@ -274,7 +275,9 @@ export class SerfLayer {
         return this.#host.onUserEvent({ ...effect, type: 'UserEvent', member: null, atMs });
       }
       case 'eventsMissed':
-        this.#context.limitedLogger.log('warn', 'missed user events: they exceeded serf.eventBuffer', { count: effect.count });
+        this.#context.limitedLogger.log('warn', 'missed user events: they exceeded serf.eventBuffer', {
+          count: effect.count,
+        });
         return this.#host.onEventsMissed(effect.count);
       case 'refuseFilter': {
         const { query, from, filter } = effect;
@@ -332,7 +335,10 @@ export class SerfLayer {
       answered = true;
       const bytes = payload.length + responseOverheadBytes + config.name.length;
       if (bytes > config.serf.responseBytesMax) {
-        limitedLogger.log('warn', 'dropping query response: it exceeds serf.responseBytesMax', { query: message.name, bytes });
+        limitedLogger.log('warn', 'dropping query response: it exceeds serf.responseBytesMax', {
+          query: message.name,
+          bytes,
+        });
         return this.#countRejected('too_large');
       }
       this.#driver.dispatch({ type: 'ANSWER', to: message, payload: new Uint8Array(payload) });

@@ -22,7 +22,14 @@ import {
 import type { SwimConfig } from '../config.ts';
 import { retransmitLimit } from '../core/scaling.ts';
 import type { MetadataEffect, MetadataInput } from './effects.ts';
-import { compareGenerations, compareVersions, epochMax, type Generation, noVersion, type Version } from './version.ts';
+import {
+  compareGenerations,
+  compareVersions,
+  epochMax,
+  type Generation,
+  noVersion,
+  type Version,
+} from './version.ts';
 import { Maps } from './maps.ts';
 import { metadataMachine } from './metadata.machine.ts';
 import type { Deltas, Digest, MapDelta, MetadataMessage, OwnerVersion } from './messages.ts';

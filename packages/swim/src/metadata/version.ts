@@ -22,7 +22,8 @@ export interface Version extends Generation {
 export const noVersion: Version = { epoch: 0, boot: 0, counter: 0 };
 
 /** Negative when `a` is the older generation, 0 for the same one. */
-export const compareGenerations = (a: Generation, b: Generation): number => a.epoch - b.epoch || a.boot - b.boot;
+export const compareGenerations = (a: Generation, b: Generation): number =>
+  a.epoch - b.epoch || a.boot - b.boot;
 
 /** Negative when `a` is the older. */
 export const compareVersions = (a: Version, b: Version): number =>

@@ -33,7 +33,9 @@ const shape = z.strictObject({
     .describe('TTL of a grant or lease, measured from the request.')
     .meta({ advice: 'A minority stays active for at most this long after a partition.' }),
   clockMargin: decimal(0.01, 1, 0.1)
-    .describe('Clock drift allowance: other nodes wait this share longer before they treat a grant or lease as expired.')
+    .describe(
+      'Clock drift allowance: other nodes wait this share longer before they treat a grant or lease as expired.',
+    )
     .meta({ advice: 'Set it above the largest clock drift between two nodes.' }),
   stabilityMs: z
     .number()

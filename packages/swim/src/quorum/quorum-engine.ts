@@ -1,5 +1,13 @@
 /** Runs the quorum core with its ports, as an API of callbacks. It runs in the simulator as in production. */
-import { callUser, ClusterError, describeError, type Done, Driver, guardedLogger, type Logger } from '@cluster/core';
+import {
+  callUser,
+  ClusterError,
+  describeError,
+  type Done,
+  Driver,
+  guardedLogger,
+  type Logger,
+} from '@cluster/core';
 import { callPort } from '../engine/guarded-ports.ts';
 import { Listeners } from '../engine/listeners.ts';
 import { type QuorumConfig, ruleOf } from './config.ts';
@@ -190,13 +198,17 @@ export class QuorumEngine {
     const { channel, roster, owner } = this.#ports;
     switch (effect.type) {
       case 'send':
-        return callUser(this.#logger, 'quorum channel', () => channel?.send(effect.to, this.#encode(effect.message)));
+        return callUser(this.#logger, 'quorum channel', () =>
+          channel?.send(effect.to, this.#encode(effect.message)),
+        );
       case 'takeLease':
         return this.#takeLease(effect);
       case 'proposeRoster':
         if (roster?.propose === undefined) return;
-        return callPort<Roster>('roster', (done) => roster.propose?.(effect.change, effect.epoch, done), () =>
-          this.#dispatch({ type: 'PROPOSAL_SETTLED' }),
+        return callPort<Roster>(
+          'roster',
+          (done) => roster.propose?.(effect.change, effect.epoch, done),
+          () => this.#dispatch({ type: 'PROPOSAL_SETTLED' }),
         );
       case 'report':
         return this.#report(effect);
@@ -205,7 +217,9 @@ export class QuorumEngine {
         return callUser(this.#logger, 'standDown callback', () => owner.standDown(effect.reason));
       case 'takeOver':
         this.#logger.log('info', 'taking over from fenced members', { members: effect.names });
-        return callUser(this.#logger, 'takeOver callback', () => owner.takeOver?.(effect.names, effect.epoch));
+        return callUser(this.#logger, 'takeOver callback', () =>
+          owner.takeOver?.(effect.names, effect.epoch),
+        );
     }
   }
 
@@ -218,11 +232,16 @@ export class QuorumEngine {
   #takeLease({ boot, without, askedAtMs }: Extract<QuorumEffect, { type: 'takeLease' }>): void {
     const { lease } = this.#ports;
     const request = { node: this.#config.name, boot, without };
-    callPort<LeaseAnswer>('lease coordinator', (done) => lease?.take(request, done), (outcome) => {
-      if (!outcome.ok && outcome.error.code === 'SWIM_PORT_FAILED') this.#logger.log('error', outcome.error.line);
-      const answer = outcome.ok ? outcome.value : null;
-      this.#dispatch({ type: 'LEASE_ANSWERED', boot, askedAtMs, without, answer });
-    });
+    callPort<LeaseAnswer>(
+      'lease coordinator',
+      (done) => lease?.take(request, done),
+      (outcome) => {
+        if (!outcome.ok && outcome.error.code === 'SWIM_PORT_FAILED')
+          this.#logger.log('error', outcome.error.line);
+        const answer = outcome.ok ? outcome.value : null;
+        this.#dispatch({ type: 'LEASE_ANSWERED', boot, askedAtMs, without, answer });
+      },
+    );
   }
 
   #report({ event: type, side, missing }: Extract<QuorumEffect, { type: 'report' }>): void {

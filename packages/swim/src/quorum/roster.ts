@@ -38,7 +38,14 @@ export function changeRoster(roster: Roster, change: RosterChange): Roster {
   const { epoch, members } = roster;
   const isMember = members.includes(change.name);
   if (change.type === 'add' ? isMember : !isMember || members.length === 1)
-    throw changeInvalid(change, isMember ? (change.type === 'add' ? 'it is already a member' : 'it is the last member') : 'it is not a member');
+    throw changeInvalid(
+      change,
+      isMember
+        ? change.type === 'add'
+          ? 'it is already a member'
+          : 'it is the last member'
+        : 'it is not a member',
+    );
   const next =
     change.type === 'add' ? [...members, change.name] : members.filter((name) => name !== change.name);
   return { epoch: epoch + 1, members: next };

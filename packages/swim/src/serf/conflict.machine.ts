@@ -28,8 +28,7 @@ export const conflictMachine = setup({
   initial: 'undisputed',
   states: {
     undisputed: {
-      description:
-        'No name conflict is known, or this member has won it.',
+      description: 'No name conflict is known, or this member has won it.',
       on: { RIVAL_ANSWERED: { guard: 'isToBeResolved', target: 'voting' } },
     },
     voting: {

@@ -31,7 +31,8 @@ export class LamportBuffer<T> {
     if (gaps > this.#length) {
       for (const { lTime } of this.#slots.values()) if (lTime >= from && lTime < to) gaps--;
     } else {
-      for (let lTime = from; lTime < to; lTime++) if (this.#slots.get(lTime % this.#length)?.lTime === lTime) gaps--;
+      for (let lTime = from; lTime < to; lTime++)
+        if (this.#slots.get(lTime % this.#length)?.lTime === lTime) gaps--;
     }
     return gaps;
   }
