@@ -68,3 +68,39 @@ export function abortable<T>(
     void new Promise<T>((started) => started(work())).finally(removeListener).then(resolve, reject);
   });
 }
+
+/**
+ * Makes `return()` and `throw()` of an async generator take effect while it waits. A generator queues them behind a pending `next()`,
+ * which may never settle, so they first abort the signal that `start` gets. The generator must finish when that signal aborts.
+ */
+export function interruptible<Iterator extends AsyncIterableIterator<unknown>>(
+  signal: AbortSignal | undefined,
+  start: (signal: AbortSignal) => Iterator,
+): Iterator {
+  const controller = new AbortController();
+  const removeListener = onAbort(signal, () => controller.abort(signal?.reason));
+  const generator = start(controller.signal);
+  const own = Object.getPrototypeOf(generator) as AsyncGenerator;
+  const end = (): void => {
+    removeListener();
+    controller.abort();
+  };
+  return Object.assign(generator, {
+    async next(): Promise<IteratorResult<unknown>> {
+      let result: IteratorResult<unknown> | undefined;
+      try {
+        return (result = await own.next.call(generator));
+      } finally {
+        if (result?.done !== false) end();
+      }
+    },
+    return(value: unknown) {
+      end();
+      return own.return.call(generator, value);
+    },
+    throw(error: unknown) {
+      end();
+      return own.throw.call(generator, error);
+    },
+  });
+}

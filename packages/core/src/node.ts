@@ -15,6 +15,10 @@ export { markShared } from './node/mark-shared.ts';
 export { systemRandom } from './node/random.ts';
 export { createRecording, recordingChannel, type RecordingSource, withRecording } from './node/recording.ts';
 export { resolveAddress } from './node/resolve.ts';
+/** @internal */
+export { withoutAsyncContext } from './node/async-context.ts';
+/** @internal */
+export { type SocketDirectory, socketDirectory } from './node/socket-directory.ts';
 export { tcpStreams } from './node/streams.ts';
 export { fromDiskFailure, fromNetworkFailure } from './node/system-error.ts';
 export { decodeText, readJsonFile, readTextFile } from './node/text-file.ts';

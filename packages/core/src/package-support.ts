@@ -1,5 +1,5 @@
 /** Helpers for the other @cluster packages. The main entry exports them, but the users' reference omits them. */
-export { abortable, onAbort, withFirstAbort } from './abort.ts';
+export { abortable, interruptible, onAbort, withFirstAbort } from './abort.ts';
 export { argumentCheck, argumentError, callOptions, callOptionSchemas } from './arguments.ts';
 export { fromBase64, toBase64 } from './base64.ts';
 export { BlockCopier } from './block-copier.ts';

@@ -4,4 +4,6 @@ export interface AsyncContext<V> {
   getStore(): V | undefined;
   /** Stops propagating until the next `run`. */
   disable?(): void;
+  /** Runs work outside every async context, including those of the application. */
+  detach?<T>(work: () => T): T;
 }

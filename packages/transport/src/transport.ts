@@ -127,12 +127,11 @@ export class Transport {
     typeId: number,
     bytes: Uint8Array,
     options: SendOptions = noOptions,
-  ): Promise<Uint8Array<ArrayBuffer>> {
+    // oxlint-disable-next-line typescript/no-explicit-any -- callers need Uint8Array<ArrayBuffer>, while a mock may return a plain Uint8Array
+  ): Promise<Uint8Array<any>> {
     const mistake = mistakeIn('request', to, typeId, bytes, options);
     if (mistake !== null) return Promise.reject(mistake);
-    return this.#call<Uint8Array>(options, to, (done) =>
-      this.#engine.call(to, typeId, bytes, options, done),
-    ) as Promise<Uint8Array<ArrayBuffer>>;
+    return this.#call<Uint8Array>(options, to, (done) => this.#engine.call(to, typeId, bytes, options, done));
   }
 
   /**

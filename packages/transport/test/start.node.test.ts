@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { execFile } from 'node:child_process';
 import { chmod, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -130,6 +131,18 @@ describe('the conventions of a start function', () => {
     await n1.stop();
     expect(n1.inspectUrl).toBeNull();
     expect(JSON.stringify(decodeTrace(await n1.dumpTrace()))).toContain('transport.connection');
+  });
+
+  it('does not show handlers the async context of the call that opened the connection', async () => {
+    const user = new AsyncLocalStorage<string>();
+    await using n2 = await startEcho('n2');
+    await using n1 = await startTransport({ nodeId: 'n1', tls, peers: { n2: n2.local } });
+    const seen: unknown[] = [];
+    n1.handle(64, () => void seen.push(user.getStore()));
+    await user.run('alice', () => n1.request('n2', 64, one, patient));
+    await n2.request('n1', 64, one, patient);
+    user.disable();
+    expect(seen).toEqual([undefined]);
   });
 
   it.each<[string, () => never]>([

@@ -51,13 +51,17 @@ describe('docs/examples', () => {
 });
 
 describe('the first example of the README', () => {
-  it.each(['balancer', 'health', 'raft', 'swim'])('of %s', { timeout: 120_000 }, async (name) => {
-    const readme = readFileSync(join(root, 'packages', name, 'README.md'), 'utf8');
-    const [, code = ''] = /```ts\n(.*?)```/s.exec(readme) ?? [];
-    expect(code.trimEnd().split('\n').length).toBeLessThanOrEqual(15);
-    expect(code).toContain(`from '@cluster/${name}`);
-    const project = await installAsTold(readme);
-    writeFileSync(join(project.directory, 'first.ts'), code);
-    await expectToCompileAndPrint(project, 'first.ts', code);
-  });
+  it.each(['balancer', 'health', 'raft', 'swim', 'transport'])(
+    'of %s',
+    { timeout: 120_000 },
+    async (name) => {
+      const readme = readFileSync(join(root, 'packages', name, 'README.md'), 'utf8');
+      const [, code = ''] = /```ts\n(.*?)```/s.exec(readme) ?? [];
+      expect(code.trimEnd().split('\n').length).toBeLessThanOrEqual(15);
+      expect(code).toContain(`from '@cluster/${name}`);
+      const project = await installAsTold(readme);
+      writeFileSync(join(project.directory, 'first.ts'), code);
+      await expectToCompileAndPrint(project, 'first.ts', code);
+    },
+  );
 });

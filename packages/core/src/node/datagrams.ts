@@ -39,7 +39,8 @@ function bindUdp(local: Address, handlers: DatagramHandlers, done: Done<Datagram
     done({ ok: true, value: new UdpSocket(socket, family, handlers) });
   };
   try {
-    socket.bind(local.port, local.host, bound);
+    // Under node:cluster, a socket that is not exclusive would be shared with the other workers.
+    socket.bind({ port: local.port, address: local.host, exclusive: true }, bound);
   } catch (error) {
     refuse(error as Error);
   }

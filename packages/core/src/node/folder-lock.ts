@@ -24,6 +24,7 @@ import { promisify } from 'node:util';
 import type { ClusterError } from '../errors.ts';
 import { diskError } from '../port-errors.ts';
 import { makeFolder } from './make-folder.ts';
+import { type SocketDirectory, socketDirectory } from './socket-directory.ts';
 import { fromDiskFailure } from './system-error.ts';
 
 /** An exclusive lock on a directory. */
@@ -46,8 +47,6 @@ const deadCodes: ReadonlySet<string | undefined> = new Set(['ECONNREFUSED', 'ENO
 const attemptsMax = 50;
 const answerMs = 500;
 const answerCharsMax = 512;
-// The system takes 107 bytes for a socket's path.
-const socketPathBytesMax = 100;
 
 /**
  * Creates the directory if necessary, makes it private to this user, and locks it.
@@ -57,19 +56,19 @@ export async function lockFolder(folder: string, options: FolderLockOptions): Pr
   const path = resolve(folder);
   if (process.platform === 'win32') return { release: async () => undefined };
   let directory: FileHandle | null = null;
+  let short: SocketDirectory | null = null;
   try {
     await promisify(makeFolder)(path);
     directory = await open(path, constants.O_RDONLY | constants.O_DIRECTORY);
     await makePrivate(directory);
-    // On Linux a folder has a short path by its descriptor, however long its own path is.
-    const isShort = Buffer.byteLength(path) + options.name.length + 32 <= socketPathBytesMax;
-    const short = isShort || process.platform !== 'linux' ? path : `/proc/self/fd/${directory.fd}`;
-    return await acquire({ path, short, prefix: `${options.name}.lock.`, owner: options.owner });
+    short = await socketDirectory(path, options.name.length + 31);
+    return await acquire({ path, short: short.path, prefix: `${options.name}.lock.`, owner: options.owner });
   } catch (error) {
     if ((error as { code?: unknown }).code === 'DISK_LOCKED') throw error;
     throw fromDiskFailure(error, `Cannot lock the directory ${path}`);
   } finally {
     await directory?.close();
+    await short?.close();
   }
 }
 
@@ -139,8 +138,8 @@ function listen(path: string, introduction: string): Promise<Server> {
     });
     // Stays for the life of the server: a failed accept (e.g. no descriptors are left) emits an error, too, and changes nothing.
     server.on('error', failed);
-    // A lock must not keep its process alive.
-    server.listen(path, () => done(server.unref()));
+    // A lock must not keep its process alive. Without `exclusive`, the primary of node:cluster would hold the socket.
+    server.listen({ path, exclusive: true }, () => done(server.unref()));
   });
 }
 

@@ -67,7 +67,7 @@ export class InspectServer {
     server.maxConnections = connectionsMax;
     await new Promise<void>((resolve, reject) => {
       // The listener stays: later, the process may have no file descriptor left for a reader, which must not end the node.
-      server.on('error', reject).listen(0, '127.0.0.1', resolve);
+      server.on('error', reject).listen({ port: 0, host: '127.0.0.1', exclusive: true }, resolve);
     });
     this.#server = server;
   }

@@ -33,6 +33,8 @@ export async function renameDurably(from: string, to: string): Promise<void> {
 }
 
 export function syncFolder(path: string, done: Callback): void {
+  // Windows cannot sync a directory. NTFS journals its metadata instead.
+  if (process.platform === 'win32') return fs.access(path, done);
   fs.open(path, fs.constants.O_RDONLY | (fs.constants.O_DIRECTORY ?? 0), (opening, descriptor) => {
     if (opening !== null) return done(opening);
     fs.fsync(descriptor, (syncing) => fs.close(descriptor, (closing) => done(syncing ?? closing ?? null)));

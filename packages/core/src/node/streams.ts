@@ -23,7 +23,8 @@ function listen(local: Address, accept: (stream: Duplex) => void, done: Done<Dup
   });
   server.once('error', refuse);
   try {
-    server.listen(local.port, local.host, () => {
+    // Under node:cluster, a listener that is not exclusive would be shared with the other workers.
+    server.listen({ port: local.port, host: local.host, exclusive: true }, () => {
       server.off('error', refuse);
       // After a failed accept (e.g. no descriptors are left) the listener goes on, and the peer can try again.
       server.on('error', () => undefined);

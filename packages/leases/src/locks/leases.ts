@@ -4,6 +4,7 @@ import {
   CallChecks,
   type CallOptions,
   type ClusterError,
+  interruptible,
   onAbort,
   rules,
   throwIfAborted,
@@ -113,7 +114,7 @@ export class Leases implements NamedLeases {
 
   watch(name: string, options: Pick<CallOptions, 'signal'> = {}): AsyncIterableIterator<LeaseHolder | null> {
     leaseCalls.check('leases.watch', { name }, options);
-    return this.#watch(name, options.signal);
+    return interruptible(options.signal, (signal) => this.#watch(name, signal));
   }
 
   /** Rejects pending calls. Locks held here become free when this node's lease ends. */

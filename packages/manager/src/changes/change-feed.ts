@@ -3,7 +3,7 @@
  *
  * Log indexes are identical on all replicas, so the feed can fail over to another replica.
  */
-import { type Clock, ClusterError } from '@cluster/core';
+import { type Clock, ClusterError, interruptible } from '@cluster/core';
 import type { AppliedEntry } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, remotePermissionError } from '../errors.ts';
@@ -35,7 +35,13 @@ export interface ChangeFeedOptions {
 const pauseMs = 100;
 
 /** Ends when the signal aborts or the manager stops. @throws ClusterError `MANAGER_CHANGES_GONE`, `MANAGER_RIGHT_MISSING` */
-export async function* followChanges(
+export const followChanges = (
+  feed: ChangeFeedOptions,
+  options: ChangeOptions,
+): AsyncGenerator<AppliedEntry, void, undefined> =>
+  interruptible(options.signal, (signal) => readChanges(feed, { ...options, signal }));
+
+async function* readChanges(
   { clock, sources, ask, isOpen }: ChangeFeedOptions,
   { fromIndex = 0, group = 0, signal }: ChangeOptions,
 ): AsyncGenerator<AppliedEntry, void, undefined> {

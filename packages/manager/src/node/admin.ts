@@ -121,7 +121,7 @@ export class AdminServer {
     const port = this.#port;
     await new Promise<void>((resolve, reject) => {
       // The listener stays: later, the process may have no file descriptor left for a reader, which must not end the node.
-      port.on('error', reject).listen(bind.port, bind.host, resolve);
+      port.on('error', reject).listen({ port: bind.port, host: bind.host, exclusive: true }, resolve);
     }).catch((cause: unknown) => {
       const message = `Cannot listen on ${formatAddress(bind)} for health probes and metrics: ${describeError(cause)}.`;
       const error = managerError('MANAGER_ADMIN_UNAVAILABLE', message, { cause });

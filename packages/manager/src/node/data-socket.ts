@@ -1,25 +1,19 @@
 /** Unix sockets in a data directory, protected by the directory's permissions. Not available on Windows. */
-import { constants } from 'node:fs';
-import { chmod, type FileHandle, open, rm } from 'node:fs/promises';
+import { chmod, rm } from 'node:fs/promises';
 import type { Server } from 'node:net';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
+import { type SocketDirectory, socketDirectory } from '@cluster/core/node';
 import { dataFolderAt } from './data-folder.ts';
-
-// The system takes 107 bytes for a socket's path.
-const socketPathBytesMax = 100;
 
 /** A socket path within the length limit, and the directory handle that keeps it valid. */
 export interface DataSocket {
   readonly path: string;
-  readonly folder: FileHandle | null;
+  readonly folder: SocketDirectory;
 }
 
 async function socketIn(dataDir: string, name: string): Promise<DataSocket> {
-  const path = join(resolve(dataDir), name);
-  if (Buffer.byteLength(path) <= socketPathBytesMax || process.platform !== 'linux')
-    return { path, folder: null };
-  const folder = await open(resolve(dataDir), constants.O_RDONLY | constants.O_DIRECTORY);
-  return { path: `/proc/self/fd/${folder.fd}/${name}`, folder };
+  const folder = await socketDirectory(dataDir, name.length);
+  return { path: join(folder.path, name), folder };
 }
 
 /**
@@ -45,17 +39,17 @@ export async function listenInFolder(
     await new Promise<void>((done, failed) => {
       // The listener stays: a later failure to accept a connection must not end the node.
       server.on('error', failed);
-      server.listen(path, done);
+      server.listen({ path, exclusive: true }, done);
     });
     await chmod(path, 0o600);
   } catch (error) {
     server.close();
-    await folder?.close();
+    await folder.close();
     throw error;
   }
   server.unref();
   return async () => {
     await new Promise<void>((done) => server.close(() => done()));
-    await folder?.close();
+    await folder.close();
   };
 }

@@ -1,5 +1,5 @@
 /** The events of a session as a stream. It asks for the next events when its reader is ready for them, so a slow reader holds nobody up. */
-import { type Clock, ClusterError, onAbort } from '@cluster/core';
+import { type Clock, ClusterError, interruptible, onAbort } from '@cluster/core';
 import { answerKinds, decodeFailure, noBytes, type SessionRequest } from '../wire/call-wire.ts';
 import { decodeEventPage, type EventPage } from '../wire/event-history.ts';
 import { sessionCalls } from './call-arguments.ts';
@@ -50,11 +50,13 @@ export class EventStreams {
   /** Fixes the start position immediately, then fetches events on demand. @throws ClusterError if an argument is invalid. */
   listen(sessionId: string, options: ListenOptions): AsyncIterableIterator<SessionEvent> {
     sessionCalls.check('sessions.listen', { sessionId }, options);
-    const { after = null, signal } = options;
-    const first = this.#ask(sessionId, after, signal);
-    // The reader gets the error when it begins to read.
-    first.catch(() => undefined);
-    return this.#read(sessionId, first, after, signal);
+    const { after = null } = options;
+    return interruptible(options.signal, (signal) => {
+      const first = this.#ask(sessionId, after, signal);
+      // The reader gets the error when it begins to read.
+      first.catch(() => undefined);
+      return this.#read(sessionId, first, after, signal);
+    });
   }
 
   async *#read(

@@ -370,7 +370,8 @@ export class SessionRunner {
 
   #open(slot: OwnedSlot, session: Session): NonNullable<Session['handler']> {
     const state = stateIn(session.memory);
-    const handler = this.#options.open(session.id, state === null ? null : new Uint8Array(state));
+    const { open, running } = this.#options;
+    const handler = running.detached(() => open(session.id, state === null ? null : new Uint8Array(state)));
     this.#requireSync('open', handler);
     if (typeof handler?.handle !== 'function') throw new TypeError('open() did not return a handler');
     if (session.version > 0 && session.epoch < slot.epoch) this.#options.onMigrated();

@@ -28,7 +28,16 @@ export class RunningRequests {
     this.#markShared = markShared;
   }
 
+  /** Requests are queued and batched, so the current async context of the application may be that of another caller. */
+  detached<T>(work: () => T): T {
+    return this.#context?.detach === undefined ? work() : this.#context.detach(work);
+  }
+
   run(pending: PendingRequest, handler: SessionHandler, call: SessionCall): Handled {
+    return this.detached(() => this.#run(pending, handler, call));
+  }
+
+  #run(pending: PendingRequest, handler: SessionHandler, call: SessionCall): Handled {
     const { body, extras } = pending.request;
     this.#markShared?.(body.buffer);
     if (this.#context === undefined) return handler.handle(body, call);

@@ -4,6 +4,7 @@ import { constants, getPriority, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { ClusterError, type Done } from '@cluster/core';
+import { inheritedOptions } from './inherited-flags.ts';
 import type { Calls, HolderMark, Reply, Request, ThreadData } from './messages.ts';
 import { serve } from './serve.ts';
 
@@ -21,12 +22,15 @@ export interface ThreadPort {
 
 /** @param program null: there is none, and the calls run in this thread. */
 export function startThread(program: URL | null, workerData: ThreadData): ThreadPort {
-  return program === null ? new SameThread(workerData) : new Worker(program, { workerData });
+  return program === null
+    ? new SameThread(workerData)
+    : new Worker(program, { workerData, ...inheritedOptions(program) });
 }
 
 /** A thread in a process of its own, which can be ended while it is inside a statement. */
 export function startProcess(program: URL, data: ThreadData): ThreadPort {
   const child = fork(fileURLToPath(program), [JSON.stringify(data), `${process.pid}`], {
+    ...inheritedOptions(program),
     serialization: 'advanced',
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   });

@@ -19,7 +19,7 @@ import {
   type DuplexHandlers,
   type DuplexListener,
 } from '@cluster/core';
-import { systemClock } from '@cluster/core/node';
+import { systemClock, withoutAsyncContext } from '@cluster/core/node';
 import { type Attempt, dialPlace, type Stop } from '../staggered-dial.ts';
 import { identityOf, isRefusal } from '../peer/lifecycle/identity.ts';
 import type { Certified } from '../peer/lifecycle/protocol.ts';
@@ -162,6 +162,11 @@ export class TlsStreams implements SecureStreamPort {
   }
 
   dial(remote: Place, handlers: DuplexHandlers, timeoutMs: number, done: Done<SecureStream>): void {
+    // A socket keeps the async context of the call that opened it, and every handler on the connection would see that context.
+    withoutAsyncContext(() => this.#dial(remote, handlers, timeoutMs, done));
+  }
+
+  #dial(remote: Place, handlers: DuplexHandlers, timeoutMs: number, done: Done<SecureStream>): void {
     const { openRelayed } = this;
     const where = `${remote.host}:${remote.port}`;
     const connect: Attempt<TLSSocket, Error> = (end) =>

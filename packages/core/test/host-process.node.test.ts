@@ -1,0 +1,76 @@
+/** Running inside someone else's process: under node:cluster, with AsyncLocalStorage, and on other operating systems. */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { execFile } from 'node:child_process';
+import { getEventListeners } from 'node:events';
+import { mkdtemp, readdir, realpath, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { interruptible } from '@cluster/core';
+import { lockFolder, socketDirectory, withoutAsyncContext } from '@cluster/core/node';
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
+
+let directory: string;
+beforeEach(async () => void (directory = await mkdtemp(join(tmpdir(), 'core-host-'))));
+afterEach(() => rm(directory, { recursive: true, force: true }));
+
+it(
+  'gives each worker of node:cluster its own sockets, unknown to the primary',
+  { timeout: 60_000 },
+  async () => {
+    const flags = ['--import=tsx', '--conditions=@cluster/source', 'cluster-worker.ts', directory];
+    const { stdout } = await promisify(execFile)(process.execPath, flags, { cwd: import.meta.dirname });
+    const { results, listening } = JSON.parse(stdout) as {
+      results: Record<string, unknown>[];
+      listening: number;
+    };
+    const distinct = (name: string): Set<unknown> => new Set(results.map((result) => result[name]));
+    expect([distinct('tcp').size, distinct('udp').size, listening]).toEqual([2, 2, 0]);
+    expect(distinct('lock')).toEqual(new Set(['held', 'DISK_LOCKED']));
+  },
+);
+
+it('locks a directory with a long path where there is no /proc, and removes its temporary link', async () => {
+  const { platform } = process;
+  Object.defineProperty(process, 'platform', { value: 'darwin' });
+  onTestFinished(() => void Object.defineProperty(process, 'platform', { value: platform }));
+  const long = join(directory, 'p'.repeat(120));
+  const lock = await lockFolder(long, { name: 'test', owner: 'the first' });
+  await expect(lockFolder(long, { name: 'test', owner: 'the second' })).rejects.toThrow(
+    /in use by the first/,
+  );
+  await lock.release();
+  const short = await socketDirectory(long, 10);
+  expect(await realpath(short.path)).toBe(await realpath(long));
+  await short.close();
+  await expect(readdir(join(short.path, '..'))).rejects.toMatchObject({ code: 'ENOENT' });
+});
+
+it('runs detached work without the context of its caller or of earlier work', async () => {
+  const user = new AsyncLocalStorage<string>();
+  onTestFinished(() => user.disable());
+  withoutAsyncContext(() => user.enterWith('bob'));
+  const seen = await user.run('alice', async () => [
+    await withoutAsyncContext(() => Promise.resolve().then(() => user.getStore())),
+    user.getStore(),
+  ]);
+  expect(seen).toEqual([undefined, 'alice']);
+});
+
+it.each(['return', 'abort', 'finish'])(
+  'ends a waiting iterator on %s, and releases the signal',
+  async (how) => {
+    const controller = new AbortController();
+    const numbers = interruptible(controller.signal, async function* (signal) {
+      yield 1;
+      if (how !== 'finish' && !signal.aborted)
+        await new Promise((resolve) => signal.addEventListener('abort', resolve));
+    });
+    expect(await numbers.next()).toEqual({ done: false, value: 1 });
+    const pending = numbers.next();
+    if (how === 'return') await numbers.return();
+    if (how === 'abort') controller.abort();
+    expect(await pending).toEqual({ done: true, value: undefined });
+    expect(getEventListeners(controller.signal, 'abort')).toEqual([]);
+  },
+);
