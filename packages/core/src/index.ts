@@ -102,6 +102,7 @@ export {
   type TraceRecord,
   type TraceSink,
   type TraceStep,
+  type TraceSubject,
   type TraceTimer,
   traceVersion,
   type TraceView,

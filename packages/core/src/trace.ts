@@ -37,6 +37,13 @@ export interface TraceHeader {
   readonly run?: Readonly<Record<string, unknown>>;
 }
 
+/** What a violated invariant is about. The lab filters the trace by it, and lists the steps that decided it. */
+export interface TraceSubject {
+  /** `log index`, `term`, `transaction`, `member` or `lock`. With any other kind, `id` names a machine instance. */
+  readonly kind: string;
+  readonly id: string | number;
+}
+
 /** An invariant that did not hold. */
 export interface TraceBreak {
   readonly invariant: string;
@@ -44,6 +51,7 @@ export interface TraceBreak {
   readonly says: string;
   /** The nodes concerned; may be empty. */
   readonly nodes: readonly string[];
+  readonly subject?: TraceSubject;
   /** The step after which it was found. */
   readonly seq: number;
   /** Simulated milliseconds. */
@@ -229,6 +237,7 @@ const header = z.object({
       invariant: z.string(),
       says: z.string(),
       nodes: z.array(z.string()),
+      subject: z.object({ kind: z.string(), id: z.union([z.string(), z.number()]) }).optional(),
       seq: z.int().nonnegative(),
       t: z.number(),
     })

@@ -1,16 +1,18 @@
 /** Errors of failed runs, with everything that is needed to repeat them. */
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError, describeError, type TraceSubject } from '@cluster/core';
 
 /** Thrown by a checker when an invariant does not hold. */
 export class InvariantBroken extends Error {
   readonly invariant: string;
   readonly detail: string;
+  readonly subject: TraceSubject | undefined;
 
-  constructor(invariant: string, detail: string) {
+  constructor(invariant: string, detail: string, subject?: TraceSubject) {
     super(`${invariant}: ${detail}`);
     this.name = 'InvariantBroken';
     this.invariant = invariant;
     this.detail = detail;
+    this.subject = subject;
   }
 }
 

@@ -19,6 +19,7 @@ import {
   type TraceHeader,
   type TraceRecord,
   type TraceStep,
+  type TraceSubject,
   Tracer,
 } from '@cluster/core';
 import { hostClock, worldWallClock } from './clock.ts';
@@ -380,9 +381,11 @@ export class World {
   /**
    * Fails the run at the end of the current event or, outside of events, when it goes on. It works even inside a node
    * that swallows errors.
+   *
+   * @param subject what the violation is about, e.g. `{ kind: 'transaction', id }`. The lab opens filtered to it.
    */
-  fail(invariant: string, detail: string): void {
-    this.#kernel.fail(new InvariantBroken(invariant, detail));
+  fail(invariant: string, detail: string, subject?: TraceSubject): void {
+    this.#kernel.fail(new InvariantBroken(invariant, detail, subject));
   }
 
   /** Handles one event that is due by `limitMs`; false when there is none. */
@@ -478,8 +481,10 @@ export class World {
   get broke(): TraceBreak | null {
     const { failure } = this.#kernel;
     if (failure === null) return null;
-    const { invariant, detail: says, atMs: t } = failure.error;
-    return { invariant, says, nodes: nodesNamed(says, new Set(this.nodes)), seq: failure.seq, t };
+    const { invariant, detail: says, atMs: t, cause } = failure.error;
+    const subject = cause instanceof InvariantBroken ? cause.subject : undefined;
+    const nodes = nodesNamed(says, new Set(this.nodes));
+    return { invariant, says, nodes, ...(subject === undefined ? {} : { subject }), seq: failure.seq, t };
   }
 
   #node(name: string): Node {

@@ -152,7 +152,8 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
   test('from the trace of a voter that votes twice to the vote that it forgets', async () => {
     await openTrace('votes.cltrace', traceWithBug('raft', 'voteNotPersisted', 1));
     expect(await page.innerText('.banner')).toContain('n4: term 1 and vote n3 were durable');
-    await page.locator('.banner .link', { hasText: 'n4 vote request from n3' }).click();
+    expect(await page.getByLabel('Faults').innerText()).toContain('n4 crashes');
+    await page.getByLabel('Deciding steps').getByText('n4 votes for n3 in term 1').click();
     expect(await details()).toContain('n4 vote request from n3');
   });
 
@@ -194,10 +195,15 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
   test('from the trace of a participant that forgets a decision to where it says that it has obeyed', async () => {
     await openTrace('decision.cltrace', traceWithBug('manager', 'acknowledgedTooEarly', 4));
     // The commit and the abort that contradict one another.
-    for (const outcome of ['prepared → committing', 'settling → aborting']) {
-      await page.locator(`.banner [title*="${outcome}"]`).first().click();
-      expect(await details()).toContain(outcome);
+    for (const state of ['committing', 'aborting']) {
+      await page.getByLabel('Deciding steps').getByText(`to ${state}`).last().click();
+      expect(await details()).toContain(`→ ${state}`);
     }
+    const listed = (): Promise<number> =>
+      page.evaluate(() => document.querySelector('.log > div')?.clientHeight ?? 0);
+    const ofTransaction = await listed();
+    await page.getByRole('button', { name: /^Only transaction/, pressed: true }).click();
+    await expect.poll(listed).toBeGreaterThan(10 * ofTransaction);
   });
 
   test('a node crashes in a run of its own, and the other goes on as it was', async () => {
@@ -303,6 +309,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
       await expect.poll(shown, { message: `after ${key}` }).not.toBe(before);
     };
     await page.press('body', 'Escape');
+    await page.getByRole('button', { name: /^Only term/ }).click();
     const atBreak = await details();
     const pairs = [
       ['ArrowLeft', 'ArrowRight'],

@@ -5,7 +5,7 @@ import { breakOption, type CommandContext, usageError } from './command-context.
 import { jsonOf } from './stepper/json.ts';
 import { makePalette } from './stepper/palette.ts';
 import { readTraces } from './stepper/read-trace.ts';
-import { renderBrief, renderStep } from './stepper/render.ts';
+import { renderBrief, renderStep, renderStory } from './stepper/render.ts';
 import { StepperScreen } from './stepper/stepper-screen.ts';
 import { clip, runTerminal } from './stepper/terminal.ts';
 import { passes, type StepFilter, type TraceCursor } from './stepper/trace-cursor.ts';
@@ -131,7 +131,8 @@ function select(cursor: TraceCursor, options: Options): readonly number[] {
 }
 
 /** The summary that is printed before the steps. */
-function about({ header, length, nodes }: TraceCursor): string[] {
+function about(cursor: TraceCursor): string[] {
+  const { header, length, nodes } = cursor;
   const { versions, seed, note, broke } = header;
   const made = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
   return [
@@ -140,6 +141,7 @@ function about({ header, length, nodes }: TraceCursor): string[] {
     ...(broke === undefined
       ? []
       : [`invariant violated after step ${broke.seq}: ${broke.invariant}: ${broke.says}`]),
+    ...renderStory(cursor.story()),
     ...(seed === undefined ? [] : [`seed ${seed}`]),
     ...(made.length === 0 ? [] : [`recorded by ${made.join(', ')}`]),
   ];

@@ -14,7 +14,10 @@ import {
 import { type ClaimEvent, claimMachine } from './claim.machine.ts';
 
 /** An input of the core. `claim` is the claim's number at this node. */
-export type ClaimsInput = (ClaimEvent | { readonly type: 'WANTED' }) & { readonly claim: string };
+export type ClaimsInput = (
+  | ClaimEvent
+  | { readonly type: 'WANTED'; /** The lock, for traces. */ readonly name?: string }
+) & { readonly claim: string };
 
 /** An effect for one claim. */
 export interface ClaimsEffect {

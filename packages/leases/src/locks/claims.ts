@@ -126,7 +126,7 @@ export class Claims {
       begin: () => {
         this.#claims.set(claim, own);
         own.following = this.#queues.follow(name, (queue) => this.#queueChanged(claim, queue));
-        this.#driver.dispatch({ type: 'WANTED', claim });
+        this.#driver.dispatch({ type: 'WANTED', claim, name });
       },
       isHeld: () => !this.#isStopped && this.#core.stateOf(claim) === 'held' && this.#countsOn(own),
       release: (done = () => undefined) => {

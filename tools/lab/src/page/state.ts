@@ -39,6 +39,8 @@ export const beside = signal<{ readonly broken: OpenRun; readonly passing: OpenR
 export const search = signal('');
 /** Only the causes and consequences of the current step are shown. */
 export const isFocused = signal(false);
+/** Only the steps that concern the subject of the violated invariant are listed. */
+export const isOnSubject = signal(false);
 export const notice = signal<{ readonly text: string; readonly isBad: boolean } | null>(null);
 export const isHelpOpen = signal(false);
 
@@ -77,6 +79,7 @@ export function show(next: OpenRun): void {
     run.value = next;
     selectedMessage.value = null;
     askedValue.value = null;
+    isOnSubject.value = false;
     if (next.live !== null && next.log.endMs < at) next.advance(at);
     growth.value++;
     // Several steps may have the same time. If the new run has the current step as well, that one is shown.
@@ -218,7 +221,8 @@ export function seekBreak(): void {
   const broke = value?.log.broke;
   if (broke === undefined) return;
   seek(value?.log.indexOf(broke.seq) ?? 0);
-  selectedNode.value = broke.nodes[0] ?? null;
+  isOnSubject.value = broke.subject !== undefined;
+  selectedNode.value = broke.subject === undefined ? (broke.nodes[0] ?? null) : null;
 }
 
 /**

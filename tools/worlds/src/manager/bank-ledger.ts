@@ -30,6 +30,7 @@ export class BankLedger {
         this.#world.fail(
           'a transaction ends alike everywhere',
           `${id} is ${outcome} at ${participant} and ${theirs} at ${other}`,
+          { kind: 'transaction', id },
         );
     this.#compareWithTold(id);
   }
@@ -48,6 +49,7 @@ export class BankLedger {
       this.#world.fail(
         'a program has seen what it commits',
         `${id} showed ${seen.join()}, and committed ${balances.join()}`,
+        { kind: 'transaction', id },
       );
   }
 
@@ -65,6 +67,7 @@ export class BankLedger {
         this.#world.fail(
           'what a client was told stays true',
           `${id} was said to be ${told}, and is ${outcome} at ${participant}`,
+          { kind: 'transaction', id },
         );
   }
 }

@@ -57,7 +57,10 @@ class ClaimsPart implements Part {
       if (!claim.isHeld()) continue;
       const other = held.get(name);
       if (other !== undefined)
-        return world.fail('a name has one holder', `${name} is held at ${other} and at ${node.name}`);
+        return world.fail('a name has one holder', `${name} is held at ${other} and at ${node.name}`, {
+          kind: 'lock',
+          id: name,
+        });
       held.set(name, node.name);
     }
   }
@@ -120,7 +123,11 @@ class ClaimsPart implements Part {
   #judge(name: string, fence: number, holder: string): void {
     const { truth, world } = this.#frame;
     const last = this.#fences.get(name) ?? 0;
-    if (fence <= last) world.fail('fences only rise', `${name} had ${last}, and has ${fence} at ${holder}`);
+    if (fence <= last)
+      world.fail('fences only rise', `${name} had ${last}, and has ${fence} at ${holder}`, {
+        kind: 'lock',
+        id: name,
+      });
     this.#fences.set(name, fence);
     readLine(
       { read: (spans, done) => done({ ok: true, value: truth.records.read(spans) }) },
@@ -128,7 +135,10 @@ class ClaimsPart implements Part {
       (outcome) => {
         const [first] = outcome.ok ? (outcome.value satisfies Line).places.values() : [];
         if (first !== undefined && first.fence < fence)
-          world.fail('callers get a name in their order', `${holder} has ${name} before ${first.by}`);
+          world.fail('callers get a name in their order', `${holder} has ${name} before ${first.by}`, {
+            kind: 'lock',
+            id: name,
+          });
       },
     );
   }

@@ -58,7 +58,10 @@ class LeasesPart implements Part {
       const { lease } = node.coordination;
       const { id } = lease;
       if (id === null || !this.#ended.has(id) || world.isPaused(node.name) || !lease.isHeld()) continue;
-      world.fail('no lease ends while its holder counts on it', `${id} has ended, and its node acts by it`);
+      world.fail('no lease ends while its holder counts on it', `${id} has ended, and its node acts by it`, {
+        kind: 'lease',
+        id,
+      });
     }
     this.#checkedAt = log.index;
   }
@@ -82,12 +85,13 @@ class LeasesPart implements Part {
       const node = nodeLeaseRecord.nameOf(key);
       if (node !== null) {
         const { id, ended } = nodeLeaseRecord.decode({ key, value });
-        if (this.#ended.has(id) && !ended) world.fail('a lease ends once', `${id} stands again`);
+        if (this.#ended.has(id) && !ended)
+          world.fail('a lease ends once', `${id} stands again`, { kind: 'lease', id });
         if (ended && !this.#ended.has(id)) {
           this.#ended.add(id);
           world.counters.add('livesEnded');
           if (truth.records.get(failoverRecord.key(id)) === undefined)
-            world.fail('each ended lease has one failover', `${id} has none`);
+            world.fail('each ended lease has one failover', `${id} has none`, { kind: 'lease', id });
         }
       }
       const failed = failoverRecord.nameOf(key);

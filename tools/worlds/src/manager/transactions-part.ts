@@ -231,7 +231,10 @@ class TransactionsPart implements Part {
       if (outcome === 'aborted') continue;
       for (const participant of participants)
         if (!this.#isDurable(id, participant))
-          world.fail('a commit says that every yes is durable', `${participant} has not prepared ${id}`);
+          world.fail('a commit says that every yes is durable', `${participant} has not prepared ${id}`, {
+            kind: 'transaction',
+            id,
+          });
     }
   }
 
@@ -467,7 +470,10 @@ class TransactionsPart implements Part {
       world.counters.add('audits');
       const sum = balances.reduce((a, b) => a + b, 0);
       if (sum !== this.#total)
-        world.fail('a transaction sees one state', `${id} adds up to ${sum} instead of ${this.#total}`);
+        world.fail('a transaction sees one state', `${id} adds up to ${sum} instead of ${this.#total}`, {
+          kind: 'transaction',
+          id,
+        });
     });
   }
 

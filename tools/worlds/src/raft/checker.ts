@@ -5,11 +5,13 @@
  * term, together with the term of the entry before it. If no record contradicts another one, two logs that share an
  * entry also share all entries before it.
  */
+import type { TraceSubject } from '@cluster/core';
 import { type World } from '@cluster/sim';
 import { AgreedStorages } from './agreed-storages.ts';
 import { describeCommand, sameBytes } from './commands.ts';
 import { configurationIn, type LoggedConfiguration, LoggedVoters } from './logged-voters.ts';
 import { isBefore, isMajority, QuorumLog } from './quorum-log.ts';
+import { atIndex, inTerm } from './subjects.ts';
 import type { DurableView, EntryView, ReplicaView, VotersView } from './views.ts';
 
 interface Filed extends EntryView {
@@ -75,7 +77,7 @@ export class RaftChecker {
   ) {
     this.#world = world;
     this.#storages = new AgreedStorages(durable, (invariant, detail) => this.#fail(invariant, detail));
-    this.#quorumLog = new QuorumLog(durable, (invariant, detail) => this.#fail(invariant, detail), lost);
+    this.#quorumLog = new QuorumLog(durable, (...violation) => this.#fail(...violation), lost);
     this.#founders = founders;
     this.#founding = new LoggedVoters(founders).latest;
     this.#where = where;
@@ -174,6 +176,7 @@ export class RaftChecker {
         this.#fail(
           'log matching',
           `${a} and ${b} agree later but not at ${index}: ${show(one)} and ${show(other)}`,
+          atIndex(index),
         );
       }
     }
@@ -200,7 +203,7 @@ export class RaftChecker {
   #termChanged(node: string, seen: Seen): void {
     const { term } = seen.view;
     if (term < seen.term)
-      this.#fail('terms never decrease', `${node} went from term ${seen.term} to ${term}`);
+      this.#fail('terms never decrease', `${node} went from term ${seen.term} to ${term}`, inTerm(seen.term));
     seen.term = term;
     // Within a term, a leader stays the leader or steps down. In a new term, the role is checked again.
     seen.role = '';
@@ -212,7 +215,7 @@ export class RaftChecker {
     const { term } = seen;
     const other = this.#leaderOf.get(term);
     if (other !== undefined && other !== node) {
-      this.#fail('election safety', `${other} and ${node} both lead in term ${term}`);
+      this.#fail('election safety', `${other} and ${node} both lead in term ${term}`, inTerm(term));
     }
     if (other === undefined) this.#world.counters.add('elections');
     this.#leaderOf.set(term, node);
@@ -225,6 +228,7 @@ export class RaftChecker {
         this.#fail(
           'leader completeness',
           `${node} leads in term ${term} without entry ${index} of term ${entry.term} (it has ${has}), committed in term ${entry.byTerm}`,
+          atIndex(index),
         );
       }
     }
@@ -243,10 +247,15 @@ export class RaftChecker {
         this.#fail(
           'leader append-only',
           `${node}, leader of term ${seen.term}, dropped entries after ${agrees}`,
+          atIndex(agrees + 1),
         );
       }
       if (agrees < seen.commitIndex) {
-        this.#fail('committed entries stay', `${node} dropped committed entries after ${agrees}`);
+        this.#fail(
+          'committed entries stay',
+          `${node} dropped committed entries after ${agrees}`,
+          atIndex(agrees + 1),
+        );
       }
     }
     terms.length = agrees + 1;
@@ -276,6 +285,7 @@ export class RaftChecker {
       this.#fail(
         'a snapshot covers what is committed',
         `the log of ${node} begins behind ${base} of term ${String(view.termAt(base))}, where ${String(term)} is committed`,
+        atIndex(base),
       );
     }
     if (terms[base] !== term) {
@@ -291,6 +301,7 @@ export class RaftChecker {
       this.#fail(
         'terms grow along a log',
         `${node} has ${show(entry)} at ${index} behind term ${previousTerm}`,
+        atIndex(index),
       );
     }
     let byTerm = this.#filed.get(index);
@@ -305,6 +316,7 @@ export class RaftChecker {
     this.#fail(
       'log matching',
       `at ${index} ${filed.by} had ${show(filed)} after term ${filed.previousTerm}, and ${node} has ${show(entry)} after term ${previousTerm}`,
+      atIndex(index),
     );
   }
 
@@ -321,18 +333,20 @@ export class RaftChecker {
       this.#fail(
         'a leader commits with an entry of its own term',
         `${node}, leader of term ${view.term}, commits up to ${view.commitIndex} of term ${String(view.termAt(view.commitIndex))}`,
+        atIndex(view.commitIndex),
       );
     }
     for (let index = seen.commitIndex + 1; index <= view.commitIndex; index++) {
       const term = index < view.firstIndex ? seen.terms[index] : view.termAt(index);
       if (term === undefined)
-        return this.#fail('what is committed is in the log', `${node} lacks entry ${index}`);
+        return this.#fail('what is committed is in the log', `${node} lacks entry ${index}`, atIndex(index));
       const known = this.#committed[index];
       if (known === undefined) this.#commit(node, index, term, seen);
       else if (known.term !== term) {
         this.#fail(
           'state machine safety',
           `entry ${index} is committed with term ${known.term}, and by ${node} with term ${term}`,
+          atIndex(index),
         );
       }
     }
@@ -357,6 +371,7 @@ export class RaftChecker {
     this.#fail(
       'committed is durable',
       `${node} calls entry ${index} of term ${term} committed, which is on the disks of ${holders.join(', ') || 'nobody'} only`,
+      atIndex(index),
     );
   }
 
@@ -371,6 +386,7 @@ export class RaftChecker {
       this.#fail(
         'leader completeness',
         `${by} calls entry ${index} of term ${term} committed in term ${byTerm}, and ${node}, leader of term ${view.term}, has ${String(view.termAt(index))} there`,
+        atIndex(index),
       );
     }
   }
@@ -392,14 +408,15 @@ export class RaftChecker {
       this.#fail(
         'configuration safety',
         `${node} begins one at ${view.configurationIndex} while that at ${configurationIndex} is not committed`,
+        atIndex(configurationIndex),
       );
     }
     if (isStep(before, after)) return;
     this.#fail('configuration safety', `${node} goes from ${showVoters(before)} to ${showVoters(after)}`);
   }
 
-  #fail(invariant: string, detail: string): void {
-    this.#world.fail(invariant, this.#where + detail);
+  #fail(invariant: string, detail: string, subject?: TraceSubject): void {
+    this.#world.fail(invariant, this.#where + detail, subject);
   }
 }
 

@@ -2,8 +2,9 @@
  * Is placed between a replica and its storage, and records what the storage has reported as durable. After a restart,
  * all of it must be there. So a missing flush is found here.
  */
-import type { Done } from '@cluster/core';
+import type { Done, TraceSubject } from '@cluster/core';
 import type { World } from '@cluster/sim';
+import { atIndex, inTerm } from './subjects.ts';
 import type { HardState, LogBase, LogStorage, LogWrite, RecoveredLog } from '@cluster/raft';
 import type { DurableView } from './views.ts';
 
@@ -150,6 +151,7 @@ export class DurabilityWitness implements DurableView {
     if (!pending && (hardState.term !== term || hardState.vote !== vote)) {
       this.#fail(
         `term ${term} and vote ${String(vote)} were durable, and term ${hardState.term} and vote ${String(hardState.vote)} came back`,
+        inTerm(term),
       );
     }
     // An unfinished truncation may have taken effect, with or without the entries that were to follow.
@@ -159,6 +161,7 @@ export class DurabilityWitness implements DurableView {
       if (found !== this.#terms[index]) {
         this.#fail(
           `entry ${index} of term ${String(this.#terms[index])} was durable, and came back with term ${String(found)}`,
+          atIndex(index),
         );
         return;
       }
@@ -176,7 +179,7 @@ export class DurabilityWitness implements DurableView {
     this.#pendingVotes = [];
   }
 
-  #fail(detail: string): void {
-    this.#world.fail('what is durable survives a restart', `${this.#node}: ${detail}`);
+  #fail(detail: string, subject?: TraceSubject): void {
+    this.#world.fail('what is durable survives a restart', `${this.#node}: ${detail}`, subject);
   }
 }

@@ -8,8 +8,10 @@
  * Older configurations are not considered here: a replica may still have one because it was cut off while all members
  * that it knows were replaced. Another check, of the votes themselves, makes sure that such a replica is not elected.
  */
+import type { TraceSubject } from '@cluster/core';
 import { isElectable } from './electable.ts';
 import type { LoggedConfiguration, LoggedVoters } from './logged-voters.ts';
+import { atIndex } from './subjects.ts';
 import { type DurableView, membersOf, type ReplicaView, type VotersView } from './views.ts';
 
 interface Replica {
@@ -27,7 +29,7 @@ interface Latest {
   readonly under: readonly LoggedConfiguration[];
 }
 
-type Fail = (invariant: string, detail: string) => void;
+type Fail = (invariant: string, detail: string, subject: TraceSubject) => void;
 
 export class QuorumLog {
   readonly #durable: ReadonlyMap<string, DurableView>;
@@ -128,6 +130,7 @@ export class QuorumLog {
     this.#fail(
       'committed is durable',
       `${by} called entry ${index} of term ${term} committed, which is now on the disks of ${holders.join(', ') || 'nobody'} only`,
+      atIndex(index),
     );
   }
 
@@ -168,6 +171,7 @@ export class QuorumLog {
     this.#fail(
       'quorum log',
       `by the configuration at ${latest.index} in the log of ${node}, ${lacking.join(', ')} are a majority, and none has entry ${index} of term ${term}, which is committed`,
+      atIndex(index),
     );
   }
 
@@ -181,6 +185,7 @@ export class QuorumLog {
     this.#fail(
       'nobody can be elected without what is committed',
       `${by} calls entry ${index} of term ${term} committed, and ${node} can still be elected without it`,
+      atIndex(index),
     );
   }
 }

@@ -45,6 +45,7 @@ export class SwimChecker {
       this.#world.fail(
         'a restarted member begins above its former life',
         `${node} had claimed ${before} and begins at ${incarnation}`,
+        { kind: 'member', id: node },
       );
     }
     this.#views.set(node, view);
@@ -76,6 +77,7 @@ export class SwimChecker {
       this.#world.fail(
         'only a member raises its own incarnation',
         `${observer} knows ${name} at ${incarnation}, which itself never went above ${claimed}`,
+        { kind: 'member', id: name },
       );
     }
   }
@@ -85,12 +87,14 @@ export class SwimChecker {
       this.#world.fail(
         'incarnations never decrease',
         `${observer} knew ${name} at ${before.incarnation} and now at ${now.incarnation}`,
+        { kind: 'member', id: name },
       );
     }
     if (now.incarnation > before.incarnation || rank[now.state] >= rank[before.state]) return;
     this.#world.fail(
       'nobody returns without a higher incarnation',
       `${observer} had ${name} ${before.state} and has it ${now.state} at the same incarnation ${now.incarnation}`,
+      { kind: 'member', id: name },
     );
   }
 

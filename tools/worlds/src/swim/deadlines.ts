@@ -68,16 +68,21 @@ export class Deadlines {
     const world = this.#world;
     const { suspect, dead, heard } = this.#limits;
     if (state === 'Suspect' && world.nowMs - sinceMs > suspect)
-      world.fail('a suspicion ends in time', `${observer} has had member ${name} suspect for ${suspect} ms`);
+      world.fail('a suspicion ends in time', `${observer} has had member ${name} suspect for ${suspect} ms`, {
+        kind: 'member',
+        id: name,
+      });
     if (state === 'Dead' && world.nowMs - sinceMs > dead)
       world.fail(
         'a living, connected member does not stay dead',
         `${observer} has had member ${name} dead for ${dead} ms, although they reach one another`,
+        { kind: 'member', id: name },
       );
     if (world.nowMs - heardMs > heard)
       world.fail(
         'a member that is heard from does not stay dead',
         `${observer} still has member ${name} dead, ${heard} ms after a ping came from it`,
+        { kind: 'member', id: name },
       );
   }
 

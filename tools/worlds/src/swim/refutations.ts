@@ -23,6 +23,7 @@ export function watchRefutations(
     world.fail(
       'a refutation ends a suspicion',
       `${engine.self().name} suspects ${name} at incarnation ${incarnation}, and goes on after hearing that it is alive at ${claimed}`,
+      { kind: 'member', id: name },
     );
   }
 }

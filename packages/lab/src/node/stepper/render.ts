@@ -1,5 +1,7 @@
 /** A step as lines of text. Colours are the caller's: plain functions where there is no terminal. */
 import type { MachineStep } from '@cluster/core';
+import type { StoryLine } from '../../story/lines.ts';
+import type { Story } from '../../story/story.ts';
 import { formatNumber, formatRest, formatValue } from './format-value.ts';
 import type { KnownValue, MachineView, SentMessage, StepReference, StepView } from './trace-cursor.ts';
 
@@ -86,6 +88,13 @@ function sentRow({ message, fates }: SentMessage, { dim, yellow }: Palette): str
     return one.fate === 'delivered' ? `delivered after ${formatNumber(one.t - t)} ms` : yellow(text);
   });
   return [`${id}`, about ?? '', `→ ${to}`, dim(`${via}, ${bytes} bytes`), says.join(', ') || 'in flight'];
+}
+
+/** The faults and the deciding steps of a violation, each with its `seq`. */
+export function renderStory(story: Story | null): string[] {
+  const section = (title: string, lines: readonly StoryLine[] = []): string[] =>
+    lines.length === 0 ? [] : [title, ...lines.map(({ seq, text }) => `${String(seq).padStart(8)}  ${text}`)];
+  return [...section('faults', story?.faults), ...section('deciding steps', story?.steps)];
 }
 
 /** One line: number, time, where, input, what changed. */

@@ -2,7 +2,7 @@
 import { describeError, type TraceStep } from '@cluster/core';
 import { type Breakpoint, formatBreakpoint, hitsBreakpoint, parseBreakpoint } from '../../breakpoint.ts';
 import type { Key } from './keys.ts';
-import { type Palette, renderHappening, renderStep } from './render.ts';
+import { type Palette, renderHappening, renderStep, renderStory } from './render.ts';
 import { passes, type StepFilter, type TraceCursor } from './trace-cursor.ts';
 import { wrap } from './wrap.ts';
 
@@ -90,13 +90,17 @@ export class StepperScreen {
     return { lines: shown, footer };
   }
 
-  /** The violated invariant, shown above every step. */
+  /** The violated invariant is shown above every step, and its explanation above the step that violated it. */
   #broke(seq: number): string[] {
     const { broke } = this.#cursor.header;
     if (broke === undefined) return [];
     const { bold, yellow, dim } = this.#palette;
     const where = seq === broke.seq ? 'here' : `seq ${broke.seq}, press b`;
-    return [`${bold(yellow(`${broke.invariant}: ${broke.says}`))}${dim(`  (${where})`)}`, ''];
+    return [
+      `${bold(yellow(`${broke.invariant}: ${broke.says}`))}${dim(`  (${where})`)}`,
+      ...(seq === broke.seq ? renderStory(this.#cursor.story()) : []),
+      '',
+    ];
   }
 
   #position(): string {

@@ -14,6 +14,7 @@ import {
   type TraceStep,
 } from '@cluster/core';
 import { isMachine } from '../../breakpoint.ts';
+import { explainViolation, type Story } from '../../story/story.ts';
 import { type Change, keyOf, Moment } from './moment.ts';
 import { TraceIndex } from './trace-index.ts';
 import { type Bytes, TraceLines } from './trace-lines.ts';
@@ -95,6 +96,7 @@ export class TraceCursor {
   /** The moment after the first `#records` records. */
   #now = new Moment();
   #records = 0;
+  #story: Story | null = null;
   /** On the way to where it stands, so that going back from there does not begin far away. */
   #recent: { readonly records: number; readonly moment: Moment }[] = [];
 
@@ -196,6 +198,17 @@ export class TraceCursor {
         return states();
       },
     };
+  }
+
+  /** The explanation of the trace's violation; null if it has none. Reads the whole trace on the first call. */
+  story(): Story | null {
+    const { broke } = this.header;
+    return broke === undefined ? null : (this.#story ??= explainViolation(broke, this.#allRecords()));
+  }
+
+  *#allRecords(): Generator<TraceEvent> {
+    for (let record = 0; record < this.#index.records; record++)
+      yield parsePlain(this.#textOf(record)) as TraceEvent;
   }
 
   close(): void {

@@ -62,8 +62,8 @@ export function originsOf(log: RunLog, index: number): readonly number[] {
 const linkedMax = 8;
 
 /**
- * The steps that contradict one another where an invariant broke. Its sentence names nodes, values, and single members,
- * transactions or slots: for each of these, this is the last step that has written it.
+ * Guesses the deciding steps of a violation that names no subject. Its text mentions nodes, values and machine instances: for
+ * each of them, this is the last step that wrote it.
  */
 export function stepsOfBreak(log: RunLog): readonly number[] {
   const { broke } = log;

@@ -1,34 +1,39 @@
-/** The messages at the top of the page: the broken invariant, with buttons that lead to its cause, and notices such as errors. */
-import { computed } from '@preact/signals';
-import type { TraceStep } from '@cluster/core';
+/** The top of the page: the violated invariant with its faults and deciding steps, and notices such as errors. */
+import type { StoryLine } from '@cluster/lab';
 import type { JSX } from 'preact';
-import { changesOf, milliseconds, titleOf } from '../run/words.ts';
-import { stepsOfBreak } from '../run/written.ts';
-import { growth, notice, run, seek, seekBreak } from '../state.ts';
 import { search, searchPassingRun, stopSearch } from '../passing-run.ts';
+import { milliseconds } from '../run/words.ts';
+import { growth, isOnSubject, notice, run, seek, seekBreak, step } from '../state.ts';
+import { story } from '../story.ts';
 
-const steps = computed(() => {
-  void growth.value;
-  return run.value === null ? [] : stepsOfBreak(run.value.log);
-});
-
-/** The steps that contradict one another. */
-function Contradiction(): JSX.Element | null {
+function Lines({
+  title,
+  lines = [],
+}: {
+  title: string;
+  lines: readonly StoryLine[] | undefined;
+}): JSX.Element | null {
   const log = run.value?.log;
-  if (log === undefined || steps.value.length === 0) return null;
+  if (log === undefined || lines.length === 0) return null;
   return (
-    <span class="steps" role="group" aria-label="The steps that it is about">
-      {steps.value.map((at) => (
-        <button
-          key={at}
-          class="link"
-          title={changesOf(log.steps[at] as TraceStep).join(', ')}
-          onClick={() => seek(at)}
-        >
-          {milliseconds(log.timeAt(at))} <b>{log.steps[at]?.node}</b> {titleOf(log, at)}
-        </button>
-      ))}
-    </span>
+    <section>
+      <h2>
+        {title} ({lines.length})
+      </h2>
+      <ol aria-label={title}>
+        {lines.map(({ seq, text }) => (
+          <li key={seq}>
+            <button
+              class="link"
+              aria-current={step.value?.seq === seq}
+              onClick={() => seek(log.indexOf(seq))}
+            >
+              <time>{milliseconds(log.timeAt(log.indexOf(seq)))}</time> {text}
+            </button>
+          </li>
+        ))}
+      </ol>
+    </section>
   );
 }
 
@@ -38,21 +43,33 @@ export function Banner(): JSX.Element {
   return (
     <>
       {broke === undefined ? null : (
-        <div class="banner bad" role="alert">
+        <div class="banner bad violation" role="alert">
           <p>
-            <b>Broken: {broke.invariant}.</b> {broke.says}
-            <Contradiction />
+            <b>Invariant violated: {broke.invariant}.</b> {broke.says}
           </p>
+          {broke.subject === undefined ? null : (
+            <button
+              aria-pressed={isOnSubject.value}
+              title="List only the steps that concern the subject of the invariant"
+              onClick={() => (isOnSubject.value = !isOnSubject.value)}
+            >
+              Only {broke.subject.kind} {broke.subject.id}
+            </button>
+          )}
           <button class="primary" title="Go there (b)" onClick={seekBreak}>
             Show the step
           </button>
           <button
             disabled={run.value?.spec === null}
-            title="The nearest run that goes well, and the message in which it differs"
+            title="Search for the closest passing run, and show the message in which it differs"
             onClick={() => (search.value === null ? void searchPassingRun() : stopSearch())}
           >
             {search.value === null ? 'Find the turning point' : `Stop: ${search.value} tried`}
           </button>
+          <div class="story">
+            <Lines title="Faults" lines={story.value?.faults} />
+            <Lines title="Deciding steps" lines={story.value?.steps} />
+          </div>
         </div>
       )}
       {notice.value === null ? null : (

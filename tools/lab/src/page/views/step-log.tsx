@@ -4,7 +4,8 @@ import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { RunLog } from '../run/run-log.ts';
 import { brief, changesOf, titleOf } from '../run/words.ts';
-import { growth, index, isFocused, isPlaying, related, run, search, seek } from '../state.ts';
+import { growth, index, isFocused, isOnSubject, isPlaying, related, run, search, seek } from '../state.ts';
+import { story } from '../story.ts';
 
 const rowHeight = 21;
 const rowsAround = 8;
@@ -39,12 +40,14 @@ const chosen = computed<readonly number[] | null>(() => {
     .toLowerCase()
     .split(/\s+/)
     .filter((word) => word !== '');
-  if (log === undefined || (words.length === 0 && !isFocused.value)) return null;
+  const ofSubject = isOnSubject.value ? new Set(story.value?.related) : null;
+  if (log === undefined || (words.length === 0 && !isFocused.value && ofSubject === null)) return null;
   void growth.value;
   const { past, future } = related.value;
   const found: number[] = [];
   for (let at = 0; at < log.length; at++) {
     if (isFocused.value && at !== index.value && !past.has(at) && !future.has(at)) continue;
+    if (ofSubject?.has(log.steps[at]?.seq ?? 0) === false) continue;
     if (words.length > 0) {
       const text = textOf(log, at);
       if (!words.every((word) => text.includes(word))) continue;
@@ -110,7 +113,7 @@ export function StepLog(): JSX.Element {
       }}
     >
       <div style={{ height: `${count * rowHeight}px` }}>{rows}</div>
-      {count === 0 && search.value !== '' ? <p class="empty">No step has all of these words.</p> : null}
+      {count === 0 && search.value !== '' ? <p class="empty">No step matches.</p> : null}
     </div>
   );
 }

@@ -1,0 +1,49 @@
+/** One sentence for a step. */
+import type { MachineStep, TraceStep } from '@cluster/core';
+
+/** A step of a story. */
+export interface StoryLine {
+  readonly seq: number;
+  readonly text: string;
+}
+
+/** What the trace says about a subject. */
+export interface Findings {
+  /** In any order; undefined for a step that was looked for and did not happen. */
+  readonly deciding: readonly (StoryLine | undefined)[];
+  readonly related: readonly number[];
+}
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+/** The input of a step, e.g. `voteRequest from n2`. */
+export function triggerOf({ input }: TraceStep): string {
+  const { from, message, messages, timer } = input as Fields;
+  if (input.type === 'TIMER')
+    return `timer ${/xstate\.after\.([^.]+)/.exec(String(timer))?.[1] ?? String(timer)}`;
+  const types = [message, messages].flat().flatMap((one) => (one as Fields | undefined)?.['type'] ?? []);
+  return `${[...new Set(types)].join(', ') || input.type}${typeof from === 'string' ? ` from ${from}` : ''}`;
+}
+
+/** Describes a step in one sentence. @param machine the machine step to describe. Default: the first that changes state. */
+export function stepLine(
+  step: TraceStep,
+  machine: MachineStep | undefined = step.machines.find(({ from, to }) => from !== to && from !== ''),
+): StoryLine {
+  const { seq, node } = step;
+  if (machine === undefined)
+    return { seq, text: `${node} handles ${triggerOf(step)}, and no machine changes state.` };
+  const { from, to, instance } = machine;
+  const name = machine.machine.split('.').at(-1) ?? '';
+  const what = instance === name ? name : `${name} ${instance}`;
+  const { type } = (machine.event ?? {}) as Fields;
+  const isOwnEvent = typeof type === 'string' && !type.startsWith('xstate.') && type !== step.input.type;
+  const trigger = isOwnEvent ? `${type} (${triggerOf(step)})` : triggerOf(step);
+  const change =
+    from === ''
+      ? `creates ${what} as ${to}`
+      : to === ''
+        ? `removes ${what}`
+        : `moves ${what} from ${from} to ${to}`;
+  return { seq, text: `${node} ${from === to ? `keeps ${what} ${to}` : change} on ${trigger}.` };
+}

@@ -1,0 +1,113 @@
+/** Subjects that are machine instances: transactions, members, locks, and whatever else an invariant names. */
+import type { MachineStep, TraceBreak, TraceStep } from '@cluster/core';
+import { type Fields, type Findings, type StoryLine, stepLine, triggerOf } from './lines.ts';
+
+interface Move {
+  readonly step: TraceStep;
+  readonly machine: MachineStep;
+}
+
+const linesMax = 4;
+
+/** The machine steps of instances that are named after the subject, or were created by an input that names it. */
+function movesOf(id: string, steps: readonly TraceStep[]): readonly Move[] {
+  const created = new Set<string>();
+  return steps.flatMap((step) =>
+    step.machines.flatMap((machine) => {
+      const key = [step.node, step.core, machine.machine, machine.instance].join('\n');
+      if (machine.from === '') {
+        if (Object.values(step.input).includes(id)) created.add(key);
+        else created.delete(key);
+      }
+      return created.has(key) || `/${machine.instance}/`.includes(`/${id}/`) ? [{ step, machine }] : [];
+    }),
+  );
+}
+
+const changesState = ({ machine: { from, to } }: Move): boolean => from !== to && to !== '';
+const lineOf = (move: Move | undefined): StoryLine | undefined => move && stepLine(move.step, move.machine);
+const seqsOf = (moves: readonly Move[]): readonly number[] => moves.map(({ step }) => step.seq);
+const lastBy = (moves: readonly Move[], keyOf: (move: Move) => string): readonly Move[] => [
+  ...new Map(moves.map((move) => [keyOf(move), move])).values(),
+];
+
+/** The latest state changes. */
+export function explainInstances(id: string, steps: readonly TraceStep[]): Findings {
+  const moves = movesOf(id, steps);
+  return { deciding: moves.filter(changesState).slice(-linesMax).map(lineOf), related: seqsOf(moves) };
+}
+
+/** The coordinator's decision, and the vote or outcome of each participant that the violation names. */
+export function explainTransaction(id: string, { says }: TraceBreak, steps: readonly TraceStep[]): Findings {
+  const moves = movesOf(id, steps);
+  const decisive = moves.filter(
+    (move) => changesState(move) && /^(prepared|deciding|committing|aborting)$/.test(move.machine.to),
+  );
+  // A participant may run on several nodes: the first to reach its final state counts.
+  const outcomes = lastBy(decisive, ({ machine }) => machine.instance).map(
+    ({ machine: { instance, to } }) =>
+      decisive.find(({ machine }) => machine.instance === instance && machine.to === to) as Move,
+  );
+  const words = new Set(says.split(/[\s,]+/));
+  const isCoordinator = ({ machine }: Move): boolean => machine.instance === id;
+  const isNamed = ({ machine }: Move): boolean => words.has(machine.instance.slice(id.length + 1));
+  const chosen = outcomes.some(isNamed)
+    ? outcomes.filter((move) => isCoordinator(move) || isNamed(move))
+    : outcomes;
+  return { deciding: chosen.map(lineOf), related: seqsOf(moves) };
+}
+
+/** How each named node acquired the lock, and what became of the earlier holder's node lease. */
+export function explainLock(name: string, { nodes }: TraceBreak, steps: readonly TraceStep[]): Findings {
+  const moves = movesOf(name, steps);
+  const grants = moves.filter((move) => changesState(move) && move.machine.to === 'held');
+  const ofNamed = lastBy(
+    grants.filter(({ step }) => nodes.includes(step.node)),
+    ({ step }) => step.node,
+  );
+  const holders = ofNamed.length > 1 ? ofNamed.toSorted((a, b) => a.step.seq - b.step.seq) : grants.slice(-2);
+  const [earlier] = holders;
+  const leaseChange = steps
+    .filter(({ node, seq }) => node === earlier?.step.node && seq > earlier.step.seq)
+    .flatMap((step) => step.machines.map((machine) => ({ step, machine })))
+    .findLast((move) => move.machine.machine === 'life' && changesState(move) && move.machine.to !== 'held');
+  return { deciding: [...holders, leaseChange].map(lineOf), related: seqsOf(moves) };
+}
+
+/** What the observer last recorded about a member, the member's later refutation, and a claim that the observer ignored. */
+export function explainMember(
+  name: string,
+  { nodes, seq }: TraceBreak,
+  steps: readonly TraceStep[],
+): Findings {
+  const [observer = name] = nodes;
+  const stateIn = ({ view }: TraceStep): unknown => view?.[`member ${name}`];
+  const mentions = ({ input }: TraceStep): boolean =>
+    [(input as Fields)['messages']]
+      .flat()
+      .some((message) => (message as Fields | undefined)?.['node'] === name);
+  const updates = steps.filter((step) => step.node === observer && stateIn(step) !== undefined);
+  // If the violation is an update, the one before it is what it contradicts.
+  const shown = updates.slice(updates.at(-1)?.seq === seq ? -2 : -1);
+  const raises = steps.filter(({ node, view }) => node === name && view?.['incarnation'] !== undefined);
+  const refutation = raises.findLast((step) => step.seq > (shown[0]?.seq ?? 0));
+  const ignored = steps.findLast(
+    (step) => step.node === observer && mentions(step) && step.seq > (shown.at(-1)?.seq ?? 0),
+  );
+  const line = (step: TraceStep | undefined, action: (step: TraceStep) => string): StoryLine | undefined =>
+    step && { seq: step.seq, text: `${step.node} ${action(step)} on ${triggerOf(step)}.` };
+  const record = (step: TraceStep): string => {
+    const state = stateIn(step);
+    return typeof state === 'string'
+      ? `records ${name} as ${state.replace(' ', ' at incarnation ')}`
+      : `removes ${name}`;
+  };
+  return {
+    deciding: [
+      ...shown.map((step) => line(step, record)),
+      line(refutation, ({ view }) => `raises its incarnation to ${String(view?.['incarnation'])}`),
+      line(ignored, () => `leaves its record of ${name} unchanged`),
+    ],
+    related: [...steps.filter((step) => stateIn(step) !== undefined), ...raises].map((step) => step.seq),
+  };
+}
