@@ -123,6 +123,10 @@ export const managerErrors = {
       'Two clusters have met, and this node has fenced itself. Its data is intact. Decide which data to keep, then restart the nodes of the other side with an empty dataDir and `bootstrap: "never"`.',
     retry: 'useless',
   },
+  MANAGER_NODE_UNKNOWN: {
+    fault: 'caller',
+    advice: 'Check the spelling: `cluster status` lists the nodes. No state changed.',
+  },
   MANAGER_NOT_VOTER: {
     fault: 'caller',
     advice:

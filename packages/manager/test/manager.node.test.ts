@@ -192,12 +192,9 @@ describe('three nodes on loopback', () => {
     );
     expect(leader.database.values.size).toBe(applied);
     await expect(leader.manager.read('GET after')).rejects.toMatchObject({ code: 'MANAGER_NOT_VOTER' });
-    await expect(leader.manager.addNode({ id: leader.id })).rejects.toMatchObject({
-      code: 'MANAGER_NOT_VOTER',
-    });
     expect(other.events).toContainEqual(expect.objectContaining({ type: 'RosterChanged', voters: five }));
-    // And it may come back.
-    await other.manager.addNode({ id: leader.id });
+    // As a gateway, it can ask to be added again.
+    await leader.manager.addNode({ id: leader.id });
     await until(() => leader.database.values.has('after'), 'it has caught up');
     expect(leader.manager.leadership.status().voters).toEqual(five);
   }, 30_000);

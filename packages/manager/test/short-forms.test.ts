@@ -4,6 +4,7 @@ import { KvDatabase } from '@cluster/transactions/testing';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { PortableManager } from '../src/manager.ts';
 import { simulatedManager } from '../src/simulated.ts';
+import type { NodeInfo } from '../src/types.ts';
 
 let world: World;
 let a: PortableManager, b: PortableManager, c: PortableManager;
@@ -19,7 +20,7 @@ beforeEach(async () => {
         if (level === 'warn') warnings.push(`${message} ${JSON.stringify(fields)}`);
       };
       const join = name === 'a' ? [] : [`${world.addressOf('a')}:7946`];
-      const config = { voters: ['a'], join };
+      const config = { voters: name === 'a' ? ['a'] : [], join };
       const manager = simulatedManager({ ...ports, logger: { log } }, { config, database: new KvDatabase() });
       managers.push(manager);
       void manager.start();
@@ -107,5 +108,51 @@ describe('handlers by topic', () => {
   it('exist only for Custom messages', () => {
     expect(() => b.onMessage('Query', () => undefined, { topic: 'x' })).toThrow('only to Custom');
     expect(() => b.onMessage('Custom', () => undefined, { topic: '' })).toThrow('1 to 256');
+  });
+});
+
+describe('at a gateway', () => {
+  const voters = async (): Promise<readonly string[]> =>
+    (await world.settle(a.status())).nodes.filter(({ votes }) => votes).map(({ id }) => id);
+
+  it('addNode and removeNode change the voters', async () => {
+    await world.settle(b.addNode(b.getClusterMembers().find(({ id }) => id === 'c') as NodeInfo));
+    expect(await voters()).toEqual(['a', 'c']);
+    expect((await world.settle(c.read('GET x'))).rows).toEqual([[7]]);
+    await world.settle(b.removeNode('c'));
+    expect(await voters()).toEqual(['a']);
+    await world.settle(b.addNode({ id: 'b' }));
+    expect(await voters()).toEqual(['a', 'b']);
+  });
+
+  it("the voter's error is passed on", async () => {
+    await expect(world.settle(b.removeNode('a'))).rejects.toMatchObject({ code: 'RAFT_CHANGE_INVALID' });
+  });
+
+  it('the call times out while the only voter is paused', async () => {
+    world.pause('a');
+    await expect(world.settle(b.addNode({ id: 'c' }, { timeoutMs: 500 }))).rejects.toMatchObject({
+      code: 'MANAGER_CHANGE_UNFINISHED',
+    });
+  });
+});
+
+describe.each(['a voter', 'a gateway'])('removeNode at %s', (where) => {
+  const at = (): PortableManager => (where === 'a voter' ? a : b);
+
+  it('reports an unknown name: as an error with mustExist, and otherwise in the log', async () => {
+    await expect(world.settle(at().removeNode('cc', { mustExist: true }))).rejects.toMatchObject({
+      code: 'MANAGER_NODE_UNKNOWN',
+      message: 'Unknown node cc: the cluster has a, b, c.',
+    });
+    await world.settle(at().removeNode('cc'));
+    expect(warnings).toEqual(['removeNode: unknown node {"node":"cc"}']);
+  });
+
+  it('can be repeated after the node is forgotten', async () => {
+    world.crash('c');
+    await world.pass(20_000);
+    for (let i = 0; i < 2; i++) await world.settle(at().removeNode('c', { mustExist: true }));
+    expect(at().getClusterMembers().map(({ id }) => id).toSorted()).toEqual(['a', 'b']);
   });
 });

@@ -1,5 +1,5 @@
 /** `addNode` and `removeNode`: membership changes that span the Raft groups, the quorum roster, the certificates and the gossip pool. */
-import type { CallOptions } from '@cluster/core';
+import type { CallOptions, ClusterError } from '@cluster/core';
 import type { NodeBootstrap } from '../bootstrap/node-bootstrap.ts';
 import type { NodeContext } from '../context.ts';
 import type { RevocationsComponent } from '../coordination/ports.ts';
@@ -13,6 +13,7 @@ import type { QuorumComponent } from '../quorum/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { decodeRosterRequest, encodeRosterAnswer } from '../replication/roster-wire.ts';
 import { withdraw } from '../voters/autopilot.ts';
+import { forwardToVoter, type NodeChange, serveGateways } from './gateway-forwarding.ts';
 
 export interface ReconfigurationOptions {
   readonly context: NodeContext;
@@ -25,28 +26,68 @@ export interface ReconfigurationOptions {
   readonly revocations?: RevocationsComponent | null | undefined;
 }
 
+type RemoveOptions = CallOptions & { readonly bar?: boolean; readonly mustExist?: boolean };
+
+const removedMax = 1024;
+/** How many names an error lists. */
+const namedMax = 20;
+
+function unknownNode(nodeId: string, known: ReadonlySet<string>): ClusterError {
+  const names = [...known].toSorted().slice(0, namedMax).join(', ') + (known.size > namedMax ? ', …' : '');
+  return managerError('MANAGER_NODE_UNKNOWN', `Unknown node ${nodeId}: the cluster has ${names}.`);
+}
+
 export class Reconfiguration {
   readonly #options: ReconfigurationOptions;
+  /** Names that were removed through this node, so that a repeated `removeNode` is not taken for a typo. */
+  readonly #removed = new Set<string>();
 
   constructor(options: ReconfigurationOptions) {
     this.#options = options;
     options.messenger.handle(controlTypeIds.roster, ['node'], (bytes, { signal }) =>
       this.#serve(bytes, signal),
     );
+    serveGateways(options.messenger, async (change, call) => {
+      options.replicas.requireData(change.call);
+      await this.#apply(change, this.#deadline(call));
+    });
   }
 
-  async add(nodeId: string, options: CallOptions & { readonly voter?: boolean }): Promise<void> {
+  add(nodeId: string, { voter = true, ...call }: CallOptions & { readonly voter?: boolean }): Promise<void> {
+    return this.#change({ call: 'addNode', nodeId, voter }, this.#deadline(call));
+  }
+
+  async remove(nodeId: string, options: RemoveOptions): Promise<void> {
+    const { bootstrap, members } = this.#options;
+    const { bar = false } = options;
+    const mustExist = options.mustExist === true && !this.#removed.has(nodeId);
+    if (bootstrap.awaits(nodeId) && !bar) await members.forget(nodeId);
+    else await this.#change({ call: 'removeNode', nodeId, bar, mustExist }, this.#deadline(options));
+    if (this.#removed.size === removedMax) this.#removed.clear();
+    this.#removed.add(nodeId);
+  }
+
+  async #change(change: NodeChange, deadline: Deadline): Promise<void> {
+    const { context, members, messenger, replicas } = this.#options;
+    const voters = (): readonly string[] => replicas.voters().filter((id) => id !== context.nodeId && !members.isGone(id));
+    const isForwarded = replicas.data === null && replicas.failure === null && (await forwardToVoter(messenger, voters, change, deadline));
+    if (!isForwarded) await this.#apply(change, deadline);
+  }
+
+  async #apply(change: NodeChange, deadline: Deadline): Promise<void> {
+    if (change.call === 'removeNode') return this.#remove(change, deadline);
     const { quorum, replicas } = this.#options;
-    const { voter = true } = options;
-    const deadline = this.#deadline(options);
-    await replicas.requireData('addNode').roster.add(nodeId, voter, deadline);
-    await quorum?.roster.add(nodeId, voter, deadline);
+    await replicas.requireData('addNode').roster.add(change.nodeId, change.voter, deadline);
+    await quorum?.roster.add(change.nodeId, change.voter, deadline);
   }
 
-  async remove(nodeId: string, options: CallOptions & { readonly bar?: boolean }): Promise<void> {
-    const { bootstrap, members, membership, messenger, quorum, replicas, revocations } = this.#options;
-    if (bootstrap.awaits(nodeId) && options.bar !== true) return members.forget(nodeId);
-    const deadline = this.#deadline(options);
+  async #remove({ nodeId, bar, mustExist }: Extract<NodeChange, { call: 'removeNode' }>, deadline: Deadline): Promise<void> {
+    const { context, members, membership, messenger, quorum, replicas, revocations } = this.#options;
+    const known = this.#knownNames();
+    if (!known.has(nodeId) && !this.#removed.has(nodeId)) {
+      if (mustExist) throw unknownNode(nodeId, known);
+      context.logger.log('warn', 'removeNode: unknown node', { node: nodeId });
+    }
     const isGone = members.isGone(nodeId);
     const voters = replicas.voters();
     // A gateway only has to forget the node, unless it is a voter of a Raft group that is still running.
@@ -59,9 +100,20 @@ export class Reconfiguration {
       await quorum?.roster.remove(nodeId, deadline);
       await roster.remove(nodeId, deadline);
     }
-    if (options.bar === true)
+    if (bar)
       await (revocations ?? controlStoreMissing('removeNode')).change(`node/${nodeId}`, true, deadline);
     if (isGone) await members.forget(nodeId);
+  }
+
+  /** Every name in the member list, the Raft configuration and the quorum roster. */
+  #knownNames(): ReadonlySet<string> {
+    const { members, quorum, replicas } = this.#options;
+    return new Set([
+      ...members.nodes().map(({ id }) => id),
+      ...replicas.voters(),
+      ...(replicas.data?.log.status().learners ?? []),
+      ...(quorum?.view.missing ?? []),
+    ]);
   }
 
   /** Makes a change that another node has forwarded to this one as the leader. An error is returned in the response. */

@@ -1,0 +1,87 @@
+/** A gateway is not a member of any Raft group, so it forwards `addNode` and `removeNode` to a voter as a whole. */
+import { type ClusterError, decodeJson, encodeJson } from '@cluster/core';
+import * as z from 'zod';
+import type { Deadline } from '../deadline.ts';
+import { asClusterError } from '../errors.ts';
+import { controlTypeIds } from '../messaging/messages.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { decodeRosterAnswer, encodeRosterAnswer } from '../replication/roster-wire.ts';
+
+const nodeId = z.string().min(1).max(128);
+const changeSchema = z.discriminatedUnion('call', [
+  z.object({ call: z.literal('addNode'), nodeId, voter: z.boolean() }),
+  z.object({ call: z.literal('removeNode'), nodeId, bar: z.boolean(), mustExist: z.boolean() }),
+]);
+const requestSchema = z.object({ change: changeSchema, timeoutMs: z.number().min(0) });
+const accepted = { expected: 'membership change request', bytesMax: 1024 };
+
+export type NodeChange = z.output<typeof changeSchema>;
+
+const retryMs = 100;
+/** Caps an infinite timeout, which JSON cannot carry. */
+const attemptMsMax = 3_600_000;
+/** The voter cannot make the change, but another one may. */
+const unableCodes: ReadonlySet<string> = new Set([
+  'MANAGER_NOT_VOTER',
+  'MANAGER_LOG_FAILED',
+  'RAFT_STOPPED',
+  'TRANSPORT_CLOSED',
+]);
+
+/** Makes the changes that gateways forward to this node. An error is returned in the response. */
+export function serveGateways(
+  messenger: Pick<MessengerComponent, 'handle'>,
+  apply: (change: NodeChange, options: { timeoutMs: number; signal: AbortSignal }) => Promise<void>,
+): void {
+  messenger.handle(controlTypeIds.nodeChange, ['node'], async (bytes, { signal }) => {
+    try {
+      const { change, timeoutMs } = decodeJson(requestSchema, bytes, accepted);
+      await apply(change, { timeoutMs, signal });
+      return encodeRosterAnswer(null);
+    } catch (error) {
+      return encodeRosterAnswer(asClusterError(error));
+    }
+  });
+}
+
+/**
+ * Tries one voter after another until one has decided. Both calls are idempotent, so a retry is safe.
+ * @param voters the other voters that may be alive.
+ * @returns false if there is none, or all run an older release.
+ * @throws ClusterError the voter's, or `MANAGER_CHANGE_UNFINISHED`.
+ */
+export async function forwardToVoter(
+  messenger: Pick<MessengerComponent, 'isConnected' | 'request'>,
+  voters: () => readonly string[],
+  change: NodeChange,
+  deadline: Deadline,
+): Promise<boolean> {
+  const outdated = new Set<string>();
+  const failures = new Map<string, number>();
+  // The node that is being removed comes last: it stops being a member before it can respond.
+  const rank = (id: string): number =>
+    (failures.get(id) ?? 0) + (messenger.isConnected(id) ? 0 : 1) + (id === change.nodeId ? 0.5 : 0);
+  let last: ClusterError | undefined;
+  for (;;) {
+    const [to] = voters()
+      .filter((id) => !outdated.has(id))
+      .toSorted((a, b) => rank(a) - rank(b));
+    if (to === undefined) return false;
+    deadline.check('MANAGER_CHANGE_UNFINISHED', last);
+    const timeoutMs = Math.min(deadline.leftMs, attemptMsMax);
+    let response: Uint8Array | null = null;
+    try {
+      const call = { timeoutMs, signal: deadline.signal, failFast: true };
+      response = await messenger.request(to, controlTypeIds.nodeChange, encodeJson({ change, timeoutMs }), call);
+      decodeRosterAnswer(response);
+      return true;
+    } catch (error) {
+      last = asClusterError(error);
+      const isFinal = response === null ? last.code === 'TRANSPORT_CLOSED' : !unableCodes.has(last.code);
+      if (isFinal) throw last;
+      if (last.code === 'TRANSPORT_UNKNOWN_TYPE') outdated.add(to);
+      failures.set(to, (failures.get(to) ?? 0) + 1);
+    }
+    await deadline.sleep(retryMs);
+  }
+}
