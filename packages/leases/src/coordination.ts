@@ -7,6 +7,7 @@ import {
   type Clock,
   type ClusterError,
   type Done,
+  guardedLogger,
   type Logger,
   type TimerHandle,
   type Tracer,
@@ -90,7 +91,8 @@ export class Coordination {
   /** Another node has told this one that coordination is in use. */
   #woken = false;
 
-  constructor(options: CoordinationOptions) {
+  constructor(given: CoordinationOptions) {
+    const options = { ...given, logger: guardedLogger(given.logger) };
     this.#options = options;
     const { clock, logger, nodeId } = options;
     const controlStore = new RestoreGuard(options.controlStore, (isExpected) => this.#forget(isExpected));

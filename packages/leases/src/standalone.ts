@@ -6,7 +6,7 @@
  * record has not changed for longer than the TTL. That commit is conditional on the revision, so it cannot expire a
  * lease that was renewed meanwhile.
  */
-import { type Clock, type Logger, silentLogger, type TimerHandle, type WallClock } from '@cluster/core';
+import { type Clock, guardedLogger, type Logger, type TimerHandle, type WallClock } from '@cluster/core';
 import { formatVersion } from './coordination.ts';
 import { Leases } from './locks/leases.ts';
 import { LeaseKeeper } from './node-lease/lease-keeper.ts';
@@ -34,7 +34,8 @@ const randomId = (): string => Math.random().toString(36).slice(2, 14).padEnd(12
 export class StandaloneLeases extends Leases {
   readonly #stopParts: () => void;
 
-  constructor({ ttlMs, logger = silentLogger, controlStore, ...own }: StandaloneOptions) {
+  constructor({ ttlMs, logger: given, controlStore, ...own }: StandaloneOptions) {
+    const logger = guardedLogger(given);
     const { nodeId, clock } = own;
     const timings = leaseTimings(ttlMs);
     const records = new RecordsView({

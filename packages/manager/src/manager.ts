@@ -227,7 +227,7 @@ export class PortableManager implements AsyncDisposable {
     options: QueryOptions & AsObjects,
   ): Promise<RowObjects<Row>>;
   /** Without `rows: 'objects'`, each row is an array. */
-  // Overloads with equal type parameters let a wrapper `(sql, options) => …` infer its parameter types.
+  // oxlint-disable-next-line no-unused-vars -- only with equal type parameters can a wrapper of the overloads infer its own parameters
   query<_Row = unknown>(sql: string, options?: QueryOptions): Promise<QueryResult>;
   async query(sql: string, options: QueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
     calls.check('query', { sql }, options);

@@ -153,6 +153,11 @@ describe.each(['a voter', 'a gateway'])('removeNode at %s', (where) => {
     world.crash('c');
     await world.pass(20_000);
     for (let i = 0; i < 2; i++) await world.settle(at().removeNode('c', { mustExist: true }));
-    expect(at().getClusterMembers().map(({ id }) => id).toSorted()).toEqual(['a', 'b']);
+    expect(
+      at()
+        .getClusterMembers()
+        .map(({ id }) => id)
+        .toSorted(),
+    ).toEqual(['a', 'b']);
   });
 });

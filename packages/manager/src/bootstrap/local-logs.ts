@@ -80,8 +80,9 @@ export class LocalLogs {
         }),
       apply: (batch, done) => {
         this.#hasContent ||= batch.entries.length > 0 || batch.sessions.length > 0;
-        if (this.#hasContent || !mayBeDiscarded) inner.apply(batch, done);
-        else done({ ok: true, value: [] });
+        // Returned, so that Raft sees the rejection of an `async` method.
+        if (this.#hasContent || !mayBeDiscarded) return inner.apply(batch, done);
+        done({ ok: true, value: [] });
       },
       images: images && {
         take: (done) => images.take(done),

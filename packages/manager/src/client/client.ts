@@ -113,6 +113,7 @@ export class PortableClient implements AsyncDisposable {
     options: ClientQueryOptions & AsObjects,
   ): Promise<RowObjects<Row>>;
   /** Without `rows: 'objects'`, each row is an array. */
+  // oxlint-disable-next-line no-unused-vars -- only with equal type parameters can a wrapper of the overloads infer its own parameters
   query<_Row = unknown>(sql: string, options?: ClientQueryOptions): Promise<QueryResult>;
   async query(sql: string, options: ClientQueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
     calls.check('client.query', { sql }, options);

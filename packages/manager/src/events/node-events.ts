@@ -58,7 +58,8 @@ export class NodeEvents {
     membership.metadata.onChange((change) => this.publish({ type: 'MetadataChanged', ...change }));
     balancer.onEvent?.((change) => this.publish(change));
     quorum?.onEvent((change) => this.publish(change));
-    if (coordination) watchFailovers(coordination.coordination.records, (news) => this.#failover(news));
+    if (coordination)
+      watchFailovers(coordination.coordination.records, (news) => this.#failover(news), this.#context.logger);
     const watches = databases.map(({ database }) =>
       database.onProblem?.((problem) => this.#copyDiffers(problem)),
     );

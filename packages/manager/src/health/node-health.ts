@@ -11,6 +11,7 @@ import type { MembershipComponent } from '../membership/ports.ts';
 import { controlTypeIds } from '../messaging/messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ClientGuard } from '../queries/client-permissions.ts';
+import { loadOf } from '../queries/load.ts';
 import type { BalancerComponent } from '../queries/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
 import type { LeadershipStatus } from '../replication/leadership.ts';
@@ -118,7 +119,7 @@ export class HealthReporter {
       voters: node?.replicas.voters() ?? [],
       needsLog: database !== null || hasStateMachine || (started?.sessions?.isServing === true && !hasEtcd),
       recordsProblem: components?.coordination?.problem?.() ?? null,
-      stuckMs: node === null ? 0 : (database?.load?.().stuckMs ?? 0),
+      stuckMs: node === null ? 0 : (loadOf(database, context.logger)?.stuckMs ?? 0),
       sessionsAwait: node?.sessions?.awaits() ?? null,
       choice: bootstrap && {
         ...bootstrap,

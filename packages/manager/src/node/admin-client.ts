@@ -153,9 +153,9 @@ async function restartThrough(dataDir: string, calls: RestartCalls): Promise<'do
       // It may still have the time to say that it stops.
       if (said.failure !== undefined && restarted === own) return 'gone';
       if (said.failure !== undefined) throw errorOf(said.failure);
-      if (said.progress !== undefined) onProgress(said.progress);
+      if (said.progress !== undefined) await Promise.resolve(onProgress(said.progress) as unknown);
       if (said.restart === undefined) continue;
-      const failed = await restart(said.restart, said.epoch ?? 0).then(
+      const failed = await (async (nodeId) => restart(nodeId, said.epoch ?? 0))(said.restart).then(
         () => undefined,
         (error: unknown) => describeError(error),
       );

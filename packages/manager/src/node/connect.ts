@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { parseBalancerConfig } from '@cluster/balancer';
-import { type Address, type ClusterError, type Logger, MetricsRegistry, silentLogger } from '@cluster/core';
+import { type Address, type ClusterError, guardedLogger, type Logger, MetricsRegistry } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
 import { startTransport } from '@cluster/transport/node';
 import { MemberDirectory } from '../membership/directory.ts';
@@ -62,8 +62,9 @@ export class ClusterClient extends PortableClient {
    */
   static async connect(options: ConnectOptions): Promise<ClusterClient> {
     calls.check('connect', { clusterName: options?.clusterName, nodes: options?.nodes }, options);
-    const { clusterName, connectTimeoutMs = 5000, logger = silentLogger } = options;
-    checkParts('connect', { logger });
+    const { clusterName, connectTimeoutMs = 5000 } = options;
+    checkParts('connect', { logger: options.logger });
+    const logger = guardedLogger(options.logger);
     const { datacenter, rack, strategy, queryTimeoutMs = 10_000, attemptTimeoutMs = 2000 } = options;
     const given = Object.entries({ datacenter, rack, strategy }).filter(
       ([, value]) => value !== undefined && value !== '',

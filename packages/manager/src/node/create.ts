@@ -4,7 +4,14 @@ import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import type { BalancerConfigInput } from '@cluster/balancer';
-import { type Address, type Logger, MetricsRegistry, RingRecorder, Tracer } from '@cluster/core';
+import {
+  type Address,
+  guardedLogger,
+  type Logger,
+  MetricsRegistry,
+  RingRecorder,
+  Tracer,
+} from '@cluster/core';
 import { jsonLogger, lineLogger, markShared, systemClock, systemWallClock } from '@cluster/core/node';
 import type { HealthConfigInput } from '@cluster/health';
 import type { RaftConfigInput, WalConfigInput } from '@cluster/raft';
@@ -104,8 +111,8 @@ export class ClusterNetworkManager extends PortableManager {
       ...input
     } = options;
     const given = parseManagerConfig(input);
-    const logger = givenLogger ?? standardErrorLogger(given.log);
-    checkParts('create', { database, stateMachine, replicas, logger, metrics });
+    checkParts('create', { database, stateMachine, replicas, logger: givenLogger ?? undefined, metrics });
+    const logger = guardedLogger(givenLogger ?? standardErrorLogger(given.log));
     const onDisk = [database, ...(shardInputs ?? []).map((shard) => shard?.database)].find(
       (one) => one?.logDir !== undefined,
     );

@@ -1,14 +1,24 @@
 /** Measures the load of this node. */
+import { askUser, type Logger } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
 import type { LoadReport } from '../types.ts';
 
+/** The load that a database reports. Undefined if it reports none, or fails to. */
+export const loadOf = (
+  database: Database | null,
+  logger?: Logger,
+): ReturnType<NonNullable<Database['load']>> | undefined =>
+  askUser(logger, 'database.load()', () => database?.load?.());
+
 export class LoadMeter {
+  readonly #logger: Logger | undefined;
   readonly #database: Database | null;
   readonly #utilization: () => number;
   #inFlight = 0;
 
   /** @param utilization share of the recent time in which the process was busy, 0 … 1. */
-  constructor(database: Database | null, utilization: () => number) {
+  constructor(database: Database | null, utilization: () => number, logger?: Logger) {
+    this.#logger = logger;
     this.#database = database;
     this.#utilization = utilization;
   }
@@ -24,7 +34,7 @@ export class LoadMeter {
   }
 
   report(): LoadReport {
-    const own = this.#database?.load?.();
+    const own = loadOf(this.#database, this.#logger);
     return {
       // For a database that does not report its queue, all pending operations may be in it.
       queueDepth: isCount(own?.queueDepth) ? own.queueDepth : this.#inFlight,

@@ -1,5 +1,5 @@
 /** Query routing for one role of a node, replica or gateway. A change of role replaces it, so no client session or cached leader carries over. */
-import { type ClusterError, failureOf } from '@cluster/core';
+import { type ClusterError, failureOf, rateLimitedLogger } from '@cluster/core';
 import type { ManagerMetrics } from '../base/metrics.ts';
 import type { NodeContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
@@ -77,7 +77,11 @@ export class QueryRouting {
       holdsData: (id) => replicas.hosts().includes(id),
       withMark: (deadline, work) => this.#writer.withMark(deadline, work),
     });
-    this.load = new LoadMeter(database, context.utilization);
+    this.load = new LoadMeter(
+      database,
+      context.utilization,
+      rateLimitedLogger(context.logger, context.clock),
+    );
     this.#serviceOptions = {
       nodeId,
       clock,

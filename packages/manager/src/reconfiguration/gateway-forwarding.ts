@@ -72,7 +72,12 @@ export async function forwardToVoter(
     let response: Uint8Array | null = null;
     try {
       const call = { timeoutMs, signal: deadline.signal, failFast: true };
-      response = await messenger.request(to, controlTypeIds.nodeChange, encodeJson({ change, timeoutMs }), call);
+      response = await messenger.request(
+        to,
+        controlTypeIds.nodeChange,
+        encodeJson({ change, timeoutMs }),
+        call,
+      );
       decodeRosterAnswer(response);
       return true;
     } catch (error) {

@@ -69,8 +69,12 @@ export class Reconfiguration {
 
   async #change(change: NodeChange, deadline: Deadline): Promise<void> {
     const { context, members, messenger, replicas } = this.#options;
-    const voters = (): readonly string[] => replicas.voters().filter((id) => id !== context.nodeId && !members.isGone(id));
-    const isForwarded = replicas.data === null && replicas.failure === null && (await forwardToVoter(messenger, voters, change, deadline));
+    const voters = (): readonly string[] =>
+      replicas.voters().filter((id) => id !== context.nodeId && !members.isGone(id));
+    const isForwarded =
+      replicas.data === null &&
+      replicas.failure === null &&
+      (await forwardToVoter(messenger, voters, change, deadline));
     if (!isForwarded) await this.#apply(change, deadline);
   }
 
@@ -81,7 +85,10 @@ export class Reconfiguration {
     await quorum?.roster.add(change.nodeId, change.voter, deadline);
   }
 
-  async #remove({ nodeId, bar, mustExist }: Extract<NodeChange, { call: 'removeNode' }>, deadline: Deadline): Promise<void> {
+  async #remove(
+    { nodeId, bar, mustExist }: Extract<NodeChange, { call: 'removeNode' }>,
+    deadline: Deadline,
+  ): Promise<void> {
     const { context, members, membership, messenger, quorum, replicas, revocations } = this.#options;
     const known = this.#knownNames();
     if (!known.has(nodeId) && !this.#removed.has(nodeId)) {

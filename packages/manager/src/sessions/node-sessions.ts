@@ -33,6 +33,7 @@ export interface NodeSessionsOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly wallClock: WallClock;
+  readonly logger: NodeContext['logger'];
   readonly running: AsyncContext<PendingRequest> | undefined;
   readonly markShared: NodeContext['markShared'];
   readonly afterTurn: NodeContext['afterTurn'];
@@ -91,6 +92,7 @@ export class NodeSessions {
     this.#engine = new SessionEngine({
       ...shared,
       wallClock: options.wallClock,
+      logger: options.logger,
       running: options.running,
       markShared: options.markShared,
       channel,

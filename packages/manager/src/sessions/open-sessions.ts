@@ -53,6 +53,7 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
     nodeId,
     clock,
     wallClock,
+    logger: context.logger,
     running: context.asyncContext?.(),
     markShared: context.markShared,
     afterTurn: context.afterTurn,

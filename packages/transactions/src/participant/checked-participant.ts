@@ -8,6 +8,7 @@ import {
   describeError,
   type Done,
   type ErrorDetails,
+  isPromise,
   type Outcome,
   type TimerHandle,
 } from '@cluster/core';
@@ -111,19 +112,22 @@ export class CheckedParticipant implements Participant {
       // Repeating the call is safe, and the participant may be faster next time.
       end(this.#failed(`did not complete ${what} in ${callTimeoutMs} ms`, { retry: 'safe' })),
     );
-    try {
-      start((outcome) => {
-        if (typeof outcome !== 'object' || outcome === null)
-          return end(this.#failed(`completed ${what} with nothing`));
-        if (outcome.ok || ClusterError.is(outcome.error)) return end(outcome);
-        end(this.#failed(`failed ${what}: ${describeError(outcome.error)}`, { cause: outcome.error }));
-      });
-    } catch (error) {
+    const threw = (error: unknown): void =>
       end(
         ClusterError.is(error)
           ? { ok: false, error }
           : this.#failed(`threw in ${what}: ${describeError(error)}`, { cause: error }),
       );
+    try {
+      const returned: unknown = start((outcome) => {
+        if (typeof outcome !== 'object' || outcome === null)
+          return end(this.#failed(`completed ${what} with nothing`));
+        if (outcome.ok || ClusterError.is(outcome.error)) return end(outcome);
+        end(this.#failed(`failed ${what}: ${describeError(outcome.error)}`, { cause: outcome.error }));
+      });
+      if (isPromise(returned)) returned.then(undefined, threw);
+    } catch (error) {
+      threw(error);
     }
   }
 
