@@ -1,19 +1,25 @@
 /** The arguments of the public calls, checked before anything happens. */
 import { CallChecks, rules } from '@cluster/core';
 
-const hasFolder = (value: unknown): boolean =>
+const hasDirectory = (value: unknown): boolean =>
   rules.name.accepts((value as { readonly dir?: unknown } | null | undefined)?.dir);
 
 const clientName = /^[A-Za-z0-9._-]{1,128}$/;
 
 const entries = {
   accepts: (value: unknown): boolean => Array.isArray(value) && value.every(rules.whole(1).accepts),
-  expected: 'an array of indexes of the log',
+  expected: 'an array of Raft log indexes',
+};
+
+const consistency = {
+  accepts: (value: unknown): boolean =>
+    value === 'linearizable' || value === 'read-your-writes' || value === 'stale',
+  expected: "'linearizable', 'read-your-writes' or 'stale'",
 };
 
 export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
   arguments: {
-    options: { accepts: hasFolder, expected: '{ dir }, with the folder of the database' },
+    options: { accepts: hasDirectory, expected: '{ dir }, with the data directory' },
     manager: {
       accepts: (value) =>
         typeof (value as { readonly query?: unknown } | null | undefined)?.query === 'function',
@@ -24,12 +30,12 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
         typeof value === 'string' ||
         typeof (value as { readonly [Symbol.asyncIterator]?: unknown } | null)?.[Symbol.asyncIterator] ===
           'function',
-      expected: 'a text of SQL, or a stream of text or bytes',
+      expected: 'a SQL string, or a stream of strings or bytes',
     },
     sql: rules.text,
     changes: {
       accepts: (value) => Array.isArray(value) && value.every(rules.text.accepts),
-      expected: 'an array of texts of SQL',
+      expected: 'an array of SQL strings',
     },
   },
   options: {
@@ -42,9 +48,10 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
       worker: rules.any,
     },
     importSql: { onProgress: rules.any },
-    libsqlClient: { transactionMaxMs: rules.whole(1) },
+    libsqlClient: { transactionMaxMs: rules.whole(1), consistency },
     serveSql: {
       transactionMaxMs: rules.whole(1),
+      consistency,
       bind: rules.name,
       token: rules.name,
       tokens: {

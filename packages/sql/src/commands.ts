@@ -1,13 +1,13 @@
 /**
- * The commands of a database in the log.
+ * The commands that a database puts into the Raft log.
  *
- * A log is applied by nodes of several releases, and it keeps what older ones have written. So a command says by which rules it is to be
- * applied. To change how a command is applied, or to add a kind of command:
+ * Nodes of several releases apply one log, and it keeps what older releases have written. So each command states its command version (`rules`). To change
+ * how a command is applied, or to add a kind of command:
  *
  * 1. Raise {@link newestRules}, and add a line to its list.
- * 2. Where the command is applied, ask for its rules, and leave what older ones did.
- * 3. Where a write is accepted, ask for the rules in use (`SqliteDatabase.rules.current()`). The manager raises them once every member of
- *    the log knows them. Until then, refuse what needs them.
+ * 2. Where the command is applied, check its version, and keep the behaviour of older ones.
+ * 3. Where a write is accepted, check the version in use (`SqliteDatabase.rules.current()`). The manager raises it once every member of the Raft
+ *    group supports it. Until then, reject what needs it.
  */
 import { packPlain, unpackPlain } from '@cluster/core/thread';
 import type { Statement, TransactionEntry } from '@cluster/transactions';
@@ -17,14 +17,16 @@ import type { Ruled, Write } from './write.ts';
 export type { CopyMark, Write } from './write.ts';
 
 /**
- * The newest rules that this release knows:
+ * The newest command version:
  *
- * - 0: commands without rules. They are applied exactly as release 0.2.0 did.
- * - 1: the commands say their rules. Writes cannot call `percentile()`, make an R-Tree or count the rows of `sqlite_schema`. They can have
+ * - 0: commands without a version. They are applied exactly as 0.2.0 did.
+ * - 1: commands state their version. Writes cannot call `percentile()`, create an R-Tree or count the rows of `sqlite_schema`. They can have
  *   {@link Settings}.
  * - 2: writes are packed (see packed.ts), and several can share an entry. The settings can leave foreign keys unchecked.
+ * - 3: scripts (see script.ts), deferred foreign keys, `last_insert_rowid()`, `changes()` and more forms of `ALTER TABLE`. The authorizer also covers
+ *   the `temp` schema, column defaults and planner statistics.
  */
-export const newestRules = 2;
+export const newestRules = 3;
 
 /** The command in an entry of the log. */
 export type Command = SingleCommand | SharedEntry;
@@ -77,7 +79,7 @@ export function readCommand(bytes: Uint8Array): Command | null {
 export function checkRules(rules: number): void {
   if (rules > newestRules)
     throw new Error(
-      `its log has commands for a newer release (rules ${rules}, and this one knows ${newestRules}): install that here`,
+      `the Raft log has commands for a newer release (command version ${rules}; this node supports ${newestRules}): upgrade this node`,
     );
 }
 

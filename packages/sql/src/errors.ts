@@ -1,6 +1,6 @@
 import { ClusterError } from '@cluster/core';
 import { type StatementResult, transactionsError } from '@cluster/transactions';
-import type { SqlResult } from './results.ts';
+import type { SqlFailure, SqlResult } from './results.ts';
 
 const refused = 'The database refused the statement: ';
 
@@ -42,14 +42,17 @@ export const waiting = (cause: ClusterError, entry: number): ClusterError =>
     cause,
   });
 
-/** @throws ClusterError for a statement that failed. */
+/** The error for a failed statement. */
+export function errorOf({ error, held, tooLarge: isTooLarge }: SqlFailure): ClusterError {
+  if (held === true) return transactionsError('MANAGER_DATA_HELD', `The write was rejected: ${error}.`);
+  return isTooLarge === true ? tooLarge(error) : rejected(error);
+}
+
+/** @throws ClusterError for a failed statement. */
 export function accepted(result: SqlResult): StatementResult {
-  if (result.ok) {
-    const { columns, rows, rowsAffected, lastInsertRowid } = result;
-    return { columns, rows, rowsAffected, lastInsertRowid };
-  }
-  if (result.held === true) throw transactionsError('MANAGER_DATA_HELD', `${result.error}.`);
-  throw result.tooLarge === true ? tooLarge(result.error) : rejected(result.error);
+  if (!result.ok) throw errorOf(result);
+  const { columns, rows, rowsAffected, lastInsertRowid } = result;
+  return { columns, rows, rowsAffected, lastInsertRowid };
 }
 
 /** What SQLite has said about a statement. Null for other errors. */

@@ -4,7 +4,7 @@
  */
 
 /**
- * Deterministic functions: the same arguments give the same result on every replica. Functions of calculus are missing, because C libraries
+ * Deterministic functions: the same arguments give the same result on every replica. Transcendental functions are missing, because C libraries
  * differ in the last digit.
  */
 const deterministic =
@@ -18,8 +18,8 @@ const deterministic =
     /\s+/,
   );
 
-/** Functions of time and chance. Each write carries a time and a seed, so that every replica gets the same results: see node/deterministic-functions.ts. */
-export const momentary = [
+/** Time and random functions. Each write carries a time and a seed, so that every replica gets the same results: see node/deterministic-functions.ts. */
+const timeAndRandom = [
   'current_date',
   'current_time',
   'current_timestamp',
@@ -39,9 +39,11 @@ const forQueries =
   `acos acosh asin asinh atan atan2 atanh bm25 cos cosh degrees exp fts5_get_locale fts5_locale highlight ln log log10 log2 offsets pi pow
   power radians sin sinh snippet sqlite_version tan tanh`.split(/\s+/);
 
-/** Processors round them differently. Writes of the rules 0 may call them. */
+/** CPUs round them differently. Only writes of command version 0 may call them. */
 const rounded = ['percentile', 'percentile_cont'];
 
-export const functionsOfWrites: ReadonlySet<string> = new Set([...deterministic, ...momentary]);
+/** They return the state of the client's connection; since command version 3. */
+export const functionsOfConnection: ReadonlySet<string> = new Set(['changes', 'last_insert_rowid']);
+export const functionsOfWrites: ReadonlySet<string> = new Set([...deterministic, ...timeAndRandom]);
 export const functionsOfOldWrites: ReadonlySet<string> = new Set([...functionsOfWrites, ...rounded]);
 export const functionsOfQueries: ReadonlySet<string> = new Set([...functionsOfOldWrites, ...forQueries]);

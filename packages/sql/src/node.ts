@@ -1,4 +1,4 @@
-/** @packageDocumentation Replicated SQL: an embedded SQLite database on every node, the same everywhere. */
+/** @packageDocumentation Replicated SQL: an embedded SQLite database, replicated through the Raft log. */
 export { sqlite, SqliteDatabase, type SqliteOptions } from './node/database.ts';
 export { ClusterError, type SqlErrorCode, sqlErrors } from './error-codes.ts';
 export { importSql, type ImportOptions, type ImportProgress } from './node/import.ts';
@@ -15,4 +15,5 @@ export {
   type LibsqlTransactionMode,
   type LibsqlValue,
 } from './node/clients/client.ts';
-export type { ConnectionOptions, SqlCluster } from './node/clients/connection.ts';
+export type { ReadConsistency, SqlCluster } from './node/clients/cluster.ts';
+export type { ConnectionOptions } from './node/clients/connection.ts';

@@ -13,7 +13,8 @@ const packr = new Packr({ useRecords: false });
 const numbers = Array.from({ length: 64 }, () => 0);
 /** A copy: otherwise it would be a part of a large block, and threads are sent the whole of it. */
 const ownCopy = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
-const pack = (value: unknown, keep = ownCopy): Uint8Array => keep(packr.pack(value, RESET_BUFFER_MODE));
+export const pack = (value: unknown, keep = ownCopy): Uint8Array =>
+  keep(packr.pack(value, RESET_BUFFER_MODE));
 /** With it begins the list that a write is, and that of writes which share an entry. */
 const mark = 'sql';
 /** The rules since which writes are packed, and can share an entry. */
@@ -65,7 +66,7 @@ export const splitResults = (bytes: Uint8Array): readonly Uint8Array[] =>
   unpack(bytes) as readonly Uint8Array[];
 
 /** @throws Error for what is not MessagePack, or has more than plain values. */
-function unpack(bytes: Uint8Array): unknown {
+export function unpack(bytes: Uint8Array): unknown {
   return decodeMsgpack(packr, bytes, numbers);
 }
 

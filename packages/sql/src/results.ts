@@ -1,18 +1,26 @@
-/** Results of statements, as they are stored in the results of the log and sent between threads. */
+/** Statement results, as they are stored for deduplication and sent between threads. */
 import type { StatementResult } from '@cluster/transactions';
 
-/** The result of a statement, or why it failed; the same on every replica. */
-export type SqlResult =
-  | ({ readonly ok: true } & StatementResult)
-  | {
-      readonly ok: false;
-      readonly error: string;
-      /** Whether it was refused because a transaction holds the data, and not because of the statement. */
-      readonly held?: boolean;
-      readonly tooLarge?: boolean;
-      /** Whether the query was not begun, because this thread runs only what ends soon. */
-      readonly mayBeLong?: boolean;
-    };
+/** The result of a statement, or why it failed. For a write it is the same on every replica. */
+export type SqlResult = SqlSuccess | SqlFailure;
+
+export interface SqlSuccess extends StatementResult {
+  readonly ok: true;
+  /** Declared column types. Only in typed results, in which every INTEGER is a bigint and every REAL a number. */
+  readonly types?: readonly (string | null)[];
+}
+
+export interface SqlFailure {
+  readonly ok: false;
+  readonly error: string;
+  /** In scripts: SQLite's extended result code. Absent if one of our own checks failed the statement. */
+  readonly code?: number;
+  /** The write was rejected because a transaction holds the database lock. */
+  readonly held?: boolean;
+  readonly tooLarge?: boolean;
+  /** The statement was not started, because its plan does not bound its run time. */
+  readonly mayBeLong?: boolean;
+}
 
 /** A column of a result. */
 export interface SqlColumn {
@@ -20,3 +28,6 @@ export interface SqlColumn {
   /** The declared type; null for an expression. */
   readonly type: string | null;
 }
+
+export const noRows: SqlSuccess = { ok: true, columns: [], rows: [], rowsAffected: 0, lastInsertRowid: null };
+export const mayBeLong: SqlFailure = { ok: false, error: 'the statement may run long', mayBeLong: true };

@@ -10,6 +10,8 @@ import { ClusterError } from '@cluster/core/thread';
 import { sqlTokens } from '@cluster/transactions/thread';
 
 export interface Settings {
+  /** `VACUUM` runs before the command. Since command version 3. */
+  readonly vacuum?: boolean;
   /** Foreign keys are not checked at all, because the rows that they refer to come later. Since rules 2. */
   readonly keysUnchecked?: boolean;
   /** Foreign keys are checked at the end of the text only, and deleting a row deletes no others. */
@@ -73,8 +75,9 @@ const alone = (): ClusterError =>
   new ClusterError({
     code: 'SQL_NOT_ALLOWED',
     fault: 'caller',
-    message: 'A setting lasts until the end of its text, and this text has nothing else.',
-    advice: 'Put the setting and the statements that need it into one text.',
+    message:
+      'A PRAGMA applies only to the SQL string that contains it, and this string has no other statement.',
+    advice: 'Send the PRAGMA and the statements that need it as one string.',
   });
 
 /** Whether a text drops a table. */
@@ -88,13 +91,13 @@ export function dropsTable(text: string): boolean {
   return false;
 }
 
-/** The refusal of a text with settings while a member of the log could not apply them. */
+/** Rejects a statement that needs a newer command version than the Raft group has agreed on. */
 export const outdated = (): ClusterError =>
   new ClusterError({
     code: 'SQL_NODES_OUTDATED',
-    // So that a client does not ask one node after the other until its time is up.
+    // So that a client does not retry at one node after another until it times out.
     fault: 'caller',
     message:
-      'To rebuild a table, all nodes need this release, and at least one does not have it or has not answered yet.',
-    advice: 'Upgrade and start all nodes, or remove those that are gone; then try again.',
+      'The statement needs a newer command version, and at least one node runs an older release or has not responded yet.',
+    advice: 'Upgrade and start all nodes, or remove the dead ones. Then retry.',
   });

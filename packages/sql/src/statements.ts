@@ -1,5 +1,5 @@
 /**
- * Splits a text of SQL into statements, and classifies them by their words alone. What a statement may do is decided when it is compiled:
+ * Splits a SQL string into statements, and classifies them by their keywords, for routing. What a statement may do is decided when it is compiled:
  * see node/authorizer.ts.
  */
 import { ClusterError } from '@cluster/core/thread';
@@ -17,6 +17,8 @@ export interface Statement {
   readonly paramCount: number;
   /** Whether it has parameters with names. The manager gives numbers to those whose values have names. */
   readonly hasNames: boolean;
+  /** Whether it declares a foreign key as `INITIALLY DEFERRED`. */
+  readonly defersKey: boolean;
 }
 
 const reads = new Set(['select', 'values', 'explain']);
@@ -28,10 +30,11 @@ const refuse = (code: string, message: string, advice: string): ClusterError =>
   new ClusterError({ code, fault: 'caller', message, advice });
 
 /** The state while a statement is read. */
-class Reading {
+class Scan {
   readonly start: number;
   first = '';
   changesData = false;
+  defersKey = false;
   paramCount = 0;
   hasPlainParams = false;
   depth = 0;
@@ -59,92 +62,130 @@ function parse(text: string): readonly Statement[] {
   if (text.includes('\0'))
     throw refuse(
       'SQL_NOT_ALLOWED',
-      'The text of a statement has the character 0 in it.',
-      'Give what holds it as a parameter, in bytes.',
+      'The SQL string contains a NUL character.',
+      'Pass the value as a blob parameter.',
     );
   const statements: Statement[] = [];
   const plain: boolean[] = [];
   const ends = new StatementEnds();
-  let reading: Reading | null = null;
+  let scan: Scan | null = null;
   const finish = (end: number): void => {
-    if (reading === null) return;
-    plain.push(reading.hasPlainParams);
-    statements.push(statementOf(reading, text.slice(reading.start, end)));
-    reading = null;
+    if (scan === null) return;
+    plain.push(scan.hasPlainParams);
+    statements.push(statementOf(scan, text.slice(scan.start, end)));
+    scan = null;
   };
   for (const { kind, start, end } of sqlTokens(text)) {
     const word = kind === 'word' || kind === 'sign' ? text.slice(start, end).toLowerCase() : '';
-    if (reading === null) {
+    if (scan === null) {
       if (word === ';') continue;
-      reading = new Reading(start);
-      reading.first = kind === 'word' ? word : text.slice(start, end);
+      scan = new Scan(start);
+      scan.first = kind === 'word' ? word : text.slice(start, end);
     }
     if (ends.take(word)) {
       finish(start);
       continue;
     }
-    if (kind === 'parameter') countParameter(reading, text.slice(start, end));
-    read(reading, word);
+    if (kind === 'parameter') countParameter(scan, text.slice(start, end));
+    read(scan, word);
   }
   finish(text.length);
   if (statements.length === 0)
-    throw refuse('SQL_EMPTY', 'The text holds no statement.', 'Send a statement of SQL.');
+    throw refuse('SQL_EMPTY', 'The SQL string contains no statement.', 'Send at least one SQL statement.');
   if (statements.length > 1 && plain.includes(true))
     throw refuse(
       'SQL_PARAMETERS_UNNAMED',
-      'A text of several statements has a parameter that is just a question mark.',
-      'Give the parameters by name (:item) or by number (?1).',
+      'A multi-statement string cannot use the anonymous parameter "?".',
+      'Use named (:item) or numbered (?1) parameters.',
     );
   return statements;
 }
 
-function read(reading: Reading, word: string): void {
-  if (word === '(') reading.depth++;
-  if (word === ')') reading.depth--;
+function read(scan: Scan, word: string): void {
+  if (word === '(') scan.depth++;
+  if (word === ')') scan.depth--;
   // `replace(…)` is a function.
-  if (reading.depth === 0 && changes.has(reading.last) && word !== '(') reading.changesData = true;
-  if (word === 'deferred' && reading.last === 'initially')
-    throw refuse(
-      'SQL_NOT_ALLOWED',
-      'A foreign key that is checked at the end of a transaction is not offered.',
-      'Leave INITIALLY DEFERRED out, and write the rows in an order that keeps the key.',
-    );
-  reading.last = word;
+  if (scan.depth === 0 && changes.has(scan.last) && word !== '(') scan.changesData = true;
+  if (word === 'deferred' && scan.last === 'initially') scan.defersKey = true;
+  scan.last = word;
 }
 
-function countParameter(reading: Reading, parameter: string): void {
+function countParameter(scan: Scan, parameter: string): void {
   if (parameter === '?') {
-    reading.hasPlainParams = true;
-    reading.paramCount++;
+    scan.hasPlainParams = true;
+    scan.paramCount++;
   } else if (parameter.startsWith('?')) {
-    reading.paramCount = Math.max(reading.paramCount, Number(parameter.slice(1)));
-  } else if (!reading.names.has(parameter)) {
-    reading.names.add(parameter);
-    reading.paramCount++;
+    scan.paramCount = Math.max(scan.paramCount, Number(parameter.slice(1)));
+  } else if (!scan.names.has(parameter)) {
+    scan.names.add(parameter);
+    scan.paramCount++;
   }
 }
 
-function statementOf({ first, changesData, paramCount, names }: Reading, sql: string): Statement {
+function statementOf({ first, changesData, defersKey, paramCount, names }: Scan, sql: string): Statement {
   const readOnly = reads.has(first) || (first === 'with' && !changesData);
   const changesRows = changes.has(first) || (first === 'with' && changesData);
   if (readOnly || changesRows || changesSchema.has(first))
-    return { sql, verb: first, readOnly, changesRows, paramCount, hasNames: names.size > 0 };
+    return { sql, verb: first, readOnly, changesRows, paramCount, hasNames: names.size > 0, defersKey };
   throw refuse(
     'SQL_NOT_ALLOWED',
     `A statement cannot begin with ${first.toUpperCase()}.`,
     ofTransactions.has(first)
-      ? 'Put the statements into one text, with semicolons: all of it happens, or nothing.'
-      : 'Queries, changes of data and changes of the schema are offered; settings of a connection are not.',
+      ? 'Send the statements as one string, which runs atomically, or use libsqlClient().'
+      : 'query() accepts queries, DML and DDL. For PRAGMA and VACUUM, use libsqlClient().',
   );
 }
 
 /** Checks the number of values, because SQLite takes a missing one for NULL. @throws ClusterError `SQL_PARAMETER_COUNT` */
 export function checkCount(statements: readonly Statement[], params: readonly unknown[]): void {
-  const count = Math.max(0, ...statements.map(({ paramCount }) => paramCount));
+  const count = statements.reduce((max, { paramCount }) => Math.max(max, paramCount), 0);
   if (count === params.length) return;
   throw refuse(
     'SQL_PARAMETER_COUNT',
-    `The statement takes ${count} values, and ${params.length} were given.`,
-    'Give one value for each parameter.',
+    `Expected ${count} parameters, but received ${params.length}.`,
+    'Pass one value for each parameter.',
   );
+}
+
+/** For commands before version 3. @throws ClusterError `SQL_NOT_ALLOWED` */
+export function checkDeferredKeys(statements: readonly Statement[]): void {
+  if (statements.some(({ defersKey }) => defersKey))
+    throw refuse(
+      'SQL_NOT_ALLOWED',
+      'Deferred foreign keys need command version 3 on all nodes.',
+      'Finish the upgrade of all nodes, or remove INITIALLY DEFERRED.',
+    );
+}
+
+const dateFunctions = /^(?:date|time|datetime|julianday|unixepoch|strftime|timediff)$/;
+
+/**
+ * SQLite rejects `'now'` in an index, because its entries would not be found later. Our date functions cannot tell when an index calls them.
+ * @throws ClusterError `SQL_NOT_ALLOWED`
+ */
+export function checkClockIndexes(statements: readonly Statement[]): void {
+  for (const { sql, verb } of statements) {
+    if (verb !== 'create') continue;
+    const words = Array.from(sqlTokens(sql), ({ start, end }) => sql.slice(start, end).toLowerCase());
+    if (words[1] !== 'index' && words[2] !== 'index') continue;
+    const name = words.find((word, at) => dateFunctions.test(word) && usesClock(word, words.slice(at + 1)));
+    if (name !== undefined)
+      throw refuse(
+        'SQL_NOT_ALLOWED',
+        `Non-deterministic use of ${name}() in an index.`,
+        'Index the column itself, and compare it with the current time in the query.',
+      );
+  }
+}
+
+/** @param following the tokens after the name of the function. */
+function usesClock(name: string, following: readonly string[]): boolean {
+  if (following[0] !== '(') return false;
+  let depth = 0;
+  const end = following.findIndex((word) => (depth += Number(word === '(') - Number(word === ')')) === 0);
+  const args = following.slice(1, end);
+  // Without a time value, they mean now.
+  const isImplicit =
+    name === 'strftime' ? !args.includes(',') : args.length === 0 || args[0]?.startsWith("'subsec") === true;
+  return isImplicit || args.includes("'now'");
 }

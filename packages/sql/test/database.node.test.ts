@@ -93,7 +93,7 @@ it('a result that is too large is refused once, with the way out, and that way w
     break;
   }
   for (const [sql, why] of [
-    ["SELECT load_extension('x')", /not offered/],
+    ["SELECT load_extension('x')", /not supported/],
     ['SELECT 1; SELECT 2', /one query/],
     ['DELETE FROM t', /no query/],
     ["SELECT json(a || '{') FROM t", /malformed JSON/],
@@ -112,7 +112,7 @@ it('queries go on beside a long one, and may call what only they may', async () 
   );
   expect((await answers).map(({ rows }) => rows)).toEqual([[[1]], [[0.841]], [['b']]]);
   await expect(database.read('INSERT INTO t VALUES (1)')).rejects.toMatchObject({ code: 'SQL_REJECTED' });
-  await expect(database.read('SELECT 1 FROM pragma_database_list')).rejects.toThrow(/one copy/);
+  await expect(database.read('SELECT 1 FROM pragma_database_list')).rejects.toThrow(/one replica/);
   expect((await database.read("SELECT name FROM pragma_table_info('sqlite_schema')")).rows).toHaveLength(5);
 });
 

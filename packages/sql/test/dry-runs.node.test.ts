@@ -86,6 +86,7 @@ describe('a write', () => {
       program: new URL('../src/node/worker.ts', import.meta.url),
       path: replica.path,
       timeMaxMs: 1000,
+      exclusively: (work) => work(),
       read: () => Promise.resolve(answers.shift() as never),
     });
 

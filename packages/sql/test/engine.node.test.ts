@@ -71,16 +71,14 @@ describe('a statement', () => {
 
   it('needs as many values as it has parameters', () => {
     expect(rows(replica.run('CREATE TABLE t (a)'))).toEqual([]);
-    expect(rows(replica.run('INSERT INTO t VALUES (?)'))).toBe(
-      'The statement takes 1 values, and 0 were given',
-    );
+    expect(rows(replica.run('INSERT INTO t VALUES (?)'))).toBe('Expected 1 parameters, but received 0');
   });
 });
 
 it('a text with the character 0 is refused, which the library would cut there', () => {
   replica.run('CREATE TABLE t (a)');
-  expect(rows(replica.run('INSERT INTO t VALUES (?)', ['one\0two']))).toMatch(/give it as bytes/);
-  expect(rows(replica.run('INSERT INTO t VALUES (1)\0; DELETE FROM t'))).toMatch(/character 0/);
+  expect(rows(replica.run('INSERT INTO t VALUES (?)', ['one\0two']))).toMatch(/pass it as a blob/);
+  expect(rows(replica.run('INSERT INTO t VALUES (1)\0; DELETE FROM t'))).toMatch(/NUL character/);
   expect(all('SELECT count(*) FROM t')).toEqual([[0]]);
 });
 
@@ -96,7 +94,7 @@ it.each([
   'a command that is no statement, as `propose` may bring one, is refused and stops no replica',
   (command) => {
     const refused = replica.results([{ index: 1, term: 1, command, session: null }]);
-    expect(refused.map(rows)).toEqual(['the command is no statement of SQL']);
+    expect(refused.map(rows)).toEqual(['the command is not a SQL statement']);
     expect(replica.run('CREATE TABLE t (a)')).toMatchObject({ ok: true });
   },
 );
@@ -158,8 +156,8 @@ describe('time and chance', () => {
 
   it('are refused where copies would differ: time zones, and transactions that are run twice', () => {
     expect(rows(replica.run("CREATE TABLE t AS SELECT datetime('now', 'localtime')"))).toMatch(/time zone/);
-    expect(all('SELECT random()')).toMatch(/give the value as a parameter/);
-    expect(rows(replica.run('SELECT randomblob(1000001)'))).toMatch(/at most 1000000 bytes/);
+    expect(all('SELECT random()')).toMatch(/pass the value as a parameter/);
+    expect(rows(replica.run('SELECT randomblob(1000001)'))).toMatch(/limited to 1000000 bytes/);
     replica.run('CREATE TABLE t (a)');
     const transaction = {
       kind: 'prepare',
@@ -177,21 +175,21 @@ describe('time and chance', () => {
 
 describe('what is harmful or differs between copies is refused', () => {
   it.each([
-    ["INSERT INTO t VALUES (readfile('/etc/passwd'))", /no such function|not offered/],
-    ["INSERT INTO t SELECT load_extension('x')", /load_extension is not offered/],
-    ['INSERT INTO t SELECT sqlite_version()', /sqlite_version is not offered/],
-    ['INSERT INTO t SELECT last_insert_rowid()', /last_insert_rowid is not offered/],
-    ['INSERT INTO t SELECT sin(1)', /sin is not offered/],
-    ['INSERT INTO t SELECT name FROM dbstat', /one copy only/],
-    ['INSERT INTO t SELECT name FROM pragma_database_list', /one copy only/],
-    ['INSERT INTO t SELECT name FROM sqlite_schema', /one copy only/],
-    ['CREATE TABLE x AS SELECT rootpage FROM sqlite_schema', /one copy only/],
-    ['INSERT INTO t VALUES (1); EXPLAIN SELECT * FROM t', /one copy only/],
-    ['CREATE TEMP TABLE x (a)', /not offered/],
-    ['CREATE VIRTUAL TABLE x USING fts3tokenize', /not offered/],
-    ['DELETE FROM _cluster_meta', /belong to the cluster/],
-    ['CREATE TABLE _cluster_x (a)', /belong to the cluster/],
-    ['INSERT INTO t SELECT value FROM "_cluster_meta"', /belong to the cluster/],
+    ["INSERT INTO t VALUES (readfile('/etc/passwd'))", /no such function|not supported/],
+    ["INSERT INTO t SELECT load_extension('x')", /load_extension\(\) is not supported/],
+    ['INSERT INTO t SELECT sqlite_version()', /sqlite_version\(\) is not supported/],
+    ['INSERT INTO t SELECT last_insert_rowid()', /last_insert_rowid\(\) is not supported/],
+    ['INSERT INTO t SELECT sin(1)', /sin\(\) is not supported/],
+    ['INSERT INTO t SELECT name FROM dbstat', /specific to one replica/],
+    ['INSERT INTO t SELECT name FROM pragma_database_list', /specific to one replica/],
+    ['INSERT INTO t SELECT name FROM sqlite_schema', /specific to one replica/],
+    ['CREATE TABLE x AS SELECT rootpage FROM sqlite_schema', /specific to one replica/],
+    ['INSERT INTO t VALUES (1); EXPLAIN SELECT * FROM t', /specific to one replica/],
+    ['CREATE TEMP TABLE x (a)', /not supported/],
+    ['CREATE VIRTUAL TABLE x USING fts3tokenize', /not supported/],
+    ['DELETE FROM _cluster_meta', /reserved for internal tables/],
+    ['CREATE TABLE _cluster_x (a)', /reserved for internal tables/],
+    ['INSERT INTO t SELECT value FROM "_cluster_meta"', /reserved for internal tables/],
     ['VACUUM', /cannot begin with VACUUM/],
   ])('%s', (sql, why) => {
     replica.run('CREATE TABLE t (a)');
@@ -200,16 +198,16 @@ describe('what is harmful or differs between copies is refused', () => {
   });
 
   it.each([
-    ['INSERT INTO t SELECT percentile(1, 50)', /percentile is not offered/, [1]],
-    ['INSERT INTO t SELECT count(*) FROM sqlite_schema', /one copy only/, [expect.any(Number)]],
-    ['INSERT INTO t SELECT p FROM v', /percentile is not offered/, [1]],
-    ['CREATE VIRTUAL TABLE r USING rtree(id, a, b)', /of the kind rtree are not offered/, null],
+    ['INSERT INTO t SELECT percentile(1, 50)', /percentile\(\) is not supported/, [1]],
+    ['INSERT INTO t SELECT count(*) FROM sqlite_schema', /specific to one replica/, [expect.any(Number)]],
+    ['INSERT INTO t SELECT p FROM v', /percentile\(\) is not supported/, [1]],
+    ['CREATE VIRTUAL TABLE r USING rtree(id, a, b)', /module rtree is not supported/, null],
   ] as const)('%s, but not in the logs of older releases', (sql, why, stored) => {
     replica.run('CREATE TABLE t (a); CREATE VIEW v AS SELECT percentile(1, 50) AS p');
     const run = (index: number, rules: number): SqlResult[] =>
       replica.results([entry(index, { sql, params: [], rules })]);
     // The same text again, as a compiled statement keeps its permissions.
-    expect(run(10, 0).map(rows)).toEqual(stored === null ? ['the setting page_size is not offered'] : [[]]);
+    expect(run(10, 0).map(rows)).toEqual(stored === null ? ['PRAGMA page_size is not supported here'] : [[]]);
     expect(run(11, 1).map(rows)).toEqual([expect.stringMatching(why)]);
     expect(all('SELECT a FROM t')).toEqual(stored === null ? [] : [stored]);
   });

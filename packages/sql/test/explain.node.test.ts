@@ -34,7 +34,7 @@ it('an EXPLAIN tells the tables as they are, also when it is repeated after chan
   const sql = 'EXPLAIN INSERT INTO towns (name) VALUES (1)';
   for (let change = 0; change < 20; change++) {
     expect(tablesOf(sql)).toEqual(['towns']);
-    expect(reader.judge(parseStatements('DELETE FROM towns WHERE id = 1'))).toBe(true);
+    expect(reader.isProportional(parseStatements('DELETE FROM towns WHERE id = 1'))).toBe(true);
     writer.database.exec(`CREATE TABLE other${change} (a, b, c)`);
     // Another statement reads the new schema, and the old one is gone.
     reader.all(`SELECT count(*) FROM other${change}`);

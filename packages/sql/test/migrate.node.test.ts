@@ -221,7 +221,7 @@ it('settings last for their text, and need one', async () => {
   ).not.toHaveProperty('settings');
   await expect(node.query('PRAGMA foreign_keys = OFF;')).rejects.toMatchObject({
     code: 'SQL_NOT_ALLOWED',
-    advice: expect.stringContaining('one text') as string,
+    advice: expect.stringContaining('one string') as string,
   });
   await expect(node.query('PRAGMA journal_mode = DELETE; DELETE FROM t')).rejects.toMatchObject({
     code: 'SQL_NOT_ALLOWED',

@@ -57,9 +57,8 @@ it('a batch that failed in its second transaction comes again, and its first is 
     entry(2, { sql: 'INSERT INTO t VALUES (1) RETURNING a', params: [] }),
     entry(3, { sql: 'DROP TABLE IF EXISTS u', params: [], rules: 1, settings }),
   ];
-  const failing = vi.spyOn(Connection.prototype, 'withSettings').mockImplementation((given, work) => {
+  const failing = vi.spyOn(Connection.prototype, 'settings', 'set').mockImplementation((given) => {
     if (given.keysAtEnd) throw noFiles;
-    return work();
   });
   expect(() => replica.apply(entries)).toThrow(noFiles);
   failing.mockRestore();

@@ -144,8 +144,8 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
   });
 
   it('refuses what changes our tables or only this node, and settings that would not last', async () => {
-    await expect(client.execute('DROP TABLE _cluster_meta')).rejects.toThrow('belong to the cluster');
-    await expect(client.execute('PRAGMA user_version = 3')).rejects.toThrow('user_version is not offered');
+    await expect(client.execute('DROP TABLE _cluster_meta')).rejects.toThrow('reserved for internal tables');
+    await expect(client.execute('PRAGMA query_only = 0')).rejects.toThrow('query_only is not supported');
     await expect(client.execute('SELECT ?')).rejects.toThrow();
     expect((await client.execute('PRAGMA table_list')).rows.map((row) => row['name'])).not.toContain(
       '_cluster_meta',

@@ -1,12 +1,12 @@
 // Queries in threads and processes of their own, as in a release.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Reader } from '../src/node/read-worker.ts';
 import { ReadDispatch } from '../src/node/read-dispatch.ts';
 import { Replica } from './support/replica.ts';
+import { programOfSources } from './support/worker-program.ts';
 
 let folder = '';
 let replica: Replica;
@@ -21,17 +21,6 @@ afterAll(() => {
   replica.engine.close();
   rmSync(folder, { recursive: true });
 });
-
-/** Threads of Node cannot read TypeScript by themselves. */
-function programOfSources(): URL {
-  const path = join(folder, 'program.mjs');
-  const [loader, program] = [
-    import.meta.resolve('tsx/esm/api'),
-    new URL('../src/node/worker.ts', import.meta.url).href,
-  ];
-  writeFileSync(path, `(await import('${loader}')).register(); await import('${program}');`);
-  return pathToFileURL(path);
-}
 
 const endless = 'WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n) SELECT count(*) FROM n';
 
@@ -57,7 +46,7 @@ it.each([
 });
 
 it('queries that never end hold nobody up, and end with their callers', async () => {
-  const reading = new ReadDispatch(programOfSources(), replica.path);
+  const reading = new ReadDispatch(programOfSources(folder), replica.path);
   const query = (sql: string, caller: string, signal?: AbortSignal): ReturnType<ReadDispatch['query']> =>
     reading.query({ sql, params: [] }, 1000, caller, signal);
   try {

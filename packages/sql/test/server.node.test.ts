@@ -147,7 +147,10 @@ it('ends a transaction that is open for too long. Its next statement says so, an
   expect(late.results).toMatchObject([
     {
       type: 'error',
-      error: { code: 'SQLITE_BUSY', message: expect.stringContaining('its time was up') as string },
+      error: {
+        code: 'SQLITE_BUSY',
+        message: expect.stringContaining('exceeded the limit of 200 ms') as string,
+      },
     },
     { response: { is_autocommit: false } },
     { type: 'error', error: { code: 'SQLITE_BUSY' } },
@@ -179,7 +182,7 @@ it('shares out the memory for stored texts, and gives back what a closed stream 
   const store = [{ type: 'store_sql', sql_id: 1, sql: `SELECT 1 --${'x'.repeat(20 * 2 ** 20)}` }];
   const first = await ask('one', store);
   expect(first.results).toMatchObject([{ type: 'ok' }]);
-  expect((await ask('one', store)).results[0]?.error?.message).toContain('store too many texts');
+  expect((await ask('one', store)).results[0]?.error?.message).toContain('limit of stored SQL');
   expect((await ask('two', [{ ...store[0], sql: 'SELECT 1' }])).results).toMatchObject([{ type: 'ok' }]);
   await ask('one', [{ type: 'close' }], first.baton);
   expect((await ask('one', store)).results).toMatchObject([{ type: 'ok' }]);
@@ -187,12 +190,12 @@ it('shares out the memory for stored texts, and gives back what a closed stream 
 });
 
 it('refuses what is no request, pages of a browser without a token, and a wrong token', async () => {
-  expect(await post('v2/pipeline', '{')).toEqual([400, expect.stringContaining('no JSON')]);
+  expect(await post('v2/pipeline', '{')).toEqual([400, expect.stringContaining('not valid JSON')]);
   expect(await post('v2/pipeline', { requests: [{ type: 'drop' }] })).toEqual([
     400,
     expect.stringContaining('requests.0'),
   ]);
-  expect(await post('v1/execute', {})).toEqual([404, expect.stringContaining('Hrana')]);
+  expect(await post('v4/pipeline', {})).toEqual([404, expect.stringContaining('Hrana')]);
   expect(await post('v2/pipeline', { requests: [] }, { origin: 'http://page.example' })).toEqual([
     403,
     expect.stringContaining('token'),

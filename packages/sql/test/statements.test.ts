@@ -26,7 +26,6 @@ it.each([
   ['PRAGMA journal_mode = DELETE', 'SQL_NOT_ALLOWED'],
   ["ATTACH '/etc/passwd' AS p", 'SQL_NOT_ALLOWED'],
   ['BEGIN', 'SQL_NOT_ALLOWED'],
-  ['CREATE TABLE c (p REFERENCES t DEFERRABLE INITIALLY DEFERRED)', 'SQL_NOT_ALLOWED'],
   ['INSERT INTO a VALUES (?); DELETE FROM b', 'SQL_PARAMETERS_UNNAMED'],
 ])('refuses %s', (text, code) => {
   expect(() => parseStatements(text)).toThrowError(expect.objectContaining({ code }) as Error);

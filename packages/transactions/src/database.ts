@@ -1,7 +1,8 @@
 /**
- * @packageDocumentation The `Database` port, and the SQL helpers for code that implements or calls it: parameter validation, named parameters and a
- * tokenizer.
+ * @packageDocumentation The `Database` port, and the SQL helpers for code that implements or calls it: parameter validation, named parameters, a
+ * tokenizer, and a queue for interactive write transactions.
  */
+export { turnOf } from './outcome/transaction-id.ts';
 export { partName } from './participant/participation-core.ts';
 export type { Database, DatabaseRules, StateMachine, WriteSharing } from './ports/database.ts';
 export type { DatabaseTransactions } from './ports/held-data.ts';
@@ -10,3 +11,4 @@ export { givenName, withNumbers } from './sql/sql-text.ts';
 export { type SqlToken, sqlTokens } from './sql/sql-tokens.ts';
 export { checkedValue, isSqlValue, pathOf, sqlValueTypes } from './sql/sql-values.ts';
 export { withRowsAs } from './sql/sql.ts';
+export { type WriteGrant, WriteQueue, type WriteQueueOptions } from './write-queue/write-queue.ts';

@@ -25,8 +25,8 @@ const slices: Readonly<Record<string, number>> = {
   manager: 20_000,
 };
 
-// That of the database has a test file of its own.
-const targets = fuzzTargets.filter(({ name }) => name !== 'sql');
+// The SQL targets have their own test files.
+const targets = fuzzTargets.filter(({ name }) => !name.startsWith('sql'));
 describe.each(targets.map((target) => [target.name, target] as const))('%s', (name, target) => {
   it('takes thousands of hostile inputs: nothing throws, hangs, grows or changes', async () => {
     const inputs = slices[name] ?? 0;

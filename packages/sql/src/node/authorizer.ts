@@ -1,25 +1,35 @@
 /**
- * Decides what a statement may do. SQLite asks for each table, function and setting while it compiles, so the decision does not depend on
- * how a text is written. Everything unknown is refused.
+ * The policy of SQLite's authorizer. SQLite reports each table, function and PRAGMA while it compiles a statement, so the decision does not depend on
+ * how the SQL is written. Anything unknown is denied.
  */
-import { functionsOfOldWrites, functionsOfQueries, functionsOfWrites } from '../functions.ts';
+import {
+  functionsOfConnection,
+  functionsOfOldWrites,
+  functionsOfQueries,
+  functionsOfWrites,
+} from '../functions.ts';
+import { scriptRules } from '../script.ts';
 import { codes } from './driver.ts';
 
-/** Prefix of our own tables. */
+/** Prefix of the internal tables. */
 export const reserved = '_cluster_';
+export const reservedName = `names that begin with ${reserved} are reserved for internal tables`;
+export const replicaSpecific = (what: string): string =>
+  `${what} is specific to one replica and is not supported here`;
+const connectionState = 'temporary objects, ATTACH and transaction control are not supported here';
 
-/** Actions that are allowed on all tables, ours included. */
+/** Actions that are allowed on all tables, internal ones included. */
 const harmless = new Set([
   codes.SQLITE_SELECT,
   codes.SQLITE_RECURSIVE,
   codes.SQLITE_ANALYZE,
   codes.SQLITE_REINDEX,
 ]);
-const ofTheSchema = new Set([
-  codes.SQLITE_ALTER_TABLE,
-  codes.SQLITE_CREATE_INDEX,
+/** Their second argument is the table. */
+const onTables = new Set([codes.SQLITE_ALTER_TABLE, codes.SQLITE_CREATE_INDEX, codes.SQLITE_CREATE_TRIGGER]);
+const schemaActions = new Set([
+  ...onTables,
   codes.SQLITE_CREATE_TABLE,
-  codes.SQLITE_CREATE_TRIGGER,
   codes.SQLITE_CREATE_VIEW,
   codes.SQLITE_DROP_INDEX,
   codes.SQLITE_DROP_TABLE,
@@ -27,93 +37,134 @@ const ofTheSchema = new Set([
   codes.SQLITE_DROP_VIEW,
   codes.SQLITE_DROP_VTABLE,
 ]);
-const ofTables = new Set([codes.SQLITE_READ, codes.SQLITE_INSERT, codes.SQLITE_UPDATE, codes.SQLITE_DELETE]);
-/** Changes of these tables change the plans of later statements. */
-const statistics = /^sqlite_stat\d$/;
-const modules = new Set(['fts5']);
-/** An R-Tree could never be made: it needs a setting that is refused. By the rules 0, that is the reason. */
+const writeActions = new Set([codes.SQLITE_INSERT, codes.SQLITE_UPDATE, codes.SQLITE_DELETE]);
+/** The query planner's statistics. */
+export const statistics = /^sqlite_stat\d$/i;
+/** An R-Tree could never be created, because it needs a PRAGMA that is denied. Under version 0, that is the stored error. */
 const oldModules = new Set(['fts5', 'rtree', 'rtree_i32']);
-/** Pragmas that describe the schema, as in `SELECT * FROM pragma_table_info('t')`. */
-export const descriptions = new Set([
+/** PRAGMAs that queries may read, as in `SELECT * FROM pragma_table_info('t')`. */
+export const queryPragmas = new Set([
+  'application_id',
+  'foreign_key_check',
   'foreign_key_list',
+  'freelist_count',
   'index_info',
   'index_list',
   'index_xinfo',
+  'integrity_check',
+  'page_count',
+  'page_size',
+  'quick_check',
+  'schema_version',
   'table_info',
   'table_list',
   'table_xinfo',
+  'user_version',
 ]);
-/** Functions that the engine calls itself, for ALTER TABLE and ANALYZE. Statements cannot call them. */
+/** Functions that SQLite itself calls for ALTER TABLE and ANALYZE. Statements cannot call them. */
 const internal = /^(sqlite_(rename_(column|table|test|quotefix)|drop_column)|stat_(init|push|get))$/;
-/** Tables without data, which describe this connection or this file. */
+const internalSinceScripts = /^sqlite_(fail|(add|drop|find)_constraint)$/;
+/** Virtual tables that describe this connection or this file. */
 const ofThisFile = new Set(['dbstat', 'sqlite_dbpage', 'sqlite_stmt', 'bytecode', 'tables_used']);
 
-/** The purpose of a statement. `create` and `alter` change the schema. All but queries run on every replica. */
-export type Purpose = 'query' | 'write' | 'create' | 'alter';
+/**
+ * Why a statement is compiled. `write`, `create` and `alter` run on every replica, and a `query` on one. `describe` has the permissions of a query, but
+ * may name writes, because it is never executed.
+ */
+export type Purpose = 'query' | 'describe' | 'write' | 'create' | 'alter';
 
-/** Whether SQLite may choose other plans after a statement that does this. */
-export const changesPlans = (action: number, first: string | null): boolean =>
-  ofTheSchema.has(action) ||
-  action === codes.SQLITE_ANALYZE ||
-  (action !== codes.SQLITE_READ && ofTables.has(action) && statistics.test(first ?? ''));
+/** What SQLite reports. The meaning of `first` and `second` depends on the action: https://sqlite.org/c3ref/c_alter_table.html */
+export interface Access {
+  readonly action: number;
+  readonly first: string;
+  readonly second: string;
+  readonly schema: string | null;
+  /** The innermost trigger or view. */
+  readonly within: string | null;
+}
+
+export const isWrite = ({ action }: Access): boolean => writeActions.has(action);
+
+/** Whether SQLite may choose other plans after this. */
+export const changesPlans = (access: Access): boolean =>
+  schemaActions.has(access.action) ||
+  access.action === codes.SQLITE_ANALYZE ||
+  (isWrite(access) && statistics.test(access.first));
 
 /**
- * Why the action is refused; null when it is allowed.
- * @param rules see `newestRules`. The reason is a result, which has to be the same in every release.
+ * Why the access is denied; null if it is allowed.
+ * @param rules the command version. The reason is a stored result, so it must not change for a released version.
  */
-export function refusalOf(
-  purpose: Purpose,
-  rules: number,
-  action: number,
-  first: string | null,
-  second: string | null,
-): string | null {
+export function denialOf(purpose: Purpose, rules: number, access: Access): string | null {
+  const { action, first, second } = access;
+  const isCurrent = rules >= scriptRules;
   if (harmless.has(action)) return null;
-  if (ofTheSchema.has(action)) return (first ?? '').startsWith(reserved) ? reservedName : null;
-  if (ofTables.has(action))
-    return refusalOfTable(purpose, rules, first ?? '', action === codes.SQLITE_READ ? (second ?? '') : null);
+  if (schemaActions.has(action)) {
+    if (purpose === 'query') return notReadOnly;
+    return first.startsWith(reserved) || (onTables.has(action) && second.startsWith(reserved))
+      ? reservedName
+      : null;
+  }
+  if (action === codes.SQLITE_READ || isWrite(access)) return denialOfTable(purpose, rules, access);
   switch (action) {
-    case codes.SQLITE_FUNCTION: {
-      const name = (second ?? '').toLowerCase();
-      const ofWrites = rules === 0 ? functionsOfOldWrites : functionsOfWrites;
-      const known = purpose === 'query' ? functionsOfQueries : ofWrites;
-      return known.has(name) || internal.test(name) ? null : `the function ${name} is not offered`;
-    }
+    case codes.SQLITE_FUNCTION:
+      return mayCall(purpose, rules, access)
+        ? null
+        : `the function ${second.toLowerCase()}() is not supported here`;
     case codes.SQLITE_PRAGMA:
-      // Full-text tables use `data_version`.
-      return first === 'data_version' || (purpose === 'query' && descriptions.has(first ?? ''))
+      // FTS5 uses `data_version`.
+      return first === 'data_version' || mayReadPragma(purpose, rules, first)
         ? null
-        : `the setting ${first} is not offered`;
-    case codes.SQLITE_CREATE_VTABLE:
-      return (rules === 0 ? oldModules : modules).has(second ?? '')
-        ? null
-        : `tables of the kind ${second} are not offered`;
+        : `PRAGMA ${first} is not supported here`;
+    case codes.SQLITE_CREATE_VTABLE: {
+      const isKnown =
+        rules === 0 ? oldModules.has(second) : (isCurrent ? second.toLowerCase() : second) === 'fts5';
+      return isKnown ? null : `the virtual table module ${second} is not supported`;
+    }
     default:
-      return 'temporary tables, other files and transactions of a connection are not offered';
+      return connectionState;
   }
 }
 
-const reservedName = `names that begin with ${reserved} belong to the cluster`;
+const notReadOnly = 'the statement is not read-only';
+const isLocal = (purpose: Purpose): boolean => purpose === 'query' || purpose === 'describe';
 
-/** @param column the column that is read; empty when it does not matter which, null when the table is changed. */
-function refusalOfTable(
-  purpose: Purpose,
-  rules: number,
-  table: string,
-  column: string | null,
-): string | null {
+function mayCall(purpose: Purpose, rules: number, { second, within }: Access): boolean {
+  const name = second.toLowerCase();
+  const ofWrites = rules === 0 ? functionsOfOldWrites : functionsOfWrites;
+  if ((isLocal(purpose) ? functionsOfQueries : ofWrites).has(name) || internal.test(name)) return true;
+  if (rules < scriptRules) return false;
+  // Inside a trigger, SQLite's `changes()` counts the trigger's own statements, and ours cannot.
+  if (name === 'changes' && within !== null && !isLocal(purpose)) return false;
+  return functionsOfConnection.has(name) || internalSinceScripts.test(name);
+}
+
+/** `ADD COLUMN` validates the existing rows with `quick_check`. */
+const mayReadPragma = (purpose: Purpose, rules: number, name: string): boolean =>
+  isLocal(purpose)
+    ? queryPragmas.has(name)
+    : purpose === 'alter' && rules >= scriptRules && name === 'quick_check';
+
+function denialOfTable(purpose: Purpose, rules: number, access: Access): string | null {
+  const isCurrent = rules >= scriptRules;
+  // For `count(*)`, SQLite reports the name as it was written.
+  const table = isCurrent ? access.first.toLowerCase() : access.first;
   if (table.startsWith(reserved)) return reservedName;
-  if (ofThisFile.has(table)) return `${table} tells of one copy only`;
-  if (
-    table.startsWith('pragma_') &&
-    (purpose !== 'query' || !descriptions.has(table.slice('pragma_'.length)))
-  )
-    return `${table} tells of one copy only`;
-  // Each copy has its own order of tables, and its own pages. SQLite itself reads them to change the schema.
-  const isOwnRead = purpose === 'alter' || (purpose === 'create' && column === 'ROWID');
-  // SQLite tells this name only for `count(*)`, which was overlooked by the rules 0.
-  const isSchema = table === 'sqlite_master' || (rules > 0 && table === 'sqlite_schema');
-  if (purpose !== 'query' && column !== null && isSchema && !isOwnRead)
-    return 'sqlite_schema tells of one copy only';
-  return null;
+  if (ofThisFile.has(table)) return replicaSpecific(table);
+  if (table.startsWith('pragma_') && !mayReadPragma(purpose, rules, table.slice('pragma_'.length)))
+    return replicaSpecific(table);
+  if (isWrite(access)) {
+    // `CREATE TABLE temp.t` is reported like an ordinary table, and its row in the schema is the only sign.
+    if (isCurrent && access.action === codes.SQLITE_INSERT && access.schema === 'temp')
+      return connectionState;
+    // SQLite reports an update of the schema when it first opens a virtual table.
+    return purpose === 'query' && table !== 'sqlite_master' ? notReadOnly : null;
+  }
+  // Each replica has its own order of tables and its own page numbers. SQLite itself reads them to change the schema.
+  const isOwnRead = purpose === 'alter' || (purpose === 'create' && access.second === 'ROWID');
+  const isSchema =
+    table === 'sqlite_master' ||
+    (rules > 0 && table === 'sqlite_schema') ||
+    (isCurrent && /^sqlite_temp_(?:master|schema)$/.test(table));
+  return isSchema && !isOwnRead && !isLocal(purpose) ? replicaSpecific('sqlite_schema') : null;
 }

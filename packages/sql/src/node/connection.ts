@@ -1,13 +1,22 @@
-/** A connection to the database file. On it, `authorizer.ts` restricts the statements of users, but not ours. */
+/** A connection to the database file. Every statement of a user is compiled under the authorizer; our own statements are not restricted. */
 import { describeError } from '@cluster/core/thread';
 import type { SqlValue } from '@cluster/transactions';
 import { newestRules } from '../commands.ts';
-import type { SqlResult } from '../results.ts';
-import type { Settings } from '../settings.ts';
+import { noRows, type SqlColumn, type SqlFailure, type SqlResult } from '../results.ts';
+import { type Counters, scriptRules } from '../script.ts';
+import { type Settings, usualSettings } from '../settings.ts';
 import type { Statement } from '../statements.ts';
-import { codes, DatabaseFile, type PreparedStatement } from './driver.ts';
+import {
+  type Access,
+  changesPlans,
+  denialOf,
+  isWrite,
+  type Purpose,
+  replicaSpecific,
+  statistics,
+} from './authorizer.ts';
+import { codes, DatabaseFile, generalError, type PreparedStatement, resultCodeOf } from './driver.ts';
 import { isFull, isNodeFailure } from './node-failures.ts';
-import { changesPlans, type Purpose, refusalOf } from './authorizer.ts';
 import {
   endsAtOnce,
   insertsAtOnce,
@@ -20,38 +29,67 @@ import { largestRowId, quotedName, rowIdOf } from './row-ids.ts';
 import { plainValue, RowCollector } from './rows.ts';
 
 const preparedMax = 256;
-/** Hardly any longer statement comes twice. */
+/** Longer statements are rarely repeated, so they are not cached. */
 const keptTextLength = 16 * 1024;
-/** Longest text or blob, the same on every replica, whatever memory there is. */
+/** Maximum size of a string or blob. It is fixed, so that replicas with more memory give the same result. */
 export const valueBytesMax = 64 * 1024 * 1024;
+
+/**
+ * The form of results:
+ *
+ * - `plain`: integers are numbers where that is exact.
+ * - `typed`: integers are bigints, columns have their declared types, and failures have SQLite's result code.
+ * - `none`: as `typed`, without rows.
+ */
+export type Output = 'plain' | 'typed' | 'none';
+
+/** What the authorizer has seen of a statement and its triggers. */
+interface Effects {
+  readonly insertsInto: Set<string>;
+  callsLastRowId: boolean;
+  readsStatistics: boolean;
+  writesData: boolean;
+}
 
 /** A user's statement. */
 interface Prepared {
   readonly statement: PreparedStatement;
-  /** Tables that it, or a trigger of it, inserts into. */
-  readonly insertsInto: Set<string>;
-  /** See `insertsAtOnce` of `plans.ts`. Undefined: not judged yet, because hardly any text with values in it comes twice. */
+  readonly effects: Effects;
+  /** See `insertsAtOnce` of `plans.ts`. Evaluated on the second use, because most SQL with literal values is used once. */
   insertsAtOnce?: boolean | undefined;
 }
 
+const noEffects = (): Effects => ({
+  insertsInto: new Set(),
+  callsLastRowId: false,
+  readsStatistics: false,
+  writesData: false,
+});
+
 export class Connection {
   readonly database: DatabaseFile;
-  /** Whether foreign keys are off, and have to be checked at the end of a text. */
-  checksKeysAtEnd = false;
-  #areKeysOff = false;
+  output: Output = 'plain';
+  /** The state of the client's connection. A value is missing until a statement sets it, unless the client has a connection. */
+  counters: Partial<Counters> = {};
+  /** Increases whenever the schema or its statistics may have changed. */
+  schemaEpoch = 0;
+  #settings = usualSettings;
   readonly #isWriter: boolean;
   readonly #prepared = new Map<string, Prepared>();
   readonly #own = new Map<string, PreparedStatement>();
-  /** Statements that find the row with the largest number, by table; null where rows have no numbers. */
+  /** Statements that look for the maximum rowid, by table; null for a table without rowids. */
   readonly #largestRows = new Map<string, PreparedStatement | null>();
   /** The purpose of the user's statement that SQLite is compiling; null for a statement of ours. */
   #purpose: Purpose | null = null;
-  #refusal: string | null = null;
-  readonly #countsOfLast: PreparedStatement;
-  /** Tables that have no row with the largest number, as long as only {@link insertOne} changes data. */
+  #denial: string | null = null;
+  /** Does nothing, but the driver reports SQLite's own counters after it. */
+  readonly #readCounters: PreparedStatement;
+  /** Whether SQLite's last rowid was set to 0 before the running statement. */
+  #isRowIdReset = false;
+  /** Tables without the maximum rowid, as long as only {@link insertOne} changes data. */
   readonly #tablesWithRoom = new Set<string>();
-  #insertsInto = new Set<string>();
-  /** Whether the plans of SQLite have changed since they were last refreshed. */
+  #effects = noEffects();
+  /** Whether SQLite's plans may have changed since they were last refreshed. */
   #plansChanged = false;
   #plansChangedInTransaction = false;
   #isInMemory = false;
@@ -62,32 +100,38 @@ export class Connection {
   constructor(path: string, purpose: 'write' | 'query', longestValue = valueBytesMax) {
     this.#isWriter = purpose === 'write';
     this.database = new DatabaseFile(path, { timeout: 60_000 });
-    // The database is durable later than the log. An older database is brought up to date from the log.
+    // The Raft log provides durability: after a crash, missing writes are applied again.
     this.database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;');
     if (purpose === 'query') this.database.exec('PRAGMA query_only = ON;');
-    this.#countsOfLast = this.database.prepare('SELECT changes(), last_insert_rowid()');
-    this.database.restrict(longestValue, (action, first, second) => {
-      if (this.#purpose === null) return codes.SQLITE_OK;
-      const refusal = refusalOf(this.#purpose, this.#rules, action, first, second);
-      if (refusal !== null) {
-        this.#refusal ??= refusal;
-        return codes.SQLITE_DENY;
-      }
-      if (action === codes.SQLITE_INSERT) this.#insertsInto.add(first ?? '');
-      if (changesPlans(action, first)) this.#plansChanged = true;
-      return codes.SQLITE_OK;
-    });
+    this.#readCounters = this.database.prepare('SELECT 1');
+    this.#defineCounters();
+    this.database.restrict(longestValue, (action, first, second, schema, within) =>
+      this.#authorize({ action, first: first ?? '', second: second ?? '', schema, within }),
+    );
   }
 
-  /** The rules by which statements are applied; see `newestRules`. */
+  /** The command version under which statements run; see `newestRules`. */
   get rules(): number {
     return this.#rules;
   }
 
   set rules(rules: number) {
-    // A compiled statement has the permissions of its rules.
+    // A compiled statement keeps the permissions of its version.
     if (rules !== this.#rules) this.#prepared.clear();
     this.#rules = rules;
+  }
+
+  get settings(): Settings {
+    return this.#settings;
+  }
+
+  /** SQLite changes `foreign_keys` only between transactions. */
+  set settings(settings: Settings) {
+    const { keysAtEnd, plainRename } = settings;
+    if (keysAtEnd !== this.#settings.keysAtEnd) this.database.exec(`PRAGMA foreign_keys = ${!keysAtEnd}`);
+    if (plainRename !== this.#settings.plainRename)
+      this.database.exec(`PRAGMA legacy_alter_table = ${plainRename}`);
+    this.#settings = settings;
   }
 
   /** Runs a statement of ours. */
@@ -99,46 +143,49 @@ export class Connection {
     this.#ownStatement(sql).run(values);
   }
 
-  /** Whether the plans of all statements show that their work is in proportion to the data. */
-  judge(statements: readonly Statement[]): boolean {
+  /** Whether the plans of all statements show that their work is proportional to the data. Null: the only statement does not compile. */
+  isProportional(statements: readonly Statement[]): boolean | null {
     try {
-      return statements.every(({ sql }) =>
-        isProportional(
-          rowsOf<PlanStep>(this.database.prepare(`EXPLAIN QUERY PLAN ${sql}`)),
-          this.#programOf(sql),
-        ),
+      return statements.every(
+        ({ sql, verb }) => verb === 'explain' || isProportional(this.#planOf(sql), this.#programOf(sql)),
       );
     } catch {
-      // Alone it fails on every replica, too. Of several, one may have made the table of the next.
-      return statements.length === 1;
+      // One of several may use a table that an earlier one creates.
+      return statements.length === 1 ? null : false;
     }
   }
 
-  /** Whether a query ends soon; see `isShort` of `plans.ts`. One that cannot be compiled does: it fails. */
+  /** Whether a query ends soon; see `isShort` of `plans.ts`. One that does not compile fails immediately. */
   isShort({ sql, verb }: Statement, isLarge: boolean): boolean {
     if (verb === 'explain') return true;
     try {
-      return isShort(rowsOf<PlanStep>(this.database.prepare(`EXPLAIN QUERY PLAN ${sql}`)), isLarge);
+      return isShort(this.#planOf(sql), isLarge);
     } catch {
       return true;
     }
   }
 
-  /** How far a query comes at once; null: not to its first row. See `endsAtOnce` of `plans.ts`. */
+  /** How far a query gets in constant time; null: not to its first row. See `endsAtOnce` of `plans.ts`. */
   comesAtOnceTo(sql: string): 'row' | 'end' | null {
     const program = this.#programOf(sql);
     if (endsAtOnce(program, 'end')) return 'end';
     return endsAtOnce(program, 'row') ? 'row' : null;
   }
 
-  /** Compiles a user's query, with its permissions. Do not run it after a change of the schema, because then SQLite compiles it anew. */
+  /** Compiles a user's query. Do not run it after a schema change, because SQLite then recompiles it without the authorizer. */
   prepareQuery(sql: string): PreparedStatement {
-    this.#purpose = 'query';
-    try {
-      return this.database.prepare(sql);
-    } finally {
-      this.#purpose = null;
-    }
+    return this.#compiling('query', () => this.database.prepare(sql));
+  }
+
+  /** The result columns of a user's statement, which is not executed. @throws Error if it does not compile */
+  describe(sql: string): readonly SqlColumn[] {
+    return this.#compiling('describe', () => this.database.prepare(sql).typedColumns);
+  }
+
+  /** Why the authorizer would deny this SQL in a write; null if it would not. Other errors are ignored. */
+  denialInWrite(sql: string): string | null {
+    this.asUser('write', () => (this.database.prepare(sql), noRows));
+    return this.#denial;
   }
 
   /**
@@ -149,67 +196,69 @@ export class Connection {
     statement: Statement,
     values: readonly SqlValue[],
     resultBytesMax: number,
-    purpose: Purpose = this.#isWriter ? purposeOf(statement) : 'query',
+    given: Purpose = this.#isWriter ? purposeOf(statement) : 'query',
   ): SqlResult {
     const { sql, verb, changesRows } = statement;
-    if (purpose !== 'query' && verb === 'explain')
-      return { ok: false, error: 'EXPLAIN tells of one copy only' };
+    if (given !== 'query' && verb === 'explain') return { ok: false, error: replicaSpecific('EXPLAIN') };
+    const purpose = verb === 'explain' ? 'describe' : given;
     this.#tablesWithRoom.clear();
     const inserts = this.#isWriter && changesRows && /\b(insert|replace)\b/i.test(sql);
-    // Otherwise, a statement that inserts nothing would return the last id of this connection, which is another one after a restart.
-    if (inserts) this.run('INSERT OR REPLACE INTO _cluster_none VALUES (0)');
     return this.asUser(purpose, () => {
-      // On a connection that writes, a query has other permissions than the same text in a write: it is not kept.
-      const isKept =
-        verb !== 'explain' && (purpose !== 'query' || !this.#isWriter) && sql.length <= keptTextLength;
-      const { statement: prepared, insertsInto } = this.#find(sql, isKept);
+      const { statement: prepared, effects } = this.#find(sql, purpose);
+      // The statement is read-only. FTS5 may still compile writes of its own while it runs.
+      if (purpose === 'query') this.#purpose = 'describe';
+      // The statistics include the internal tables, which differ between replicas.
+      if (this.#rules >= scriptRules && effects.readsStatistics && effects.writesData && purpose !== 'alter')
+        return { ok: false, error: replicaSpecific('sqlite_stat1') };
+      // SQLite's last rowid depends on what this connection ran before, and so differs after a restart.
+      if (inserts || (this.#isWriter && effects.callsLastRowId && changesRows)) this.#resetRowId();
       const result = this.#collect(prepared, values, resultBytesMax);
       if (!result.ok || !this.#isWriter || !changesRows) return result;
       this.#purpose = null;
-      const full = [...insertsInto].find((table) => this.#hasLargestRow(table));
+      const full = [...effects.insertsInto].find((table) => this.#hasLargestRow(table));
       if (full !== undefined) return tableIsFull(full);
-      const { changes, id } = this.#counts();
-      return { ...result, rowsAffected: changes, lastInsertRowid: inserts ? idOf(id) : null };
+      const { changes, lastInsertRowid } = this.#readCounters.run();
+      return { ...result, ...this.#count(changes, inserts ? lastInsertRowid : 0n) };
     });
   }
 
   /**
-   * Runs a statement that inserts one row, with a third of the work that others need: when it fails, there is nothing to undo, and the driver knows
-   * its counts. Null: it is no such statement, or comes for the first time. Then nothing has happened.
+   * The fast path for a single-row insert, at a third of the usual cost: a failure leaves nothing to undo, and the driver reports the counts.
+   * @returns null for any other statement, and on first use. Then nothing has happened.
    */
   insertOne(sql: string, values: readonly SqlValue[]): SqlResult | null {
     const prepared = this.#prepared.get(sql);
-    if (prepared === undefined || this.#areKeysOff || this.#isInMemory) return null;
-    const { statement, insertsInto } = prepared;
-    prepared.insertsAtOnce ??= this.#insertsAtOnce(sql);
-    if (!prepared.insertsAtOnce || ![...insertsInto].every((table) => this.#hasRoom(table))) return null;
-    this.#insertsInto = insertsInto;
+    if (prepared === undefined || this.#settings.keysAtEnd || this.#isInMemory) return null;
+    const { statement, effects } = prepared;
+    prepared.insertsAtOnce ??= !effects.readsStatistics && this.#insertsAtOnce(sql);
+    if (!prepared.insertsAtOnce || ![...effects.insertsInto].every((table) => this.#hasRoom(table)))
+      return null;
+    this.#effects = effects;
     return this.asUser('write', () => {
       const { changes, lastInsertRowid: id } = statement.run(values.map(bound));
       if (id === largestRowId && changes !== 0n) {
         this.#purpose = null;
         this.rollback();
-        return tableIsFull([...insertsInto].join());
+        return tableIsFull([...effects.insertsInto].join());
       }
-      const lastInsertRowid = changes === 0n ? null : idOf(id);
-      return { ok: true, columns: [], rows: [], rowsAffected: Number(changes), lastInsertRowid };
+      return { ok: true, columns: [], rows: [], ...this.#count(changes, changes === 0n ? 0n : id) };
     });
   }
 
   /**
-   * Makes SQLite forget its plans, after a change of the schema or of its statistics, and after one was undone. Otherwise its old plans
-   * could return rows in another order than on a replica that has just started.
+   * Makes SQLite drop its plans, after a change of the schema or its statistics, and after such a change was rolled back. An old plan could return
+   * rows in another order than on a replica that has just started.
    */
   refreshPlans(): void {
     if (!this.#plansChanged) return;
     this.#plansChanged = false;
     this.#plansChangedInTransaction = true;
+    this.schemaEpoch++;
     this.database.exec('PRAGMA writable_schema = RESET');
     this.#largestRows.clear();
-    for (const prepared of this.#prepared.values()) prepared.insertsAtOnce = undefined;
+    this.#prepared.clear();
   }
 
-  /** Begins a transaction. */
   begin(): void {
     this.#plansChangedInTransaction = false;
     this.run('BEGIN IMMEDIATE');
@@ -218,14 +267,19 @@ export class Connection {
   /** Rolls the transaction back, unless a statement has done so. */
   rollback(): void {
     if (this.database.isTransaction) this.database.exec('ROLLBACK');
+    this.rolledBack();
+  }
+
+  /** To be called after a rollback to a savepoint. */
+  rolledBack(): void {
     this.#tablesWithRoom.clear();
     this.#plansChanged ||= this.#plansChangedInTransaction;
     this.refreshPlans();
   }
 
   /**
-   * Runs transactions that write to the disk only at their end. An error that something is full then concerns a table and not the disk, so
-   * it is the result on every replica.
+   * Runs transactions that write to disk only when they commit. `SQLITE_FULL` then concerns a table and not the disk, so it is the result on every
+   * replica.
    */
   inMemory<T>(work: () => T): T {
     this.database.exec('PRAGMA cache_spill = OFF; PRAGMA temp_store = MEMORY;');
@@ -242,7 +296,7 @@ export class Connection {
     return this.#isInMemory;
   }
 
-  /** Runs statements without their rows: only then do all errors have a code, which tells those of a statement from those of this node. */
+  /** Runs statements without reading their rows. Only then does every error have a result code, which tells a statement's errors from the node's. */
   forErrors<T>(work: () => T): T {
     this.#isForErrors = true;
     try {
@@ -252,57 +306,41 @@ export class Connection {
     }
   }
 
-  /** Runs transactions with settings of their own. SQLite changes foreign keys only between transactions. */
-  withSettings<T>(settings: Settings, work: () => T): T {
-    const renaming = settings.plainRename ? () => this.renamingPlainly(work) : work;
-    if (!settings.keysAtEnd) return renaming();
-    this.checksKeysAtEnd = settings.keysUnchecked !== true;
-    this.#areKeysOff = true;
-    this.database.exec('PRAGMA foreign_keys = OFF');
-    try {
-      return renaming();
-    } finally {
-      this.checksKeysAtEnd = false;
-      this.#areKeysOff = false;
-      this.database.exec('PRAGMA foreign_keys = ON');
-    }
-  }
-
-  /** Runs work in which renaming a table leaves views and triggers as they are, also those that refer to a missing table. */
-  renamingPlainly<T>(work: () => T): T {
-    this.database.exec('PRAGMA legacy_alter_table = ON');
-    try {
-      return work();
-    } finally {
-      this.database.exec('PRAGMA legacy_alter_table = OFF');
-    }
-  }
-
-  /** The rows of a user's query, read one by one within {@link asUser}. */
-  iterate(sql: string, values: readonly SqlValue[]): Iterator<SqlValue[]> {
+  /** The rows of a user's query, to be read within {@link asUser}. */
+  iterate({ sql, verb }: Statement, values: readonly SqlValue[]): Iterator<SqlValue[]> {
     // Not cached, because each iteration needs a statement of its own.
-    return this.database.prepare(sql).rows(values.map(bound));
+    const statement = this.#compiling(verb === 'explain' ? 'describe' : 'query', () =>
+      this.database.prepare(sql),
+    );
+    return statement.rows(values.map(bound));
   }
 
   /**
-   * Runs work in which SQLite checks the permissions of a user's statement. A refusal is returned as a result.
-   * @param purpose null: the statement may do everything
+   * Runs work under the authorizer. An error of the statement is returned as a result.
    * @throws Error when the disk or the memory of this node fails
    */
-  asUser(purpose: Purpose | null, work: () => SqlResult): SqlResult {
+  asUser(purpose: Purpose, work: () => SqlResult): SqlResult {
     this.#purpose = purpose;
-    this.#refusal = null;
+    this.#denial = null;
     try {
       return work();
     } catch (error) {
       this.#purpose = null;
-      if (this.#isInMemory && isFull(error))
-        return { ok: false, error: `a table has used up its numbers, which end with ${largestRowId}` };
-      if (isNodeFailure(error)) throw error;
-      return { ok: false, error: this.#refusal ?? describeError(error).replace(/\.$/, '') };
+      return this.failureOf(error, this.#denial);
     } finally {
       this.#purpose = null;
+      this.#isRowIdReset = false;
     }
+  }
+
+  /** @throws Error the error itself, if it is a failure of this node */
+  failureOf(error: unknown, denial: string | null = null): SqlFailure {
+    if (this.#isInMemory && isFull(error))
+      return { ok: false, error: `a table has reached the maximum rowid, ${largestRowId}` };
+    if (isNodeFailure(error)) throw error;
+    if (denial !== null) return { ok: false, error: denial };
+    const failure = { ok: false, error: describeError(error).replace(/\.$/, '') } as const;
+    return this.output === 'plain' ? failure : { ...failure, code: resultCodeOf(error) ?? generalError };
   }
 
   close(): void {
@@ -311,51 +349,139 @@ export class Connection {
     this.database.close();
   }
 
+  #authorize(access: Access): number {
+    if (this.#purpose === null) return codes.SQLITE_OK;
+    const denial = denialOf(this.#purpose, this.#rules, access);
+    if (denial !== null) {
+      this.#denial ??= denial;
+      return codes.SQLITE_DENY;
+    }
+    if (this.#purpose === 'describe') return codes.SQLITE_OK;
+    const { action, first, second } = access;
+    const effects = this.#effects;
+    if (action === codes.SQLITE_INSERT) effects.insertsInto.add(first);
+    if (action === codes.SQLITE_FUNCTION && second === 'last_insert_rowid') effects.callsLastRowId = true;
+    if (action === codes.SQLITE_READ && statistics.test(first)) effects.readsStatistics = true;
+    if (isWrite(access) && !statistics.test(first)) effects.writesData = true;
+    if (changesPlans(access)) this.#plansChanged = true;
+    return codes.SQLITE_OK;
+  }
+
+  #compiling<T>(purpose: Purpose, work: () => T): T {
+    const outer = this.#purpose;
+    this.#purpose = purpose;
+    try {
+      return work();
+    } finally {
+      this.#purpose = outer;
+    }
+  }
+
+  /** Replaces the functions that tell the history of a connection: ours is shared by all clients, and differs between replicas. */
+  #defineCounters(): void {
+    const counter = (name: keyof Counters, call: string): bigint | number => {
+      // Older commands can reach these functions through a column default.
+      if (this.#rules < scriptRules) return this.#readCounters.run()[name];
+      const value = this.counters[name];
+      if (value !== undefined) return value;
+      throw new Error(`${call} needs an earlier write in the same SQL string, or a libSQL connection`);
+    };
+    const define = (name: string, call: () => bigint | number): void =>
+      this.database.define(name, call, false);
+    define('changes', () => counter('changes', 'changes()'));
+    define(
+      'last_insert_rowid',
+      () =>
+        (this.#isRowIdReset && this.#readCounters.run().lastInsertRowid) ||
+        counter('lastInsertRowid', 'last_insert_rowid()'),
+    );
+    define('total_changes', () => {
+      throw new Error(replicaSpecific('total_changes()'));
+    });
+  }
+
+  #resetRowId(): void {
+    const purpose = this.#purpose;
+    this.#purpose = null;
+    this.run('INSERT OR REPLACE INTO _cluster_none VALUES (0)');
+    this.#purpose = purpose;
+    this.#isRowIdReset = true;
+  }
+
+  /** Records a statement that has changed rows. @param id 0: it has inserted nothing. */
+  #count(
+    changes: number | bigint,
+    id: number | bigint,
+  ): { rowsAffected: number; lastInsertRowid: number | bigint | null } {
+    const hasInserted = Number(id) !== 0;
+    this.counters = {
+      ...this.counters,
+      changes: BigInt(changes),
+      ...(hasInserted && { lastInsertRowid: BigInt(id) }),
+    };
+    return {
+      rowsAffected: Number(changes),
+      lastInsertRowid: hasInserted ? (plainValue(id) as number | bigint) : null,
+    };
+  }
+
   #collect(statement: PreparedStatement, values: readonly SqlValue[], resultBytesMax: number): SqlResult {
-    if (statement.columns.length === 0) {
+    if (this.output === 'none' || statement.columns.length === 0) {
       statement.run(values.map(bound));
       return noRows;
     }
-    if (this.#isForErrors) {
-      statement.first(values.map(bound));
-      return noRows;
-    }
-    const collector = new RowCollector(resultBytesMax);
+    if (this.#isForErrors) return this.#firstRowError(statement, values);
+    const isTyped = this.output === 'typed';
+    const collector = new RowCollector(resultBytesMax, isTyped);
     const rows = statement.rows(values.map(bound));
     try {
       for (const row of rows)
         if (!collector.add(row))
-          return { ok: false, tooLarge: true, error: `its result has more than ${resultBytesMax} bytes` };
+          return {
+            ok: false,
+            tooLarge: true,
+            error: `the result exceeds the limit of ${resultBytesMax} bytes`,
+          };
     } catch (error) {
       // Otherwise the next use of the cached statement would fail, too.
       rows.return?.();
       throw error;
     }
     // Read the columns now: SQLite recompiles a statement that is older than its tables.
-    const { columns } = statement;
-    return { ok: true, columns, rows: collector.rows, rowsAffected: 0, lastInsertRowid: null };
+    const typed = statement.typedColumns;
+    const result = { ...noRows, columns: typed.map(({ name }) => name), rows: collector.rows };
+    return isTyped ? { ...result, types: typed.map(({ type }) => type) } : result;
   }
 
-  /** Changed rows and inserted id of the last statement that changed rows. */
-  #counts(): { readonly changes: number; readonly id: number | bigint } {
-    const [changes, id] = this.#countsOfLast.first() as readonly [bigint, bigint];
-    return { changes: Number(changes), id };
+  #firstRowError(statement: PreparedStatement, values: readonly SqlValue[]): SqlResult {
+    try {
+      statement.first(values.map(bound));
+      return noRows;
+    } catch (error) {
+      const failure = this.failureOf(error, this.#denial);
+      // A replica that reads the rows gets no code from the driver, and all must store the same result.
+      return failure.code === undefined ? failure : { ...failure, code: generalError };
+    }
   }
 
   #insertsAtOnce(sql: string): boolean {
     try {
       return insertsAtOnce(this.#programOf(sql));
     } catch {
-      // Its table is gone.
+      // Its table is gone, or only writes of its version may run it.
       return false;
     }
   }
 
-  #programOf(sql: string): readonly Operation[] {
-    return rowsOf<Operation>(this.database.prepare(`EXPLAIN ${sql}`));
+  #planOf(sql: string): readonly PlanStep[] {
+    return this.#compiling('describe', () => rowsOf(this.database.prepare(`EXPLAIN QUERY PLAN ${sql}`)));
   }
 
-  /** Whether the table lacks a row with the largest number. */
+  #programOf(sql: string): readonly Operation[] {
+    return this.#compiling('describe', () => rowsOf(this.database.prepare(`EXPLAIN ${sql}`)));
+  }
+
+  /** Whether the table lacks the maximum rowid. */
   #hasRoom(table: string): boolean {
     if (this.#tablesWithRoom.has(table)) return true;
     if (this.#hasLargestRow(table)) return false;
@@ -380,28 +506,24 @@ export class Connection {
     return cached(this.#own, sql, () => this.database.prepare(sql));
   }
 
-  /**
-   * @param isKept false for EXPLAIN: SQLite would read the names of its tables from the schema in which it was compiled, which may be gone.
-   * That ends the process.
-   */
-  #find(sql: string, isKept: boolean): Prepared {
-    this.#insertsInto = new Set();
-    const prepare = (): Prepared => ({
-      statement: this.database.prepare(sql),
-      insertsInto: this.#insertsInto,
-    });
-    const prepared = isKept ? cached(this.#prepared, sql, prepare) : prepare();
-    // SQLite may compile the statement again, and then reports the tables again.
-    this.#insertsInto = prepared.insertsInto;
+  #find(sql: string, purpose: Purpose): Prepared {
+    this.#effects = noEffects();
+    const prepare = (): Prepared => ({ statement: this.database.prepare(sql), effects: this.#effects });
+    // A cached EXPLAIN would read table names from the schema that it was compiled with, and crash the process if that is gone.
+    const isKept = purpose !== 'describe' && sql.length <= keptTextLength;
+    // The same SQL has other permissions as a query than in a write.
+    const prepared = isKept
+      ? cached(this.#prepared, purpose === 'query' ? `\0${sql}` : sql, prepare)
+      : prepare();
+    // SQLite may recompile the statement, and then reports its tables again.
+    this.#effects = prepared.effects;
     return prepared;
   }
 }
 
-const noRows = { ok: true, columns: [], rows: [], rowsAffected: 0, lastInsertRowid: null } as const;
-
 const tableIsFull = (table: string): SqlResult => ({
   ok: false,
-  error: `${table} has a row with the largest number there is, ${largestRowId}`,
+  error: `table ${table} contains the maximum rowid, ${largestRowId}`,
 });
 
 function rowsOf<Row>(statement: PreparedStatement, values: readonly SqlValue[] = []): Row[] {
@@ -424,15 +546,10 @@ function purposeOf({ verb, changesRows, readOnly }: Statement): Purpose {
   return verb === 'create' ? 'create' : 'alter';
 }
 
-/** SQLite has no booleans: they are 1 and 0. The library would cut a text at its first character 0. */
+/** SQLite stores booleans as 1 and 0. The driver would truncate a string at its first NUL. */
 export function bound(value: SqlValue): SqlValue {
   if (typeof value === 'boolean') return Number(value);
   if (typeof value === 'string' && value.includes('\0'))
-    throw new Error('a text cannot hold the character 0: give it as bytes');
+    throw new Error('a string cannot contain NUL: pass it as a blob');
   return value;
-}
-
-/** Null for a statement that has inserted nothing. */
-function idOf(id: number | bigint): number | bigint | null {
-  return Number(id) === 0 ? null : (plainValue(id) as number | bigint);
 }

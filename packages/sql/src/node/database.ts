@@ -1,8 +1,9 @@
 /** The manager's database port on SQLite, with a thread that writes and others that read. */
 import { chmodSync, closeSync, existsSync, openSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { BlockCopier, ClusterError, describeError, type Done, toPromise } from '@cluster/core';
-import { type FolderLock, lockFolder, systemRandom, systemWallClock } from '@cluster/core/node';
+import { type FolderLock, lockFolder } from '@cluster/core/node';
 import type {
   Database,
   DatabaseRules,
@@ -21,46 +22,60 @@ import { type CopyMark, encodeCommand, newestRules, type Write } from '../comman
 import { accepted, diskFull, waiting } from '../errors.ts';
 import { mayShareEntry, packedRules, packShared, packWrite, readResult, splitResults } from '../packed.ts';
 import type { SqlColumn } from '../results.ts';
-import { remainingChanges, savepointCommand } from '../savepoints.ts';
-import { outdated, takeSettings } from '../settings.ts';
-import { parseStatements } from '../statements.ts';
+import {
+  initialCounters,
+  packOutcome,
+  readScript,
+  type Script,
+  scriptKind,
+  scriptRules,
+  settingsOf,
+  writeScriptSql,
+} from '../script.ts';
+import { outdated, type Settings, takeSettings } from '../settings.ts';
+import { checkClockIndexes, checkDeferredKeys, parseStatements } from '../statements.ts';
 import { withExactValues } from '../values.ts';
 import type { Batch } from './batch-parts.ts';
+import { savepointStatement } from './control-statements.ts';
 import { DiskSpace } from './disk-space.ts';
-import type { Applied, ApplyOptions, Rehearsed } from './engine.ts';
+import type { Applied, ApplyOptions } from './engine.ts';
+import { inCurrentWording } from './legacy/error-wording.ts';
+import { LocalReplica, localReplicas, timeAndSeed } from './local-replica.ts';
+import type { Rehearsed } from './rehearsal.ts';
+import { remainingChanges } from './savepoints.ts';
 import { Snapshots, removeSnapshotFiles } from './snapshots.ts';
 import type { WriterCalls } from './messages.ts';
 import { withApplyRetry } from './apply-retry.ts';
 import type { ReaderThread } from './read-pool.ts';
 import { ReadDispatch } from './read-dispatch.ts';
 import { settle } from './settle.ts';
+import type { ShortResult } from './short-reads.ts';
 import { failed, startThread, Thread } from './thread.ts';
-import { DryRuns } from './dry-runs.ts';
+import { DryRuns, unbounded } from './dry-runs.ts';
 
-/** Where the database is, and how large its results may be. */
+/** The data directory and the limits of a database. */
 export interface SqliteOptions {
-  /** The folder of the database; made when it is not there. Each node has its own, and each database of a node. */
+  /** The data directory, which is created if it is missing. Each database of each node needs its own. */
   readonly dir: string;
-  /** Largest result of `query` and `read`, in bytes. Default 8 MiB. `rows()` has no limit. */
+  /** Maximum size of a result of `query` and `read`, in bytes. Default 8 MiB. `rows()` has no limit. */
   readonly resultBytesMax?: number;
   /**
-   * How long a write may take that may never end, such as a recursion or a join without a condition, in milliseconds. It is tried before it is
-   * written. Default 5000.
+   * Time limit of the dry run for a write that may never end, such as a recursive CTE or a join without a condition, in milliseconds. Default 5000.
    */
   readonly writeTimeMaxMs?: number;
   /**
-   * Whether heavy queries never get the last free process: those that take more than four times as long as the average one of the queries that may
-   * take long. Light ones then hardly wait for heavy ones, and the slowest heavy ones take about a sixth longer. Default false.
+   * Reserves a child process for light queries. A query is heavy if it takes more than four times the average of the long-running ones. Light queries
+   * then rarely wait, and the slowest heavy ones take about a sixth longer. Default false.
    */
   readonly lightFirst?: boolean;
   /**
-   * Entries of the log that are not applied, by their index. It frees a cluster from a write that never ends: stop all nodes, and start them with
-   * the same list. A warning names the entry.
+   * Indexes of Raft log entries that are not applied. Use it to recover from a write that never ends: stop all nodes, and start them with the same
+   * list. A warning names the entry.
    */
   readonly skipEntries?: readonly number[];
   /**
-   * The program of the database's threads. Only a program that is bundled into one file has to say where it put that of
-   * `@cluster/sql/worker`: without it, as with `null`, a long statement holds up the whole process.
+   * The script of the database's worker threads. A bundled program must pass the URL of its build of `@cluster/sql/worker`. Without it, as with
+   * `null`, statements run on the main thread, and a long one blocks the event loop.
    */
   readonly worker?: URL | null;
 }
@@ -77,6 +92,10 @@ const resultBytesDefault = 8 * 1024 * 1024;
 const writeTimeDefaultMs = 5000;
 /** A write that takes longer is named in a warning. */
 const slowMs = 10_000;
+/** A new cluster agrees on its command version within this time. */
+const versionWaitMs = 1500;
+/** Statements that older command versions reject in some cases. */
+const needsNewestRules = /\b(?:alter\s+table|virtual\s+table|deferred|last_insert_rowid)\b/i;
 
 /** The program of the threads; null where it is not beside this module, i.e. in a bundle and in sources. */
 function defaultProgram(): URL | null {
@@ -95,26 +114,26 @@ function makePrivateFile(path: string): void {
 }
 
 /**
- * A SQL database that is the same on every node: `create({ database: sqlite({ dir: 'data/sql' }) })`. It needs no other set-up, and opens and
- * closes with its manager.
+ * A replicated SQLite database: `create({ database: sqlite({ dir: 'data/sql' }) })`. It opens and closes with its manager.
  */
 export function sqlite(options: SqliteOptions): SqliteDatabase {
   return new SqliteDatabase(options);
 }
 
-/** The time and the seed for a statement that is accepted now. */
-const currentMoment = (): Required<Pick<Write, 'atMs' | 'seed'>> => ({
-  atMs: systemWallClock.nowMs(),
-  seed: systemRandom.u32(),
-});
-
 /** Commands are parts of what a node has received, or read from its log. A thread would be sent the whole block. */
 const withoutBlock = (bytes: Uint8Array): Uint8Array =>
   bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
 
-/** A statement of a transaction, with its moment. */
+/** A statement of a transaction, with its time and seed. */
 const exact = (statement: Statement): Write =>
-  savepointCommand(statement.sql) === null ? { ...statement, ...withExactValues(statement) } : statement;
+  savepointStatement(statement.sql) === null ? { ...statement, ...withExactValues(statement) } : statement;
+
+/** The statements of a two-phase commit transaction, for a dry run. */
+const scriptOf = (statements: readonly Write[]): Script => ({
+  steps: statements.map((statement) => savepointStatement(statement.sql) ?? { kind: 'sql', ...statement }),
+  counters: initialCounters,
+  foreignKeys: 'on',
+});
 
 /** The database that `sqlite()` makes. */
 export class SqliteDatabase implements Database {
@@ -127,11 +146,22 @@ export class SqliteDatabase implements Database {
   readonly #snapshots: Snapshots;
   /** Null without a program for processes: then no write is tried. */
   readonly #dryRuns: DryRuns | null;
+  readonly #local: LocalReplica;
   #opening: Promise<Open> | null = null;
   #open: Open | null = null;
   /** The checksum for the next write; see {@link CopyMark}. */
   #mark: CopyMark | null = null;
   #writerCalls = 0;
+  /** Calls to the writer thread that wait while a dry run has the write lock of the file; null: none has. */
+  #pausedCalls: (() => void)[] | null = null;
+  #lastPause: Promise<unknown> = Promise.resolve();
+  #schemaEpoch = 0;
+  /** Until when writes wait for the newest command version; null: none has yet. */
+  #versionDueMs: number | null = null;
+  /** Statements of two-phase commit transactions whose run time was checked. */
+  readonly #admitted = new WeakSet<Statement>();
+  /** Errors of statements that have rolled back their transaction. */
+  readonly #rollbacks = new WeakSet<object>();
   /** The statements of a transaction that are still applied in the writing thread. */
   #rehearsed: {
     readonly statements: readonly Statement[];
@@ -169,12 +199,34 @@ export class SqliteDatabase implements Database {
     this.#program = worker;
     const path = join(dir, fileName);
     this.#dryRuns =
-      worker && new DryRuns({ program: worker, path, timeMaxMs, read: (ask) => this.#read(ask) });
+      worker &&
+      new DryRuns({
+        program: worker,
+        path,
+        timeMaxMs,
+        read: (ask) => this.#read(ask),
+        exclusively: (work) => this.#exclusively(work),
+      });
+    this.#local = new LocalReplica({
+      resultBytesMax,
+      // A late call of a transaction must not open the files again.
+      callWriter: (name, args, done) =>
+        this.#open === null
+          ? done({ ok: false, error: failed('it is closed') })
+          : this.#write(name, args, done),
+      reads: () =>
+        this.#open === null ? Promise.reject(failed('it is closed')) : Promise.resolve(this.#open.reading),
+      dryRuns: this.#dryRuns,
+      supportsScripts: () => this.#open !== null && this.#rules >= scriptRules,
+      lockHolder: () => this.#open?.writer.holder?.id ?? null,
+    });
+    localReplicas.set(this, this.#local);
     this.#snapshots = new Snapshots({
       path,
       install: (path, index, done) =>
         this.#write('install', [path, index], (outcome) => {
-          // The image may be that of another log.
+          // The snapshot may come from a different cluster.
+          this.#dryRuns?.schemaChanged();
           if (outcome.ok) this.#rules = this.#appliedRules = outcome.value.rules;
           done(outcome);
         }),
@@ -184,42 +236,56 @@ export class SqliteDatabase implements Database {
 
   /** @throws ClusterError `SQL_EMPTY`, `SQL_NOT_ALLOWED`, `SQL_PARAMETERS_UNNAMED` */
   classify(sql: string): { readonly readOnly: boolean } {
+    const script = scriptKind(sql);
+    if (script !== null) return { readOnly: script === 'read' };
     return { readOnly: parseStatements(takeSettings(sql).sql).every(({ readOnly }) => readOnly) };
   }
 
   /**
-   * Finds out that a write never ends, before it is in the log.
+   * Detects a write that never ends, before it is in the Raft log.
    * @throws ClusterError `SQL_WRITE_TOO_LONG`
    */
   admitWrite(sql: string, params: readonly SqlValue[] = [], caller?: string): Promise<void> | undefined {
-    return this.#dryRuns?.admit(withExactValues({ sql: takeSettings(sql).sql, params }), caller);
+    if (scriptKind(sql) !== null) return this.#admitScript(readScript(params), caller);
+    const dryRuns = this.#dryRuns;
+    const admit = (): Promise<void> | undefined =>
+      dryRuns?.admit(withExactValues({ sql: takeSettings(sql).sql, params }), caller);
+    return this.#rules < newestRules && needsNewestRules.test(sql)
+      ? this.#versionAgreed().then(admit)
+      : admit();
   }
 
-  /** @throws ClusterError `SQL_NODES_OUTDATED`, and those of {@link withExactValues} */
+  /** @throws ClusterError `SQL_NODES_OUTDATED`, `SQL_NOT_ALLOWED`, and those of {@link withExactValues} */
   encodeWrite(text: string, params: readonly SqlValue[] = []): Uint8Array {
+    if (scriptKind(text) !== null) {
+      if (this.#rules < scriptRules) throw outdated();
+      return this.#encode({ sql: writeScriptSql, params }, settingsOf(readScript(params)), true);
+    }
     const { sql, settings } = takeSettings(text);
-    const { sql: exactSql, params: values } = withExactValues({ sql, params });
+    const statement = withExactValues({ sql, params });
+    checkClockIndexes(parseStatements(sql));
+    if (this.#rules < scriptRules) checkDeferredKeys(parseStatements(sql));
     if (settings !== null && this.#rules < (settings.keysUnchecked === true ? 2 : 1)) throw outdated();
-    const copy = this.#mark === null ? {} : { copy: this.#mark };
-    this.#mark = null;
-    const { atMs, seed } = currentMoment();
-    const ruled = { rules: this.#rules, sql: exactSql, params: values, atMs, seed, ...copy };
-    // Releases without packed writes would pass over them. They stop at the first command with rules, which is never packed.
-    if (settings !== null || this.#appliedRules < packedRules)
-      return encodeCommand({ ...ruled, ...(settings && { settings }) });
-    if (!mayShareEntry(sql)) return packWrite(ruled);
-    const command = packWrite(ruled, (bytes) => this.#sharable.copy(bytes));
-    if (command.byteOffset === 0) this.#sharableBlocks.add(command.buffer);
-    return command;
+    return this.#encode(statement, settings, mayShareEntry(sql));
   }
 
   /** @throws ClusterError `SQL_REJECTED`, `SQL_RESULT_TOO_LARGE` */
   decodeResult(bytes: Uint8Array): StatementResult {
-    return accepted(readResult(bytes));
+    return accepted(inCurrentWording(readResult(bytes)));
   }
 
   readNow(sql: string, params: readonly SqlValue[] = []): QueryRows | Promise<QueryRows | null> | null {
-    return this.#open?.reading.queryNow(withExactValues({ sql, params }), this.#resultBytesMax) ?? null;
+    const reading = this.#open?.reading;
+    if (reading === undefined) return null;
+    if (scriptKind(sql) === null)
+      return reading.queryNow(withExactValues({ sql, params }), this.#resultBytesMax);
+    const { steps, counters } = readScript(params);
+    const [step, ...others] = steps;
+    if (step?.kind !== 'sql' || others.length > 0) return null;
+    const outcome = (result: ShortResult): QueryRows | null =>
+      result && packOutcome({ status: 'done', results: [{ ok: true, ...result }], counters });
+    const result = reading.queryNow(step, this.#resultBytesMax, true);
+    return result instanceof Promise ? result.then(outcome) : outcome(result);
   }
 
   async read(
@@ -228,16 +294,19 @@ export class SqliteDatabase implements Database {
     signal?: AbortSignal,
     caller?: string,
   ): Promise<QueryRows> {
-    const query = withExactValues({ sql, params });
+    const isScript = scriptKind(sql) !== null;
+    const query = isScript ? { sql, params } : withExactValues({ sql, params });
+    // Clients send an empty script to ask whether the cluster supports scripts.
+    if (isScript && readScript(params).steps.length === 0 && this.#rules < scriptRules) throw outdated();
     const { reading } = await this.#ready();
-    const result = await reading.queryNow(query, this.#resultBytesMax);
+    const result = isScript ? null : await reading.queryNow(query, this.#resultBytesMax);
     return result ?? accepted(await reading.query(query, this.#resultBytesMax, caller, signal));
   }
 
   /**
    * Yields the rows of one query, however many there are, as they were on this node when the query began.
-   * @param params as for `query`: values by place, or by name.
-   * @param caller for whom it is: callers share the threads.
+   * @param params positional or named, as for `query`.
+   * @param caller who reads, for fair scheduling.
    * @throws ClusterError `SQL_REJECTED`
    */
   async *rows(sql: string, params?: SqlParams, caller?: string): AsyncGenerator<readonly SqlValue[]> {
@@ -250,7 +319,7 @@ export class SqliteDatabase implements Database {
   /** The columns that a statement returns, with their declared types; none for a statement that does not compile here. */
   async columnsOf(sql: string): Promise<readonly SqlColumn[]> {
     const { reading } = await this.#ready();
-    return reading.columnsOf(sql);
+    return reading.describe(sql).catch(() => []);
   }
 
   load(): { readonly queueDepth: number; readonly utilization: number; readonly stuckMs: number } {
@@ -263,7 +332,7 @@ export class SqliteDatabase implements Database {
     };
   }
 
-  /** Calls the listener when this copy was found to differ from that of another node. */
+  /** Calls the listener when this replica has diverged from another. */
   onProblem(listener: (problem: string) => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
@@ -310,11 +379,13 @@ export class SqliteDatabase implements Database {
   };
 
   readonly transactions: DatabaseTransactions = {
-    accept: (statement) =>
-      savepointCommand(statement.sql) === null
-        ? { ...withExactValues(statement), ...currentMoment() }
-        : statement,
+    accept: (statement) => {
+      if (savepointStatement(statement.sql) !== null) return statement;
+      checkClockIndexes(parseStatements(statement.sql));
+      return { ...withExactValues(statement), ...timeAndSeed() };
+    },
     rehearse: (statements, done) => void settle(this.#rehearse(statements), done),
+    isRollback: (error) => this.#rollbacks.has(error),
     encode: (transaction) =>
       encodeCommand({
         rules: this.#rules,
@@ -350,31 +421,101 @@ export class SqliteDatabase implements Database {
     await open.lock.release();
   }
 
-  /** Goes on after the last call, if its statements come first in this one, and the writing thread has had no other call since. */
+  #encode(statement: Statement, settings: Settings | null, mayShare: boolean): Uint8Array {
+    const copy = this.#mark === null ? {} : { copy: this.#mark };
+    this.#mark = null;
+    const { atMs, seed } = timeAndSeed();
+    const ruled = { rules: this.#rules, sql: statement.sql, params: statement.params, atMs, seed, ...copy };
+    // Releases without packed writes would skip them. They stop at the first versioned command, which is never packed.
+    if (settings !== null || this.#appliedRules < packedRules)
+      return encodeCommand({ ...ruled, ...(settings && { settings }) });
+    if (!mayShare) return packWrite(ruled);
+    const command = packWrite(ruled, (bytes) => this.#sharable.copy(bytes));
+    if (command.byteOffset === 0) this.#sharableBlocks.add(command.buffer);
+    return command;
+  }
+
+  #admitScript({ steps, precondition }: Script, caller: string | undefined): Promise<void> | undefined {
+    const dryRuns = this.#dryRuns;
+    if (dryRuns === null || (precondition !== undefined && this.#local.hasSealed(precondition.id)))
+      return undefined;
+    const statements = steps.filter((step) => step.kind === 'sql');
+    const [only, ...others] = statements;
+    if (only !== undefined && others.length === 0) return dryRuns.admit(only, caller);
+    const verdicts = [...new Set(statements.map(({ sql }) => sql))].map((sql) => dryRuns.judge(sql));
+    if (verdicts.every((verdict) => verdict === true)) return undefined;
+    const decide = async (): Promise<void> => {
+      for (const verdict of verdicts) if ((await verdict) !== true) throw unbounded();
+    };
+    return decide();
+  }
+
+  /** Waits until the cluster has agreed on the newest command version, but only in the first moments: a mixed cluster will not. */
+  async #versionAgreed(): Promise<void> {
+    if (this.#program === null) return;
+    this.#versionDueMs ??= performance.now() + versionWaitMs;
+    while (this.#rules < newestRules && performance.now() < this.#versionDueMs) await sleep(20);
+  }
+
+  /** Continues the last call, if this one begins with its statements and the writer thread has had no other call since. */
   async #rehearse(statements: readonly Statement[]): Promise<readonly StatementResult[]> {
     const last = this.#rehearsed;
     const isNext = last !== null && last.statements.every((statement, at) => statement === statements[at]);
     const earlier = isNext ? last.results : [];
     const further = statements.slice(earlier.length).map(exact);
+    const newest = statements.at(-1);
+    const isAdmitted = this.#dryRuns === null || newest === undefined || this.#admitted.has(newest);
     const answer = toPromise<Rehearsed>((done) =>
-      this.#write('rehearse', [further, this.#rules, isNext], done),
+      this.#write('rehearse', [further, this.#rules, isNext, isAdmitted], done),
     );
     const call = this.#writerCalls;
-    const { results, isOpen } = await answer;
+    const { results, isOpen, isRolledBack } = await answer;
     const done = [...earlier, ...results.filter(({ ok }) => ok).map(accepted)];
     if (isOpen && call === this.#writerCalls)
       this.#rehearsed = { statements: statements.slice(0, done.length), results: done };
-    for (const result of results) accepted(result);
+    if (newest !== undefined) this.#admitted.add(newest);
+    if (newest !== undefined && results.some((result) => !result.ok && result.mayBeLong === true)) {
+      await this.#dryRuns?.runLast(
+        scriptOf([...remainingChanges(statements.slice(0, -1)), newest].map(exact)),
+      );
+      return this.#rehearse(statements);
+    }
+    try {
+      for (const result of results) accepted(result);
+    } catch (error) {
+      if (isRolledBack) this.#rollbacks.add(error as ClusterError);
+      throw error;
+    }
     return done;
   }
 
-  #handleApplied({ differsIn, mark, rules }: Applied): void {
+  #exclusively(work: () => Promise<void>): Promise<void> {
+    const run = async (): Promise<void> => {
+      const suspended = toPromise<void>((done) => this.#write('suspend', [], done));
+      const paused: (() => void)[] = (this.#pausedCalls = []);
+      try {
+        await suspended;
+        await work();
+      } finally {
+        this.#pausedCalls = null;
+        for (const call of paused) call();
+      }
+    };
+    const pause = this.#lastPause.then(run);
+    this.#lastPause = pause.catch(() => undefined);
+    return pause;
+  }
+
+  #handleApplied({ differsIn, mark, rules, schemaEpoch }: Applied): void {
     this.#open?.reading.applied();
+    if (schemaEpoch !== this.#schemaEpoch) this.#dryRuns?.schemaChanged();
+    this.#schemaEpoch = schemaEpoch;
     this.#mark = mark ?? this.#mark;
     this.rules.raise(rules);
     this.#appliedRules = rules;
+    this.#local.applied();
     if (differsIn === null) return;
-    const problem = `the data here and on another node differ since entry ${differsIn * 1024} of the log, or before`;
+    const problem = `this replica and another have diverged, at or before Raft log entry ${differsIn * 1024}`;
     for (const listener of this.#listeners) listener(problem);
   }
 
@@ -400,8 +541,11 @@ export class SqliteDatabase implements Database {
 
   #warnOfSlowWrite(): void {
     const entry = this.#currentEntry;
+    const seconds = slowMs / 1000;
     process.emitWarning(
-      `The write in entry ${entry} of the log of ${this.#dir} has run for ${slowMs / 1000} s, and others wait for it. If it never ends, stop all nodes, and start them with \`skipEntries: [${entry}]\`.`,
+      entry === 0
+        ? `A statement of an open transaction has blocked the writes to ${this.#dir} for ${seconds} s. If it never ends, restart this node.`
+        : `The write in Raft log entry ${entry} of ${this.#dir} has run for ${seconds} s, and blocks other writes. If it never ends, stop all nodes, and start them with \`skipEntries: [${entry}]\`.`,
       { code: 'SQL_WRITE_TOO_LONG' },
     );
   }
@@ -446,6 +590,15 @@ export class SqliteDatabase implements Database {
   ): void {
     this.#writerCalls++;
     this.#rehearsed = null;
+    if (this.#pausedCalls === null) this.#callWriter(name, args, done);
+    else this.#pausedCalls.push(() => this.#callWriter(name, args, done));
+  }
+
+  #callWriter<Name extends keyof WriterCalls>(
+    name: Name,
+    args: Parameters<WriterCalls[Name]>,
+    done: Done<ReturnType<WriterCalls[Name]>>,
+  ): void {
     const open = this.#open;
     if (open !== null) return open.writer.call(name, args as never, done as never);
     const answer = async (): Promise<ReturnType<WriterCalls[Name]>> => {

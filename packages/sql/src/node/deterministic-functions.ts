@@ -1,6 +1,6 @@
 /**
- * Time and random numbers of a write. The node that accepts the write reads its clock and draws a seed once. On every replica,
- * `datetime('now')`, `CURRENT_TIMESTAMP` and `random()` then use these, also in column defaults and triggers.
+ * Deterministic time and random numbers for writes. The node that accepts a write reads its clock and draws a seed once. Every replica then uses these
+ * for `datetime('now')`, `CURRENT_TIMESTAMP` and `random()`, also in column defaults and triggers.
  */
 import { Prng } from '@cluster/core/thread';
 import { DatabaseFile, type PreparedStatement } from './driver.ts';
@@ -38,17 +38,12 @@ export class DeterministicFunctions {
     define('timediff', (...args) => this.#evaluate('timediff', args), true);
   }
 
-  /** Sets time and seed for the following statements. */
-  set(atMs: number, seed: number): void {
-    this.#atMs = atMs;
+  /** Sets the time and seed for the following statements. Without a time, they fail if they use either. */
+  set({ atMs, seed = 0 }: { readonly atMs?: number; readonly seed?: number }): void {
+    this.#atMs = atMs ?? null;
     this.#seed = seed;
     this.#now = null;
     this.#random = null;
-  }
-
-  /** The following statements have neither time nor random numbers: they run several times, and must give the same result each time. */
-  clear(): void {
-    this.#atMs = null;
   }
 
   close(): void {
@@ -58,7 +53,7 @@ export class DeterministicFunctions {
   get #text(): string {
     if (this.#atMs === null)
       throw new Error(
-        'a transaction over several databases has no clock and no chance: give the value as a parameter',
+        'the current time and random() are not available in this transaction: pass the value as a parameter',
       );
     this.#now ??= new Date(this.#atMs).toISOString().replace('T', ' ').slice(0, 23);
     return this.#now;
@@ -72,7 +67,7 @@ export class DeterministicFunctions {
   }
 
   #bytes(length: number): Uint8Array {
-    if (length > bytesMax) throw new Error(`randomblob() gives at most ${bytesMax} bytes in a write`);
+    if (length > bytesMax) throw new Error(`randomblob() is limited to ${bytesMax} bytes in a write`);
     const bytes = new Uint8Array(Math.max(1, length || 0));
     for (let at = 0; at < bytes.length; at++) bytes[at] = this.#draw();
     return bytes;

@@ -1,9 +1,9 @@
 /**
- * Finds replicas whose data differs, at a cost that does not depend on the size of the data.
+ * Detects replicas that have diverged, at a cost that does not depend on the size of the database.
  *
- * The log is divided into blocks of 1,024 entries. Each replica computes a checksum of the results of a block and, at its end, of the next
- * few rows in a scan of all tables. The node that accepts a write adds its latest checksum, and every replica compares that with its own.
- * So a difference in the results of statements is found at once, and any other difference when the scan reaches it.
+ * The Raft log is divided into blocks of 1,024 entries. Each replica computes a checksum of a block's results and, at its end, of the next few rows in
+ * a scan of all tables. The node that accepts a write attaches its latest checksum, and every replica compares that with its own. So different results
+ * are detected immediately, and any other difference when the scan reaches it.
  */
 import { crc32 } from 'node:zlib';
 import { packPlain, unpackPlain } from '@cluster/core/thread';
@@ -11,6 +11,7 @@ import type { SqlValue } from '@cluster/transactions';
 import type { CopyMark } from '../commands.ts';
 import type { Connection } from './connection.ts';
 import { reserved } from './authorizer.ts';
+import { isNodeFailure } from './node-failures.ts';
 import { quotedName, rowIdOf } from './row-ids.ts';
 
 const method = 1;
@@ -22,12 +23,6 @@ const bytesPerBlock = 256 * 1024;
 const sumsKept = 64;
 /** The position before the first row of the first table. */
 const firstTable = { at_table: '', after_row: 0 } as const;
-
-export const divergenceCheckSchema = `
-  CREATE TABLE IF NOT EXISTS _cluster_copy (
-    one INTEGER PRIMARY KEY CHECK (one = 1), block INTEGER NOT NULL, sum INTEGER NOT NULL,
-    whole INTEGER NOT NULL, walking INTEGER NOT NULL, at_table TEXT NOT NULL, after_row INTEGER NOT NULL
-  );`;
 
 interface Progress {
   /** The block of the last entry. */
@@ -120,7 +115,7 @@ export class DivergenceCheck {
   #scan(): void {
     // The order of rows in SQLite's own tables is not determined.
     const tables = this.#connection.all<{ name: string }>(
-      `SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('table', 'shadow')
+      `SELECT name FROM temp.pragma_table_list WHERE schema = 'main' AND type IN ('table', 'shadow')
        AND substr(name, 1, ${reserved.length}) <> '${reserved}' AND substr(name, 1, 7) <> 'sqlite_' ORDER BY name`,
     );
     const progress = this.#progress;
@@ -131,11 +126,21 @@ export class DivergenceCheck {
     }
     if (table.name !== progress.at_table) progress.after_row = 0;
     progress.at_table = table.name;
-    if (!this.#sumRows(table.name)) return;
+    if (!this.#trySumRows(table.name)) return;
     // The next block continues with the next table, and after the last one with the first. This name sorts directly after the current one,
     // and before every longer one.
     progress.at_table = `${table.name}\u0001`;
     progress.after_row = 0;
+  }
+
+  /** A table that cannot be scanned, such as one with the maximum number of columns, is skipped on every replica. */
+  #trySumRows(table: string): boolean {
+    try {
+      return this.#sumRows(table);
+    } catch (error) {
+      if (isNodeFailure(error)) throw error;
+      return true;
+    }
   }
 
   /** Adds the next rows of a table to the checksum. @returns whether the table is complete. */
@@ -164,7 +169,7 @@ export class DivergenceCheck {
   /** Leaves out columns that are computed when they are read: that may fail, and may need the time of a statement. */
   #columnsOf(table: string): { readonly key: readonly string[]; readonly stored: readonly string[] } {
     const columns = this.#connection.all<{ name: string; pk: number; hidden: number }>(
-      'SELECT name, pk, hidden FROM pragma_table_xinfo(?)',
+      'SELECT name, pk, hidden FROM temp.pragma_table_xinfo(?)',
       table,
     );
     const id = rowIdOf(this.#connection, table);

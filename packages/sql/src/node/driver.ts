@@ -1,4 +1,4 @@
-/** The only module that uses the driver of SQLite. It guards against its faults. */
+/** The only module that uses the SQLite driver. It works around the driver's bugs. */
 import type { SqlValue } from '@cluster/transactions';
 import type { SqlColumn } from '../results.ts';
 import {
@@ -18,9 +18,25 @@ type Authorizer = (
   first: string | null,
   second: string | null,
   schema: string | null,
+  within: string | null,
 ) => number;
 /** A function that statements can call. */
 type SqlFunction = (...args: (null | number | bigint | string | Uint8Array)[]) => SqlValue;
+
+/** Extended result codes: https://sqlite.org/rescode.html */
+export const generalError = 1;
+export const foreignKeyError = 787;
+export const triggerError = 1811;
+
+/** SQLite's extended result code. The driver omits it for errors that occur while rows are read. */
+export function resultCodeOf(error: unknown): number | undefined {
+  const code = error instanceof Error && 'errcode' in error ? error.errcode : undefined;
+  return typeof code === 'number' ? code : undefined;
+}
+
+/** Whether SQLite has raised the error, and not JavaScript. */
+export const isSqliteError = (error: unknown): boolean =>
+  error instanceof Error && 'code' in error && error.code === 'ERR_SQLITE_ERROR';
 
 /** An open database file. */
 export class DatabaseFile {
@@ -48,6 +64,18 @@ export class DatabaseFile {
     this.#database.enableDefensive(true);
     this.#database.limits.length = valueBytesMax;
     this.#database.setAuthorizer(authorizer);
+  }
+
+  /** Runs work that may update `sqlite_schema`, and then reloads the schema. */
+  editSchema(work: () => void): void {
+    this.#database.enableDefensive(false);
+    this.#database.exec('PRAGMA writable_schema = ON');
+    try {
+      work();
+    } finally {
+      this.#database.exec('PRAGMA writable_schema = RESET');
+      this.#database.enableDefensive(true);
+    }
   }
 
   /** @param isPure whether equal arguments always give the same result, so that indexes may use it. */

@@ -1,16 +1,20 @@
 /**
- * Runs a write to its end without changing anything, in a process that can be killed: SQLite cannot stop a statement, and a thread inside one
- * cannot be ended.
+ * Dry-runs a statement in a child process. The SQLite binding cannot interrupt a statement, and a thread inside one cannot be terminated, but a process
+ * can be killed.
  *
- * The process only reads the database file. Each table that the write changes is hidden by a view with the same rows, whose triggers change
- * nothing. So the write reads what it would read, keeps nobody from writing, and needs no copy of the data.
+ * `run` opens the database read-only. Each table that the write changes is shadowed by a view with the same rows, whose triggers change nothing. So the
+ * write reads what it would read, blocks no other write, and needs no copy of the data. `replay` is for a statement that depends on uncommitted writes.
  */
 import { pathToFileURL } from 'node:url';
 import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
 import { sqlTokens } from '@cluster/transactions/thread';
+import { type Script, scriptRules, settingsOf } from '../script.ts';
+import { usualSettings } from '../settings.ts';
 import { parseStatements, type Statement } from '../statements.ts';
-import { valueBytesMax } from './connection.ts';
+import { denialOf } from './authorizer.ts';
+import { Connection, valueBytesMax } from './connection.ts';
 import { codes, DatabaseFile } from './driver.ts';
+import { Executor } from './executor.ts';
 import type { DryRunCalls } from './messages.ts';
 import { quotedName } from './row-ids.ts';
 
@@ -19,16 +23,23 @@ const changes = new Map([
   [codes.SQLITE_UPDATE, 'UPDATE'],
   [codes.SQLITE_DELETE, 'DELETE'],
 ]);
+/** Everything else only changes the scratch database in memory. */
+const leavesDatabase = new Set([
+  codes.SQLITE_ATTACH,
+  codes.SQLITE_DETACH,
+  codes.SQLITE_PRAGMA,
+  codes.SQLITE_FUNCTION,
+]);
 /** A view takes no such clause. What it does for a row that is there already takes no time that matters. */
 const onConflict = /\bON\s+CONFLICT\b[^]*$/i;
 /** `CREATE TABLE … AS`, whose rows would be stored. */
 const tableOfQuery = /^(CREATE\s+TABLE\s[^(]+?\sAS\s)([^]+)$/i;
 
 export class DryRunWorker implements DryRunCalls {
-  readonly #source: string;
+  readonly #path: string;
 
   constructor(path: string) {
-    this.#source = `${pathToFileURL(path).href}?mode=ro`;
+    this.#path = path;
   }
 
   start(): void {}
@@ -37,10 +48,12 @@ export class DryRunWorker implements DryRunCalls {
     const database = new DatabaseFile(':memory:');
     const changed: ChangedTables = new Map();
     try {
-      database.exec(`ATTACH '${this.#source.replaceAll("'", "''")}' AS data`);
-      database.restrict(valueBytesMax, (action, table, _column, schema) => {
-        if (changes.has(action) && table !== null && schema !== null) changed.set(table, schema);
-        return codes.SQLITE_OK;
+      database.prepare('ATTACH ? AS data').run([`${pathToFileURL(this.#path).href}?mode=ro`]);
+      database.restrict(valueBytesMax, (action, first, second, schema, within) => {
+        if (changes.has(action) && first !== null && schema !== null) changed.set(first, schema);
+        const access = { action, first: first ?? '', second: second ?? '', schema, within };
+        const isDenied = leavesDatabase.has(action) && denialOf('describe', scriptRules, access) !== null;
+        return isDenied ? codes.SQLITE_DENY : codes.SQLITE_OK;
       });
       for (const statement of parseStatements(sql)) {
         try {
@@ -51,6 +64,22 @@ export class DryRunWorker implements DryRunCalls {
       }
     } finally {
       database.close();
+    }
+  }
+
+  replay({ steps, counters, foreignKeys }: Script): void {
+    const executor = new Executor(new Connection(this.#path, 'write'));
+    const { connection } = executor;
+    try {
+      connection.settings = settingsOf({ foreignKeys }) ?? usualSettings;
+      connection.counters = counters;
+      connection.begin();
+      const options = { output: 'typed', resultBytesMax: valueBytesMax, readsLocally: true } as const;
+      // After `OR ROLLBACK`, a further step would commit by itself.
+      for (const step of steps) if (executor.isOpen) executor.step(step, options);
+    } finally {
+      connection.rollback();
+      executor.close();
     }
   }
 
@@ -69,7 +98,7 @@ function runToEnd(
   const [, create, query] = tableOfQuery.exec(sql) ?? [];
   if (create !== undefined && query !== undefined) {
     readAll(database, query, params);
-    database.exec(`${create} SELECT * FROM (${query}) LIMIT 0`);
+    database.prepare(`${create} SELECT * FROM (${query}) LIMIT 0`).run();
     return;
   }
   const text = sql.replace(onConflict, '');
@@ -78,7 +107,7 @@ function runToEnd(
   database.prepare(text);
   const triggers = [...changed].flatMap(([table, schema]) => hide(database, schema, table, verb));
   // Last, because the body of a trigger changes further tables.
-  for (const trigger of triggers) database.exec(trigger);
+  for (const trigger of triggers) database.prepare(trigger).run();
   readAll(database, text, params);
 }
 

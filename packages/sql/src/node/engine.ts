@@ -1,11 +1,10 @@
 /**
- * The copy of the database on one replica. It executes SQL in the order of the log. The applied index and the results for clients are
- * written in the same transaction, so that after a crash either all three are there or none, and the log continues where the data is.
+ * One replica of the database. It applies commands in log order. The data, the applied index and the results for deduplication are written in one
+ * transaction, so after a crash the Raft log resumes exactly where the data is.
  */
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ClusterError, packPlain, unpackPlain } from '@cluster/core/thread';
-import type { Statement as StatementWithValues } from '@cluster/transactions';
 import { applyTransactionEntry, type Holder } from '@cluster/transactions/thread';
 import {
   checkRules,
@@ -14,18 +13,20 @@ import {
   type TransactionCommand,
   type Write,
 } from '../commands.ts';
-import type { SqlResult } from '../results.ts';
-import { savepointCommand } from '../savepoints.ts';
+import { inStoredWording } from './legacy/error-wording.ts';
 import { isPacked, packResult, packResults } from '../packed.ts';
-import { checkCount, parseStatements, type Statement } from '../statements.ts';
+import { noRows, type SqlResult } from '../results.ts';
+import { packOutcome, readScript, type Script, scriptRules, writeScriptSql } from '../script.ts';
+import { usualSettings } from '../settings.ts';
 import { type Batch, type Part, partsOf } from './batch-parts.ts';
-import { foreignKeyViolations, newViolation } from './foreign-key-check.ts';
 import { Connection } from './connection.ts';
-import { DivergenceCheck, divergenceCheckSchema } from './divergence-check.ts';
 import { DiskSpace } from './disk-space.ts';
-import { DeterministicFunctions } from './deterministic-functions.ts';
-import { full, isNodeFailure } from './node-failures.ts';
-import { withoutInternalTables } from './internal-tables.ts';
+import { DivergenceCheck } from './divergence-check.ts';
+import { Executor } from './executor.ts';
+import { metaValue, openInternalTables, refuseOlderReleases, setMetaValue } from './internal-schema.ts';
+import { full, isCorrupt, isNodeFailure } from './node-failures.ts';
+import { Rehearsal, type Rehearsed } from './rehearsal.ts';
+import { Speculation } from './speculation.ts';
 import { WalFile } from './wal-file.ts';
 
 type Entry = Batch['entries'][number];
@@ -38,90 +39,62 @@ export interface SessionRow {
   readonly results: readonly { readonly sequence: number; readonly result: Uint8Array }[];
 }
 
-/** How the writing thread applies the log. */
+/** How the writer thread applies the Raft log. */
 export interface ApplyOptions {
   /** Entries that are not applied. */
   readonly skipEntries: readonly number[];
-  /** Tells the main thread which entry is being applied, also while a statement runs: 8 bytes. */
+  /** Tells the main thread which entry is being applied, also while a statement runs: 8 bytes. 0: it runs a transaction. */
   readonly currentEntry: SharedArrayBuffer;
 }
 
 /** The result of a batch. */
 export interface Applied {
   readonly results: readonly Uint8Array[];
-  /** The block in which the copy of the node that accepted a write was found to differ; null: there is no difference. */
+  /** The block in which this replica was found to diverge from the node that accepted a write; null: none. */
   readonly differsIn: number | null;
   readonly mark: CopyMark | null;
-  /** The highest rules of all commands that this copy has applied. */
+  /** The highest command version that this replica has applied. */
   readonly rules: number;
+  /** Changes whenever the schema may have changed. */
+  readonly schemaEpoch: number;
 }
 
-/** The result of statements of a transaction that is not committed yet. */
-export interface Rehearsed {
-  readonly results: readonly SqlResult[];
-  /** Whether the next statements can follow. */
-  readonly isOpen: boolean;
-}
-
-// Results kept per client, as many as the log's own window of a session.
+// Results kept per client: as many as the deduplication window of a Raft session.
 const sessionWindow = 256;
-/** Older results are removed so many at once. */
+/** Older results are removed in groups of this size. */
 const resultsRemoved = 32;
-/** Largest result of a write, which every replica stores for repetitions. */
-const resultBytesMax = 1024 * 1024;
-const parsedMax = 1024;
-const longText = 16 * 1024;
 
-const schema = `
-  CREATE TABLE IF NOT EXISTS _cluster_meta (key TEXT PRIMARY KEY, value INTEGER NOT NULL) WITHOUT ROWID;
-  CREATE TABLE IF NOT EXISTS _cluster_sessions (
-    client_id INTEGER PRIMARY KEY, last_index INTEGER NOT NULL, owner TEXT NOT NULL
-  );
-  CREATE TABLE IF NOT EXISTS _cluster_holder (one INTEGER PRIMARY KEY CHECK (one = 1), holder BLOB NOT NULL);
-  CREATE TABLE IF NOT EXISTS _cluster_results (
-    client_id INTEGER NOT NULL, sequence INTEGER NOT NULL, result BLOB NOT NULL, PRIMARY KEY (client_id, sequence)
-  ) WITHOUT ROWID;
-  CREATE TABLE IF NOT EXISTS _cluster_none (id INTEGER PRIMARY KEY);
-  ${divergenceCheckSchema}`;
-
-/** The transaction that holds the data, and the rules by which its statements are applied. */
+/** The transaction that holds the database lock, and the command version of its statements. */
 type RuledHolder = Holder & Pick<TransactionCommand, 'rules'>;
 
-/**
- * Releases without rules insert into this table at their start and after each batch, and newer ones update it. So they refuse data that was
- * written by rules that they do not know.
- */
-const refuseOlderReleases = `
-  CREATE TRIGGER IF NOT EXISTS _cluster_rules BEFORE INSERT ON _cluster_copy
-  BEGIN SELECT RAISE(ABORT, 'the data was written by a newer release of @cluster/sql: install that here'); END`;
+const skipped: SqlResult = { ok: false, error: 'the Raft log entry was skipped by skipEntries' };
 
-const skipped: SqlResult = { ok: false, error: 'the operator has skipped this entry of the log' };
-
-/** Thrown when a statement has ended the transaction of its whole batch, e.g. by `INSERT OR ROLLBACK`. */
-class TransactionEnded extends Error {
-  readonly result: SqlResult;
-
-  constructor(result: SqlResult) {
-    super('a statement has ended the transaction');
-    this.result = result;
-  }
+/** What earlier attempts have found out about the commands of a part, by their position among all its commands. */
+interface Findings {
+  /** Results of commands that roll back the whole SQLite transaction, as `INSERT OR ROLLBACK` does. They are not executed again. */
+  readonly endings: Map<number, SqlResult>;
+  /** Commands that have met a corrupt index. */
+  readonly corrupt: Set<number>;
 }
 
-/** One copy of the database, which executes the writes of the log. */
+/** Thrown after a finding: the part has to start again. */
+class Restart extends Error {}
+
+/** One replica of the database, which applies the writes of the Raft log. */
 export class SqlEngine {
   readonly #connection: Connection;
-  readonly #functions: DeterministicFunctions;
+  readonly #executor: Executor;
+  readonly #rehearsal: Rehearsal;
+  readonly #speculation: Speculation;
   readonly #divergence: DivergenceCheck;
   readonly #wal: WalFile;
   readonly #disk: DiskSpace;
-  readonly #parsed = new Map<string, readonly Statement[]>();
-  /** The prepared transaction that holds all data. */
-  #holder: RuledHolder | null;
-  #rules: number;
-  /** Parts of a batch that failed later, by their last index. The batch comes again, and these are not applied twice. */
+  #holder: RuledHolder | null = null;
+  #rules = 0;
+  /** Identifies the last write, by its log index or its script id; see `speculation.ts`. 0 until the first command of version 3. */
+  #version = 0;
+  /** Committed parts of a batch that failed later, by their last index. The batch is retried, and these are not applied twice. */
   readonly #appliedParts = new Map<number, Applied>();
-  /** The statements of the transaction that is rehearsed and still open. Null: there is none. */
-  #rehearsed: Write[] | null = null;
   readonly #skipped: ReadonlySet<number>;
   readonly #currentEntry: Float64Array;
   /** Results are removed up to this sequence, by client. */
@@ -136,21 +109,23 @@ export class SqlEngine {
     this.#currentEntry = new Float64Array(currentEntry);
     mkdirSync(dirname(path), { recursive: true });
     this.#connection = new Connection(path, 'write');
+    this.#executor = new Executor(this.#connection);
+    this.#rehearsal = new Rehearsal(this.#executor);
+    this.#speculation = new Speculation(this.#executor, () => this.#version);
     this.#wal = new WalFile(this.#connection.database, path);
     this.#disk = new DiskSpace(dirname(path));
-    this.#connection.database.exec(schema);
-    this.#rules = this.#storedRules;
+    openInternalTables(this.#connection);
+    this.#loadState();
     checkRules(this.#rules);
-    this.#functions = new DeterministicFunctions(this.#connection.database);
-    this.#divergence = new DivergenceCheck(this.#connection, this.#appliedIndex);
-    this.#holder = this.#storedHolder();
+    this.#divergence = new DivergenceCheck(this.#connection, metaValue(this.#connection, 'applied'));
+    if (this.#rules > 0) this.#connection.database.exec(refuseOlderReleases);
   }
 
   get holder(): Holder | null {
     return this.#holder;
   }
 
-  /** The latest checksum of this copy; see {@link CopyMark}. */
+  /** The latest checksum of this replica; see {@link CopyMark}. */
   get mark(): CopyMark | null {
     return this.#divergence.newest;
   }
@@ -164,7 +139,7 @@ export class SqlEngine {
       'SELECT client_id, last_index, owner FROM _cluster_sessions',
     );
     return {
-      appliedIndex: this.#appliedIndex,
+      appliedIndex: metaValue(this.#connection, 'applied'),
       rules: this.#rules,
       sessions: sessions.map(({ client_id: clientId, last_index: lastIndex, owner }) => ({
         clientId,
@@ -178,20 +153,18 @@ export class SqlEngine {
     };
   }
 
-  /** The entries up to this one have nothing for the database, such as changes of the members. */
+  /** The entries up to this one have nothing for the database, such as membership changes. */
   skipTo(index: number): void {
-    this.#endRehearsal();
-    this.#setAppliedIndex(index);
+    this.suspend();
+    setMetaValue(this.#connection, 'applied', index);
   }
 
-  /** Executes a batch of the log; one result per entry. */
+  /** Applies a batch of entries; one result per entry. */
   apply(batch: Batch): Applied {
-    this.#endRehearsal();
+    this.suspend();
     let applied: Applied | undefined;
     for (const part of partsOf(batch)) {
-      const next =
-        this.#appliedParts.get(part.lastIndex) ??
-        this.#connection.withSettings(part.settings, () => this.#applyDespiteFaults(part));
+      const next = this.#appliedParts.get(part.lastIndex) ?? this.#applyWithSettings(part);
       this.#appliedParts.set(part.lastIndex, next);
       applied = {
         ...next,
@@ -205,12 +178,85 @@ export class SqlEngine {
   }
 
   /**
-   * If the memory or the files of this node seem to have failed, does the work again in memory. That needs no further file, and finds out
-   * whether the fault is that of a statement.
-   * @throws Error for a fault of this node
+   * Runs statements of a two-phase commit transaction provisionally; see {@link Rehearsal}.
+   * @param isNext whether they follow those of the last call
+   * @param isAdmitted whether the last one may run even if its plan does not bound its run time
+   */
+  rehearse(statements: readonly Write[], rules: number, isNext = false, isAdmitted = true): Rehearsed {
+    const rehearsal = this.#rehearsal;
+    this.#currentEntry[0] = 0;
+    if (!isNext) this.suspend();
+    this.#connection.rules = rules;
+    const earlier = rehearsal.statements;
+    try {
+      return rehearsal.run(statements, isAdmitted);
+    } catch (error) {
+      rehearsal.end();
+      if (!isNodeFailure(error) || this.#hasFilledDisk(error)) throw error;
+      return this.#connection.inMemory(() => {
+        try {
+          const again = rehearsal.run([...earlier, ...statements], isAdmitted);
+          return { ...again, results: again.results.slice(earlier.length), isOpen: false };
+        } finally {
+          rehearsal.end();
+        }
+      });
+    }
+  }
+
+  /** Gives the connection to interactive transactions. */
+  speculate<T>(work: (speculation: Speculation) => T): T {
+    this.#currentEntry[0] = 0;
+    this.#rehearsal.end();
+    try {
+      return work(this.#speculation);
+    } catch (error) {
+      this.#speculation.suspend();
+      this.#hasFilledDisk(error);
+      throw error;
+    }
+  }
+
+  /** Rolls back all provisional work, which releases the write lock of the file. */
+  suspend(): void {
+    this.#rehearsal.end();
+    this.#speculation.suspend();
+  }
+
+  close(): void {
+    this.suspend();
+    this.#executor.close();
+  }
+
+  #applyWithSettings(part: Part): Applied {
+    if (this.#disk.isTooLarge(part.lastIndex)) throw new Error(full);
+    const { vacuum } = part.settings;
+    // It cannot run inside a transaction. After a crash it runs again, which changes nothing.
+    if (vacuum === true && this.#holder === null && !this.#skipped.has(part.lastIndex)) this.#vacuum(part);
+    this.#connection.settings = part.settings;
+    try {
+      return this.#applyDespiteFaults(part);
+    } finally {
+      this.#connection.settings = usualSettings;
+    }
+  }
+
+  #vacuum({ lastIndex }: Part): void {
+    this.#currentEntry[0] = lastIndex;
+    try {
+      this.#connection.database.exec('VACUUM');
+    } catch (error) {
+      if (this.#hasFilledDisk(error)) this.#disk.noteTooLarge(lastIndex);
+      throw error;
+    }
+  }
+
+  /**
+   * After an apparent failure of this node's memory or files, repeats the work in memory. That needs no further file, and shows whether a statement
+   * is the cause.
+   * @throws Error for a failure of this node
    */
   #applyDespiteFaults(part: Part): Applied {
-    if (this.#disk.isTooLarge(part.lastIndex)) throw new Error(full);
     try {
       return this.#apply(part);
     } catch (error) {
@@ -223,163 +269,161 @@ export class SqlEngine {
     }
   }
 
-  /** Gives back what the undone work has taken, if it has failed because the disk was full. */
+  /** If the disk is full, also frees the space that the rolled-back work has taken. */
   #hasFilledDisk(error: unknown): boolean {
     const isFull = this.#disk.isCauseOf(error);
     if (isFull) this.#wal.cutOffUndone();
     return isFull;
   }
 
-  /** Executes a part of a batch in one transaction. */
+  /** Applies a part of a batch in one SQLite transaction. */
   #apply(part: Part): Applied {
-    /** Results of commands that end the transaction whenever they are executed, by their place among all commands. */
-    const endings = new Map<number, SqlResult>();
+    const findings: Findings = { endings: new Map(), corrupt: new Set() };
     for (;;) {
-      const applied = this.#tryApply(part, endings);
-      if ('results' in applied) return applied;
-      endings.set(applied.at, applied.result);
+      this.#connection.begin();
+      try {
+        return this.#tryApply(part, findings);
+      } catch (error) {
+        this.#connection.rollback();
+        this.#executor.resetFlags();
+        this.#loadState();
+        this.#divergence.restore();
+        if (!(error instanceof Restart)) throw error;
+      }
     }
   }
 
-  /**
-   * Runs statements of a transaction that is never committed here. It stays open until the next call for something else, so that further
-   * statements need not repeat the earlier ones.
-   * @param isNext whether they follow those of the last call
-   * @returns one result each, up to the first that failed
-   */
-  rehearse(statements: readonly Write[], rules: number, isNext = false): Rehearsed {
-    if (!isNext) this.#endRehearsal();
-    this.#connection.rules = rules;
-    const earlier = this.#rehearsed ?? [];
+  #tryApply(part: Part, findings: Findings): Applied {
+    const versionBefore = this.#version;
+    let at = 0;
+    let differsIn: number | null = null;
+    const perform = (index: number, command: SingleCommand | null): SqlResult => {
+      const mark = command !== null && 'copy' in command ? command.copy : undefined;
+      if (mark !== undefined && !this.#divergence.agrees(mark)) differsIn = mark.block;
+      const rules = command?.rules ?? 0;
+      this.#raiseRules(rules, index);
+      const result = this.#skipped.has(index) ? skipped : this.#performOnce(command, index, ++at, findings);
+      return rules < scriptRules ? inStoredWording(result) : result;
+    };
+    for (const change of part.sessions) this.#changeSession(change);
+    const results = part.entries.map(({ entry, command }) => {
+      const { index } = entry;
+      this.#currentEntry[0] = index;
+      this.#divergence.reach(index);
+      const bytes =
+        command !== null && 'writes' in command
+          ? packResults(command.writes.map((write) => perform(index, write)))
+          : (isPacked(entry.command) ? packResult : packPlain)(perform(index, command));
+      this.#divergence.count(bytes);
+      this.#keepResult(entry, bytes);
+      return bytes;
+    });
+    this.#divergence.store();
+    if (this.#version !== versionBefore) setMetaValue(this.#connection, 'version', this.#version);
+    setMetaValue(this.#connection, 'applied', part.lastIndex);
+    this.#connection.run('COMMIT');
+    const { schemaEpoch } = this.#connection;
+    return { results, differsIn, mark: this.#divergence.newest, rules: this.#rules, schemaEpoch };
+  }
+
+  /** @throws Restart */
+  #performOnce(
+    command: SingleCommand | null,
+    index: number,
+    at: number,
+    { endings, corrupt }: Findings,
+  ): SqlResult {
+    if (command === null) return { ok: false, error: 'the command is not a SQL statement' };
+    const ending = endings.get(at);
+    if (ending !== undefined) {
+      this.#setVersion(index);
+      // Otherwise the transaction would hold the lock forever.
+      if ('transaction' in command) this.#setHolder(null);
+      return ending;
+    }
+    let result: SqlResult;
     try {
-      return this.#rehearse(statements);
+      const write = (given: Write): SqlResult => this.#write(given, corrupt.has(at));
+      result =
+        'transaction' in command
+          ? this.#transact(command, index, write)
+          : this.#perform(command, index, write);
     } catch (error) {
-      if (!isNodeFailure(error)) throw error;
-      this.#endRehearsal();
-      if (this.#hasFilledDisk(error)) throw error;
-      return this.#connection.inMemory(() => {
-        const { results } = this.#rehearse([...earlier, ...statements]);
-        this.#endRehearsal();
-        return { results: results.slice(earlier.length), isOpen: false };
-      });
+      // An index on `'now'` corrupts itself on every replica alike. If rebuilding it does not help, this replica's file is corrupt.
+      if (!isCorrupt(error) || !this.#connection.isInMemory || corrupt.has(at)) throw error;
+      corrupt.add(at);
+      throw new Restart();
     }
+    if (this.#executor.isOpen) return result;
+    endings.set(at, result);
+    throw new Restart();
   }
 
-  #rehearse(statements: readonly Write[]): Rehearsed {
-    const { database } = this.#connection;
-    if (this.#rehearsed === null) this.#connection.begin();
-    this.#rehearsed ??= [];
-    const results: SqlResult[] = [];
-    for (const statement of statements) {
-      const result = this.#rehearseOne(statement);
-      results.push(result);
-      if (!result.ok) break;
-      this.#rehearsed.push(statement);
-    }
-    // `INSERT OR ROLLBACK` ends the transaction.
-    if (!database.isTransaction) this.#endRehearsal();
-    return { results, isOpen: database.isTransaction };
-  }
-
-  /** A statement that fails leaves no changes behind. */
-  #rehearseOne(statement: Write): SqlResult {
-    const { sql, params, atMs, seed = 0 } = statement;
-    if (savepointCommand(sql) !== null)
-      return this.#connection.asUser(null, () => {
-        this.#connection.database.exec(sql);
-        return { ok: true, columns: [], rows: [], rowsAffected: 0, lastInsertRowid: null };
-      });
-    if (atMs === undefined) this.#functions.clear();
-    else this.#functions.set(atMs, seed);
-    this.#connection.run('SAVEPOINT _cluster_statement');
-    const result = this.#executeText({ sql, params }, 'query');
-    if (!this.#connection.database.isTransaction) return result;
-    if (!result.ok) this.#connection.run('ROLLBACK TO _cluster_statement');
-    this.#connection.run('RELEASE _cluster_statement');
-    this.#connection.refreshPlans();
+  #transact(command: TransactionCommand, index: number, write: (write: Write) => SqlResult): SqlResult {
+    const { rules = 0 } = command.transaction.kind === 'finish' ? (this.#holder ?? {}) : command;
+    let result: SqlResult = noRows;
+    applyTransactionEntry(
+      {
+        holder: () => this.#holder,
+        setHolder: (holder) => this.#setHolder(holder && { ...holder, rules }),
+        execute: (statement) => {
+          if (!this.#executor.isOpen) return;
+          this.#setVersion(index);
+          const executed = write({ ...statement, rules });
+          if (!this.#executor.isOpen) result = executed;
+        },
+      },
+      command.transaction,
+    );
     return result;
   }
 
-  #endRehearsal(): void {
-    if (this.#rehearsed === null) return;
-    this.#rehearsed = null;
-    this.#connection.rollback();
+  #perform(command: Write, index: number, write: (write: Write) => SqlResult): SqlResult {
+    const script = scriptOf(command);
+    const precondition = script?.precondition;
+    const holder = this.#holder?.id ?? null;
+    if (script !== null && precondition !== undefined) {
+      // A prepared transaction with statements relies on the data staying as it is.
+      const mayWrite =
+        holder === null || (holder === precondition.lock && this.#holder?.statements.length === 0);
+      if (!mayWrite || precondition.after !== this.#version)
+        return packOutcome({ status: 'conflict', results: [], counters: script.counters });
+    } else if (holder !== null)
+      return { ok: false, error: `the database is locked by transaction ${holder}`, held: true };
+    this.#setVersion(index);
+    return write(command);
   }
 
-  close(): void {
-    this.#endRehearsal();
-    this.#connection.close();
-    this.#functions.close();
+  /** @param rebuildsIndexes whether an earlier attempt has met a corrupt index. */
+  #write(write: Write, rebuildsIndexes: boolean): SqlResult {
+    this.#connection.rules = write.rules ?? 0;
+    const rebuilt = rebuildsIndexes ? this.#executor.rebuildClockIndexes(write) : null;
+    if (rebuilt?.ok === false) return rebuilt;
+    const script = scriptOf(write);
+    if (script === null) return this.#executor.write(write);
+    const outcome = this.#executor.script(script, write);
+    if (outcome.status === 'done' && script.precondition !== undefined)
+      this.#setVersion(script.precondition.id);
+    return packOutcome(outcome);
   }
 
-  #tryApply(
-    part: Part,
-    endings: ReadonlyMap<number, SqlResult>,
-  ): Applied | { readonly at: number; readonly result: SqlResult } {
-    this.#connection.begin();
-    let at = 0;
-    try {
-      let differsIn: number | null = null;
-      const perform = (index: number, command: SingleCommand | null): SqlResult => {
-        at++;
-        if (
-          command !== null &&
-          'copy' in command &&
-          command.copy !== undefined &&
-          !this.#divergence.agrees(command.copy)
-        )
-          differsIn = command.copy.block;
-        this.#raiseRules(command?.rules ?? 0);
-        return this.#skipped.has(index) ? skipped : (endings.get(at) ?? this.#perform(command));
-      };
-      for (const change of part.sessions) this.#changeSession(change);
-      const results = part.entries.map(({ entry, command }) => {
-        const { index } = entry;
-        this.#currentEntry[0] = index;
-        this.#divergence.reach(index);
-        const bytes =
-          command !== null && 'writes' in command
-            ? packResults(command.writes.map((write) => perform(index, write)))
-            : (isPacked(entry.command) ? packResult : packPlain)(perform(index, command));
-        this.#divergence.count(bytes);
-        this.#keepResult(entry, bytes);
-        return bytes;
-      });
-      this.#divergence.store();
-      this.#setAppliedIndex(part.lastIndex);
-      this.#connection.run('COMMIT');
-      return { results, differsIn, mark: this.#divergence.newest, rules: this.#rules };
-    } catch (error) {
-      this.#connection.rollback();
-      this.#holder = this.#storedHolder();
-      this.#rules = this.#storedRules;
-      this.#divergence.restore();
-      if (error instanceof TransactionEnded) return { at, result: error.result };
-      throw error;
-    }
+  #loadState(): void {
+    this.#rules = metaValue(this.#connection, 'rules');
+    this.#version = metaValue(this.#connection, 'version');
+    const [row] = this.#connection.all<{ holder: Uint8Array }>('SELECT holder FROM _cluster_holder');
+    this.#holder = row === undefined ? null : (unpackPlain(row.holder) as RuledHolder);
   }
 
-  #setAppliedIndex(index: number): void {
-    this.#connection.run("INSERT OR REPLACE INTO _cluster_meta VALUES ('applied', ?)", index);
+  /** Releases before command version 3 do not track it, so all replicas start at the same entry. */
+  #setVersion(version: number): void {
+    if (this.#rules >= scriptRules) this.#version = version;
   }
 
-  get #appliedIndex(): number {
-    return this.#meta('applied');
-  }
-
-  get #storedRules(): number {
-    return this.#meta('rules');
-  }
-
-  #meta(key: string): number {
-    const sql = 'SELECT value FROM _cluster_meta WHERE key = ?';
-    return this.#connection.all<{ value: number }>(sql, key)[0]?.value ?? 0;
-  }
-
-  #raiseRules(rules: number): void {
+  #raiseRules(rules: number, index: number): void {
     if (rules <= this.#rules) return;
     this.#rules = rules;
-    this.#connection.run("INSERT OR REPLACE INTO _cluster_meta VALUES ('rules', ?)", rules);
+    this.#setVersion(index);
+    setMetaValue(this.#connection, 'rules', rules);
     this.#connection.database.exec(refuseOlderReleases);
   }
 
@@ -403,128 +447,6 @@ export class SqlEngine {
     );
   }
 
-  #perform(command: SingleCommand | null): SqlResult {
-    if (command === null) return { ok: false, error: 'the command is no statement of SQL' };
-    if ('transaction' in command) {
-      const { rules = 0 } = command.transaction.kind === 'finish' ? (this.#holder ?? {}) : command;
-      applyTransactionEntry(
-        {
-          holder: () => this.#holder,
-          setHolder: (holder) => this.#setHolder(holder && { ...holder, rules }),
-          execute: (statement) => void this.#executeWhole({ ...statement, rules }),
-        },
-        command.transaction,
-      );
-      return { ok: true, columns: [], rows: [], rowsAffected: 0, lastInsertRowid: null };
-    }
-    if (this.#holder !== null)
-      return { ok: false, error: `transaction ${this.#holder.id} holds the data`, held: true };
-    return this.#executeWhole(command);
-  }
-
-  /** A write that fails leaves no changes behind. The failure is a result like any other. */
-  #executeWhole(write: Write): SqlResult {
-    const { database } = this.#connection;
-    this.#connection.rules = write.rules ?? 0;
-    const setMoment = (): void => {
-      if (write.atMs === undefined) this.#functions.clear();
-      else this.#functions.set(write.atMs, write.seed ?? 0);
-    };
-    setMoment();
-    const inserted = this.#insertOne(write);
-    if (inserted !== null) {
-      if (!inserted.ok && !database.isTransaction) throw new TransactionEnded(inserted);
-      return inserted;
-    }
-    const execute = (): SqlResult => {
-      setMoment();
-      return this.#connection.checksKeysAtEnd ? this.#executeWithoutKeys(write) : this.#executeText(write);
-    };
-    this.#connection.run('SAVEPOINT entry');
-    let result = this.#connection.isInMemory ? this.#connection.forErrors(execute) : execute();
-    if (this.#connection.isInMemory && result.ok) {
-      this.#connection.run('ROLLBACK TO entry');
-      this.#connection.refreshPlans();
-      result = execute();
-    }
-    if (!database.isTransaction) throw new TransactionEnded(result);
-    if (!result.ok) this.#connection.run('ROLLBACK TO entry');
-    this.#connection.run('RELEASE entry');
-    this.#connection.refreshPlans();
-    return result;
-  }
-
-  /** Null: the write is another one, or its text comes for the first time. */
-  #insertOne({ sql, params }: Write): SqlResult | null {
-    const [statement, ...others] = this.#parsed.get(sql) ?? [];
-    if (statement === undefined || others.length > 0 || statement.paramCount !== params.length) return null;
-    return this.#connection.insertOne(statement.sql, params);
-  }
-
-  /** Foreign keys are off, and are checked at the end. */
-  #executeWithoutKeys(write: Write): SqlResult {
-    const before = foreignKeyViolations(this.#connection);
-    const result = this.#executeText(write);
-    const error = result.ok ? newViolation(before, foreignKeyViolations(this.#connection)) : null;
-    return error === null ? result : { ok: false, error };
-  }
-
-  /**
-   * Executes all statements of a text. The result is that of the last one, with the number of rows that all have changed.
-   * @param readsAs what a text may do that only reads. As a `query` it runs on this replica alone.
-   */
-  #executeText({ sql, params }: StatementWithValues, readsAs: 'query' | 'write' = 'write'): SqlResult {
-    let result: SqlResult | null = null;
-    let rowsAffected = 0;
-    try {
-      const statements = this.#parse(sql);
-      checkCount(statements, params);
-      const isQuery = readsAs === 'query' && statements.every(({ readOnly }) => readOnly);
-      for (const statement of statements) {
-        const values = params.slice(0, statement.paramCount);
-        result = isQuery ? this.#query(statement, values) : this.#execute(statement, values);
-        if (!result.ok) return result;
-        rowsAffected += result.rowsAffected;
-      }
-    } catch (error) {
-      if (!ClusterError.is(error)) throw error;
-      return { ok: false, error: error.message.replace(/\.$/, '') };
-    }
-    return result?.ok === true ? { ...result, rowsAffected } : { ok: false, error: 'the text is empty' };
-  }
-
-  #query(statement: Statement, values: StatementWithValues['params']): SqlResult {
-    const query = { ...statement, sql: withoutInternalTables(statement.sql) };
-    return this.#connection.execute(query, values, resultBytesMax, 'query');
-  }
-
-  /** While a table is rebuilt, views and triggers refer to one that is missing. SQLite then refuses to give its name to the new one. */
-  #execute(statement: Statement, values: StatementWithValues['params']): SqlResult {
-    const execute = (): SqlResult => this.#connection.execute(statement, values, resultBytesMax);
-    const result = execute();
-    const isRebuild = this.#connection.checksKeysAtEnd && statement.verb === 'alter';
-    if (result.ok || !isRebuild || !/^error in (view|trigger) .*no such table/.test(result.error))
-      return result;
-    return this.#connection.renamingPlainly(execute);
-  }
-
-  #parse(sql: string): readonly Statement[] {
-    // Hardly any long text comes twice, and a thousand of them would fill the memory.
-    if (sql.length > longText) return parseStatements(sql);
-    let parsed = this.#parsed.get(sql);
-    if (parsed === undefined) {
-      if (this.#parsed.size >= parsedMax) this.#parsed.clear();
-      parsed = parseStatements(sql);
-      this.#parsed.set(sql, parsed);
-    }
-    return parsed;
-  }
-
-  #storedHolder(): RuledHolder | null {
-    const [row] = this.#connection.all<{ holder: Uint8Array }>('SELECT holder FROM _cluster_holder');
-    return row === undefined ? null : (unpackPlain(row.holder) as RuledHolder);
-  }
-
   #setHolder(holder: RuledHolder | null): void {
     this.#holder = holder;
     if (holder === null) this.#connection.run('DELETE FROM _cluster_holder');
@@ -544,5 +466,16 @@ export class SqlEngine {
     this.#removedUpTo.delete(clientId);
     this.#connection.run('DELETE FROM _cluster_sessions WHERE client_id = ?', clientId);
     this.#connection.run('DELETE FROM _cluster_results WHERE client_id = ?', clientId);
+  }
+}
+
+/** Null for any other write. A malformed script then fails as a SQL statement. */
+function scriptOf({ sql, params, rules = 0 }: Write): Script | null {
+  if (sql !== writeScriptSql || rules < scriptRules) return null;
+  try {
+    return readScript(params);
+  } catch (error) {
+    if (ClusterError.is(error)) return null;
+    throw error;
   }
 }

@@ -6,3 +6,4 @@ export { type Command, encodeCommand, newestRules, readCommand, type Write } fro
 export { isPacked, packWrite } from '../packed.ts';
 export type { Querying } from './migrate.ts';
 export type { SqlResult } from '../results.ts';
+export { DatabaseFile, resultCodeOf } from './driver.ts';

@@ -1,15 +1,18 @@
 /** The messages to and from the threads of a database. */
 import type { Statement as StatementWithValues } from '@cluster/transactions';
 import type { Write } from '../commands.ts';
-import type { SqlColumn, SqlResult } from '../results.ts';
+import type { SqlResult } from '../results.ts';
+import type { Counters, Precondition, Script, SqlStep, Step } from '../script.ts';
 import type { Batch } from './batch-parts.ts';
-import type { Applied, ApplyOptions, Rehearsed, SessionRow } from './engine.ts';
+import type { Applied, ApplyOptions, SessionRow } from './engine.ts';
+import type { Rehearsed } from './rehearsal.ts';
+import type { Sealed, Speculated, SpeculationCall } from './speculation.ts';
 
-/** The transaction that holds the data. */
+/** The transaction that holds the database lock. */
 export type HolderMark = { readonly id: string; readonly timeoutMs: number } | null;
 
 interface Starting {
-  /** Returns at once, when the thread or the process has opened its files. */
+  /** Returns as soon as the thread or the process has opened its files. */
   start(): void;
 }
 
@@ -21,7 +24,12 @@ export interface WriterCalls extends Starting {
     readonly rules: number;
   };
   apply(batch: Batch): Applied;
-  rehearse(statements: readonly Write[], rules: number, isNext: boolean): Rehearsed;
+  rehearse(statements: readonly Write[], rules: number, isNext: boolean, isAdmitted: boolean): Rehearsed;
+  speculate(call: SpeculationCall, step: Step, isAdmitted: boolean): Speculated;
+  seal(call: SpeculationCall, precondition: Omit<Precondition, 'after'>): Sealed;
+  endSpeculation(transaction: number, isCommitted: boolean): void;
+  /** Rolls back all provisional work, which releases the write lock of the file. */
+  suspend(): void;
   /** Replaces the whole database by the one in this file, which a snapshot up to `index` contains. @returns the last entry in the file. */
   install(path: string, index: number): { readonly appliedIndex: number; readonly rules: number };
 }
@@ -29,27 +37,42 @@ export interface WriterCalls extends Starting {
 /** Calls to a thread or a process that reads. */
 export interface ReaderCalls {
   read(statement: StatementWithValues, resultBytesMax: number): SqlResult;
-  /** The columns that the last statement of a text returns. */
-  columnsOf(sql: string): readonly SqlColumn[];
+  /** The columns that the last statement of a string returns, or why it does not compile. */
+  describe(sql: string): SqlResult;
   /** Begins a result that is read in pages. */
   open(statement: StatementWithValues): SqlResult;
   /** The next page; one without rows is the end. */
   next(): SqlResult;
   stop(): void;
-  /** Whether the plans of all statements of a write show that their work is in proportion to the data. */
-  isProportional(sql: string): boolean;
+  /** Whether the plans of all statements of a write show that their work is proportional to the data. Null: its only statement does not compile. */
+  judge(sql: string): boolean | null;
   /** Writes the whole database, as it is when the file begins to grow, into a new file. */
   copy(path: string): { readonly appliedIndex: number };
 }
 
-/** Calls to a process that tries writes. */
+/** Calls to the thread of read transactions. */
+export interface SnapshotCalls {
+  /** @returns also the data version of the snapshot. */
+  read(
+    transaction: number,
+    step: SqlStep,
+    counters: Counters,
+    resultBytesMax: number,
+    isAdmitted: boolean,
+  ): { readonly result: SqlResult; readonly version: number };
+  end(transaction: number): void;
+}
+
+/** Calls to a process for dry runs. */
 export interface DryRunCalls extends Starting {
   /** Returns when the write has come to its end, without any change. */
   run(write: StatementWithValues): void;
+  /** Really executes the script, and rolls it back. It needs the write lock of the file. */
+  replay(script: Script): void;
 }
 
-export type Calls = WriterCalls | ReaderCalls | DryRunCalls;
-export type CallName = keyof WriterCalls | keyof ReaderCalls | keyof DryRunCalls;
+export type Calls = WriterCalls | ReaderCalls | SnapshotCalls | DryRunCalls;
+export type CallName = keyof WriterCalls | keyof ReaderCalls | keyof SnapshotCalls | keyof DryRunCalls;
 
 export interface Request {
   readonly id: number;
@@ -66,6 +89,6 @@ export interface ThreadData {
   readonly applying?: ApplyOptions;
   /** Only for a reading thread: it cannot be ended inside a statement, so it runs only queries that end soon. */
   readonly isOnlyForShort?: boolean;
-  readonly purpose: 'write' | 'query' | 'try';
+  readonly purpose: 'write' | 'query' | 'snapshot' | 'dryRun';
   readonly path: string;
 }

@@ -61,11 +61,10 @@ async function apply(cluster: Querying, version: number, sql: string): Promise<v
  * Repeats a write with settings while the cluster finds out whether all nodes can apply it.
  * @throws ClusterError `SQL_NODES_OUTDATED`, or the error of the write
  */
-export async function whenUpToDate(write: () => Promise<unknown>): Promise<void> {
+export async function whenUpToDate<T>(write: () => Promise<T>): Promise<T> {
   for (let waitedMs = 0; ; waitedMs += againMs) {
     try {
-      await write();
-      return;
+      return await write();
     } catch (error) {
       if (!isOutdated(error)) throw error;
       if (waitedMs >= patienceMs) throw outdated();

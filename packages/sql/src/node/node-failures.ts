@@ -1,7 +1,8 @@
 /**
- * Distinguishes errors of this node's disk or memory from those of a statement. The latter are results, the same on every replica. The former are not:
- * the other replicas execute the statement, so this one has to stop.
+ * Tells failures of this node's disk or memory from errors of a statement. The latter are results, the same on every replica. The former are not: the
+ * other replicas execute the statement, so this one must retry or stop.
  */
+import { resultCodeOf } from './driver.ts';
 
 export const full = 'database or disk is full';
 
@@ -30,9 +31,12 @@ const messages = new Set([
 /** SQLite returns this error for a full disk, and for a table with AUTOINCREMENT that has used up its numbers. */
 export const isFull = (error: unknown): boolean => error instanceof Error && error.message.includes(full);
 
+export const isCorrupt = (error: unknown): boolean =>
+  error instanceof Error && error.message === 'database disk image is malformed';
+
 export function isNodeFailure(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
-  const code = 'errcode' in error ? error.errcode : undefined;
-  if (typeof code !== 'number') return messages.has(error.message);
+  const code = resultCodeOf(error);
+  if (code === undefined) return messages.has(error.message);
   return codes.has(code & 0xff) && !codesOfStatements.has(code);
 }

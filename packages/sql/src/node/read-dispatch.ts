@@ -1,18 +1,18 @@
 /**
- * Runs the queries of a database.
+ * Chooses where a query runs.
  *
- * Those that end at once run in the main thread. SQLite cannot stop a statement, and a thread inside one cannot be ended. So threads run only queries
- * that end soon, as SQLite's plan shows. Any other query runs in a process, which is killed when the caller has gone.
+ * Point reads run on the main thread. The SQLite binding cannot interrupt a statement, and a thread inside one cannot be terminated. So threads run only
+ * queries whose plan bounds their run time. Any other query runs in a child process, which is killed when the caller cancels.
  */
 import { type Done, onAbort, StatementTimes, toPromise } from '@cluster/core';
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { accepted } from '../errors.ts';
 import type { SqlColumn, SqlResult } from '../results.ts';
-import type { ReaderCalls } from './messages.ts';
+import type { ReaderCalls, SnapshotCalls } from './messages.ts';
 import { type PooledWorker, WorkerPool } from './worker-pool.ts';
 import { ReadPool, type ReaderThread } from './read-pool.ts';
 import { ShortReads, type ShortResult } from './short-reads.ts';
-import { startProcess, startThread, type ThreadPort } from './thread.ts';
+import { startProcess, startThread, Thread, type ThreadPort } from './thread.ts';
 
 /** Processes for queries that may take long, and threads for results that are read in pages. One caller gets half of them. */
 const processesMax = 8;
@@ -30,6 +30,9 @@ export class ReadDispatch {
   readonly #downloads: WorkerPool<ReaderCalls>;
   /** Null without a program for processes: then all queries run in this thread. */
   readonly #processes: WorkerPool<ReaderCalls> | null;
+  readonly #startSnapshots: () => Thread<SnapshotCalls>;
+  /** Started by the first read transaction. */
+  #snapshots: Thread<SnapshotCalls> | null = null;
   /** Of the queries in processes. */
   readonly #times = new StatementTimes();
 
@@ -40,6 +43,7 @@ export class ReadDispatch {
     const start = (): ThreadPort => startThread(program, { ...data, isOnlyForShort });
     this.#readers = new ReadPool(start);
     this.#readers.prepare();
+    this.#startSnapshots = () => new Thread(startThread(program, { purpose: 'snapshot', path }));
     this.#downloads = new WorkerPool(start, downloadsMax);
     this.#processes =
       program &&
@@ -56,12 +60,29 @@ export class ReadDispatch {
   }
 
   /** Runs a query in this thread, in this turn of the event loop or in the next one. Null: it has to wait for a thread, with `query`. */
-  queryNow(query: Statement, resultBytesMax: number): ShortResult | Promise<ShortResult> {
-    return this.#short.read(query, resultBytesMax);
+  queryNow(query: Statement, resultBytesMax: number, isTyped = false): ShortResult | Promise<ShortResult> {
+    return this.#short.read(query, resultBytesMax, isTyped);
   }
 
-  async columnsOf(sql: string): Promise<readonly SqlColumn[]> {
-    return this.#short.columnsOf(sql) ?? this.run((thread, done) => thread.call('columnsOf', [sql], done));
+  /** @throws ClusterError `SQL_REJECTED` for a statement that does not compile. */
+  async describe(sql: string): Promise<readonly SqlColumn[]> {
+    const short = this.#short.columnsOf(sql);
+    if (short !== null) return short;
+    const result = await this.run<SqlResult>((thread, done) => thread.call('describe', [sql], done));
+    return accepted(result).columns.map((name, at) => ({
+      name,
+      type: (result.ok && result.types?.[at]) || null,
+    }));
+  }
+
+  /** Runs a query of a read transaction. */
+  inSnapshot(...call: Parameters<SnapshotCalls['read']>): Promise<ReturnType<SnapshotCalls['read']>> {
+    const thread = (this.#snapshots ??= this.#startSnapshots());
+    return toPromise((done) => thread.call('read', call, done));
+  }
+
+  endSnapshot(transaction: number): void {
+    this.#snapshots?.call('end', [transaction], () => undefined);
   }
 
   /** Called when writes were applied: the next query sees them. */
@@ -140,6 +161,11 @@ export class ReadDispatch {
 
   async close(): Promise<void> {
     this.#short.close();
-    await Promise.all([this.#readers.close(), this.#downloads.close(), this.#processes?.close()]);
+    await Promise.all([
+      this.#readers.close(),
+      this.#downloads.close(),
+      this.#processes?.close(),
+      this.#snapshots?.close(),
+    ]);
   }
 }

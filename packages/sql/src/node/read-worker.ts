@@ -1,11 +1,13 @@
-/** A reading thread or process. A statement sees the data that was committed when it began, whatever is written meanwhile. */
+/** A reader thread or process. A statement sees the data that was committed when it began, whatever is written meanwhile. */
 import { statSync } from 'node:fs';
 import { ClusterError } from '@cluster/core/thread';
 import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
-import type { SqlColumn, SqlResult } from '../results.ts';
+import { mayBeLong, noRows, type SqlResult } from '../results.ts';
+import { type Counters, packOutcome, readScript, scriptKind, type SqlStep } from '../script.ts';
 import { checkCount, parseStatements, type Statement } from '../statements.ts';
 import { Connection } from './connection.ts';
 import { DatabaseFile } from './driver.ts';
+import { metaValue } from './internal-schema.ts';
 import type { ReaderCalls } from './messages.ts';
 import { withoutInternalTables } from './internal-tables.ts';
 import { bytesOf, plainValue } from './rows.ts';
@@ -13,11 +15,11 @@ import { bytesOf, plainValue } from './rows.ts';
 const pageBytes = 256 * 1024;
 /** To read a file of this size once takes a moment. */
 const largeBytes = 256 * 1024 * 1024;
-/** Tables grow, and an index that was removed changes the plan. */
+/** Tables grow, and new statistics change the plan. */
 const judgedAgainMs = 60_000;
 const judgedMax = 1024;
 
-/** Executes queries on one copy of the database. */
+/** Executes queries on one replica. */
 export class Reader implements ReaderCalls {
   readonly #path: string;
   readonly #isOnlyForShort: boolean;
@@ -25,7 +27,7 @@ export class Reader implements ReaderCalls {
   #rows: Iterator<SqlValue[]> | null = null;
   /** Whether queries end soon, by their text. */
   readonly #isShort = new Map<string, boolean>();
-  #judgedSinceMs = 0;
+  #judged = { sinceMs: 0, schema: 0 };
 
   constructor(path: string, isOnlyForShort = false) {
     this.#path = path;
@@ -33,14 +35,29 @@ export class Reader implements ReaderCalls {
     this.#connection = new Connection(path, 'query');
   }
 
-  read({ sql, params }: StatementWithValues, resultBytesMax: number): SqlResult {
-    const queries = queriesOf(sql, params);
-    if ('error' in queries) return queries;
-    if (!this.#mayRun(queries)) return mayBeLong;
-    const results = queries.map((query) =>
-      this.#connection.execute(query, params.slice(0, query.paramCount), resultBytesMax),
-    );
-    return results.find(({ ok }) => !ok) ?? (results.at(-1) as SqlResult);
+  read(query: StatementWithValues, resultBytesMax: number): SqlResult {
+    if (scriptKind(query.sql) !== null) return this.#readScript(query.params, resultBytesMax);
+    this.#connection.output = 'plain';
+    this.#connection.counters = {};
+    return this.#read(query, resultBytesMax);
+  }
+
+  /** As `read`, for a client with a connection; see `Output` of `connection.ts`. */
+  readTyped(step: SqlStep, counters: Counters, resultBytesMax: number): SqlResult {
+    this.#connection.output = 'typed';
+    this.#connection.counters = counters;
+    return this.#read(step, resultBytesMax);
+  }
+
+  /** All reads until {@link endSnapshot} see the same data. @returns its data version. */
+  beginSnapshot(): number {
+    this.#connection.run('BEGIN');
+    // SQLite notices a changed schema only when it runs a statement, and would judge plans by the old one.
+    return metaValue(this.#connection, 'version');
+  }
+
+  endSnapshot(): void {
+    if (this.#connection.database.isTransaction) this.#connection.run('COMMIT');
   }
 
   open({ sql, params }: StatementWithValues): SqlResult {
@@ -48,16 +65,18 @@ export class Reader implements ReaderCalls {
     if ('error' in queries) return queries;
     const [query, ...others] = queries;
     if (query === undefined || others.length > 0)
-      return { ok: false, error: 'rows are read of one query at a time' };
+      return { ok: false, error: 'rows() accepts only one query' };
     if (!this.#mayRun(queries)) return mayBeLong;
+    this.#connection.output = 'plain';
+    this.#connection.counters = {};
     return this.#connection.asUser('query', () => {
-      this.#rows = this.#connection.iterate(query.sql, params);
+      this.#rows = this.#connection.iterate(query, params);
       return pageOf([]);
     });
   }
 
   next(): SqlResult {
-    return this.#connection.asUser('query', () => {
+    return this.#connection.asUser('describe', () => {
       const page: SqlValue[][] = [];
       for (let bytes = 0; bytes < pageBytes;) {
         const next = this.#rows?.next();
@@ -74,20 +93,28 @@ export class Reader implements ReaderCalls {
     this.#rows = null;
   }
 
-  columnsOf(sql: string): readonly SqlColumn[] {
-    try {
-      const last = parseStatements(sql).at(-1);
-      return last === undefined
-        ? []
-        : this.#connection.database.prepare(withoutInternalTables(last.sql)).typedColumns;
-    } catch {
-      // It needs a table that does not exist here.
-      return [];
-    }
+  describe(sql: string): SqlResult {
+    this.#connection.output = 'typed';
+    return this.#inSnapshot(() =>
+      this.#connection.asUser('describe', () => {
+        const last = parseStatements(sql).at(-1);
+        const columns = last === undefined ? [] : this.#connection.describe(withoutInternalTables(last.sql));
+        return {
+          ...noRows,
+          columns: columns.map(({ name }) => name),
+          types: columns.map(({ type }) => type),
+        };
+      }),
+    );
   }
 
+  judge(sql: string): boolean | null {
+    return this.#inSnapshot(() => this.#connection.isProportional(parseStatements(sql)));
+  }
+
+  /** Whether the SQL is known to end: its work is proportional to the data, or it fails immediately. */
   isProportional(sql: string): boolean {
-    return this.#connection.judge(parseStatements(sql));
+    return this.judge(sql) !== false;
   }
 
   copy(path: string): { readonly appliedIndex: number } {
@@ -111,18 +138,61 @@ export class Reader implements ReaderCalls {
     this.#connection.close();
   }
 
+  #read({ sql, params }: StatementWithValues, resultBytesMax: number): SqlResult {
+    const queries = queriesOf(sql, params);
+    if ('error' in queries) return queries;
+    if (!this.#mayRun(queries)) return mayBeLong;
+    const results = queries.map((query) =>
+      this.#connection.execute(query, params.slice(0, query.paramCount), resultBytesMax),
+    );
+    return results.find(({ ok }) => !ok) ?? (results.at(-1) as SqlResult);
+  }
+
+  #readScript(params: readonly SqlValue[], resultBytesMax: number): SqlResult {
+    const { steps, counters } = readScript(params);
+    const results: SqlResult[] = [];
+    let leftBytes = resultBytesMax;
+    return this.#inSnapshot(() => {
+      for (const step of steps) {
+        const result = step.kind === 'sql' ? this.readTyped(step, counters, leftBytes) : notReadOnly;
+        if (result === mayBeLong) return result;
+        results.push(result);
+        if (!result.ok) return packOutcome({ status: 'failed', results, counters });
+        for (const row of result.rows) leftBytes -= bytesOf(row);
+      }
+      return packOutcome({ status: 'done', results, counters });
+    });
+  }
+
+  #inSnapshot<T>(work: () => T): T {
+    if (this.#connection.database.isTransaction) return work();
+    try {
+      this.beginSnapshot();
+      return work();
+    } finally {
+      this.endSnapshot();
+    }
+  }
+
   #mayRun(queries: readonly Statement[]): boolean {
     if (!this.#isOnlyForShort) return true;
     const nowMs = performance.now();
-    if (this.#isShort.size >= judgedMax || nowMs > this.#judgedSinceMs + judgedAgainMs) {
+    const [{ schema_version: schema = 0 } = {}] = this.#connection.all<{ schema_version?: number }>(
+      'PRAGMA schema_version',
+    );
+    if (
+      this.#isShort.size >= judgedMax ||
+      nowMs > this.#judged.sinceMs + judgedAgainMs ||
+      schema !== this.#judged.schema
+    ) {
       this.#isShort.clear();
-      this.#judgedSinceMs = nowMs;
+      this.#judged = { sinceMs: nowMs, schema };
     }
     return queries.every((query) => {
       let isShort = this.#isShort.get(query.sql);
       if (isShort === undefined) {
         const isLarge = statSync(this.#path).size > largeBytes;
-        isShort = this.#connection.isShort(query, isLarge);
+        isShort = this.#inSnapshot(() => this.#connection.isShort(query, isLarge));
         this.#isShort.set(query.sql, isShort);
       }
       return isShort;
@@ -130,7 +200,7 @@ export class Reader implements ReaderCalls {
   }
 }
 
-const mayBeLong: SqlResult = { ok: false, error: 'it may take long', mayBeLong: true };
+const notReadOnly = { ok: false, error: 'the statement is not read-only' } as const;
 
 const pageOf = (rows: readonly SqlValue[][]): SqlResult => ({
   ok: true,
@@ -149,7 +219,7 @@ function queriesOf(
     checkCount(statements, params);
     if (statements.every(({ readOnly }) => readOnly))
       return statements.map((one) => ({ ...one, sql: withoutInternalTables(one.sql) }));
-    return { ok: false, error: 'it changes data, and is no query' };
+    return notReadOnly;
   } catch (error) {
     if (!ClusterError.is(error)) throw error;
     return { ok: false, error: error.message.replace(/\.$/, '') };

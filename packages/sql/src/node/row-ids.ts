@@ -1,4 +1,4 @@
-/** The numbers that SQLite gives to the rows of a table. */
+/** Rowids, and quoting of names. Table-valued PRAGMAs are qualified with `temp`, so that a user's table of that name cannot shadow them. */
 import type { SqlValue } from '@cluster/transactions';
 
 interface Connection {
@@ -16,13 +16,13 @@ export const quotedName = (name: string): string => `"${name.replaceAll('"', '""
  */
 export function rowIdOf(connection: Connection, table: string): string | null {
   const [kind] = connection.all<{ type: string; wr: number }>(
-    "SELECT type, wr FROM pragma_table_list WHERE schema = 'main' AND name = ?",
+    "SELECT type, wr FROM temp.pragma_table_list WHERE schema = 'main' AND name = ?",
     table,
   );
   if (kind === undefined || kind.type === 'view' || kind.wr === 1) return null;
   const columns = new Set(
     connection
-      .all<{ name: string }>('SELECT name FROM pragma_table_xinfo(?)', table)
+      .all<{ name: string }>('SELECT name FROM temp.pragma_table_xinfo(?)', table)
       .map(({ name }) => name.toLowerCase()),
   );
   return ['rowid', '_rowid_', 'oid'].find((name) => !columns.has(name)) ?? null;

@@ -5,9 +5,12 @@ import type { SqlValue } from '@cluster/transactions';
 export class RowCollector {
   readonly rows: SqlValue[][] = [];
   readonly #bytesMax: number;
+  readonly #isTyped: boolean;
   #bytes = 0;
 
-  constructor(bytesMax: number) {
+  /** @param isTyped whether integers stay bigints. */
+  constructor(bytesMax: number, isTyped = false) {
+    this.#isTyped = isTyped;
     this.#bytesMax = bytesMax;
   }
 
@@ -15,7 +18,7 @@ export class RowCollector {
   add(row: readonly SqlValue[]): boolean {
     this.#bytes += bytesOf(row);
     if (this.#bytes > this.#bytesMax) return false;
-    this.rows.push(row.map(plainValue));
+    this.rows.push(this.#isTyped ? (row as SqlValue[]) : row.map(plainValue));
     return true;
   }
 }
@@ -32,3 +35,9 @@ export function bytesOf(row: readonly SqlValue[]): number {
 export function plainValue(value: SqlValue): SqlValue {
   return typeof value === 'bigint' && BigInt.asIntN(54, value) === value ? Number(value) : value;
 }
+
+/** Guesses the type that {@link plainValue} has lost: an integral number is an INTEGER, unless its column is declared as REAL. */
+export const typedValue = (value: SqlValue, declaredType: string | null | undefined): SqlValue =>
+  Number.isSafeInteger(value) && !/REAL|FLOA|DOUB/i.test(declaredType ?? '')
+    ? BigInt(value as number)
+    : value;

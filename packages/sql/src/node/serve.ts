@@ -1,11 +1,18 @@
-/** Runs in a thread of a database: answers one call after another. */
+/** Runs in a thread of a database: handles one request at a time. */
 import { describeError } from '@cluster/core/thread';
 import type { Reply, Request, ThreadData } from './messages.ts';
 import { Reader } from './read-worker.ts';
 import { DryRunWorker } from './dry-run-worker.ts';
+import { SnapshotWorker } from './snapshot-worker.ts';
 import { Writer } from './writer.ts';
 
-const open = ({ purpose, path, applying, isOnlyForShort }: ThreadData): Writer | Reader | DryRunWorker => {
+const open = ({
+  purpose,
+  path,
+  applying,
+  isOnlyForShort,
+}: ThreadData): Writer | Reader | SnapshotWorker | DryRunWorker => {
+  if (purpose === 'snapshot') return new SnapshotWorker(path);
   if (purpose === 'write') return new Writer(path, applying);
   return purpose === 'query' ? new Reader(path, isOnlyForShort) : new DryRunWorker(path);
 };

@@ -1,53 +1,53 @@
-/** @packageDocumentation Serves the database to programs in any language, by libSQL's protocol over HTTP. */
-import { createHash, randomBytes } from 'node:crypto';
+/** @packageDocumentation Serves the database to libSQL clients in any language, over HTTP and WebSocket. */
+import { createHash } from 'node:crypto';
 import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import { type AddressInfo, BlockList, isIPv6 } from 'node:net';
-import { argumentError, formatAddress, Shares } from '@cluster/core';
+import { pipeline } from 'node:stream/promises';
+import { argumentError, formatAddress } from '@cluster/core';
 import { readTextFile } from '@cluster/core/node';
-import type * as z from 'zod';
 import { calls } from '../arguments.ts';
-import { Connection, type ConnectionOptions, type SqlCluster } from './clients/connection.ts';
-import { cursorRequest, errorOf, HranaStream, pipelineRequest } from './clients/hrana.ts';
+import type { SqlCluster } from './clients/cluster.ts';
+import type { ConnectionOptions } from './clients/connection.ts';
+import { HttpError } from './clients/http-error.ts';
+import { checkRoute, failure, type Response, Routes } from './clients/http-routes.ts';
+import { Streams } from './clients/streams.ts';
+import { WebSockets } from './clients/websocket.ts';
 
-export type { ConnectionOptions, SqlCluster } from './clients/connection.ts';
+export type { SqlCluster } from './clients/cluster.ts';
+export type { ConnectionOptions } from './clients/connection.ts';
 
-/** Where the server listens, and for whom. */
+/** The address of the server, and how clients authenticate. */
 export interface ServeSqlOptions extends ConnectionOptions {
-  /** `host:port`; port 0 takes a free one. Default `127.0.0.1:8080`. An address that other machines reach needs `tls` and `token`. */
+  /** `host:port`; port 0 picks a free one. Default `127.0.0.1:8080`. A non-loopback address needs `tls` and a token. */
   readonly bind?: string;
-  /** What clients send as `authToken`. They may do everything with the data, and without any token so may every program of this machine. */
+  /** The `authToken` of clients with all permissions. Without any token, every local process has them. */
   readonly token?: string;
-  /** Further tokens, by the names of their clients, as in `{ report: 'a secret' }`. What each may do says `clients` of the manager. */
+  /** Further tokens by client name, as in `{ report: 'a secret' }`. The manager's `clients` setting defines their permissions. */
   readonly tokens?: Readonly<Record<string, string>>;
-  /** A certificate that the clients trust, and its key: PEM text, or paths of PEM files. */
+  /** A certificate that the clients trust, and its key: PEM strings, or paths of PEM files. */
   readonly tls?: { readonly cert: string; readonly key: string };
 }
 
 /** A running server. */
 export interface SqlServer {
-  /** What clients give as `url`. */
+  /** The `url` for clients. */
   readonly url: string;
-  /** Rolls back what is open, and closes all connections. */
+  /** Rolls back open transactions, and closes all connections. */
   close(): Promise<void>;
 }
 
-/** How long a stream with a transaction may wait for its next request, and one with other things that it remembers. */
-const idleMaxMs = { transaction: 10_000, other: 600_000 };
-/** Continues a stream that has nothing to remember. Programs keep such connections for long, and it would be no use to end them. */
-const fresh = 'fresh';
-const streamsMax = 10_000;
-/** Characters in the texts that all streams store. */
-const storedMax = 64 * 1024 * 1024;
 const bodyBytesMax = 64 * 1024 * 1024;
+/** A streamed response is written in chunks of this many characters. */
+const chunkLength = 64 * 1024;
 
 const local = new BlockList();
 local.addSubnet('127.0.0.0', 8, 'ipv4');
 local.addAddress('::1', 'ipv6');
 
 /**
- * Serves the database of a running manager. Call it at as many nodes as you like, and stop it before the manager.
- * @throws ClusterError `SQL_ARGUMENT_INVALID`, or an Error of Node if the address cannot be used
+ * Serves the database of a running manager. Run it on any number of nodes, and close it before the manager stops.
+ * @throws ClusterError `SQL_ARGUMENT_INVALID`, or Node's error if the address cannot be used
  */
 export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {}): Promise<SqlServer> {
   calls.check('serveSql', { manager }, options);
@@ -55,11 +55,19 @@ export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {
   const tokens = tokensOf(options);
   const { host, port } = checkedAddress(bind, tokens.size > 0 && tls !== undefined);
   const streams = new Streams(manager, options);
-  const listener: RequestListener = (request, response) => void answer(streams, tokens, request, response);
+  const routes = new Routes(manager, streams);
+  const sockets = new WebSockets(streams, bodyBytesMax);
+  const listener: RequestListener = (request, response) => void answer(routes, tokens, request, response);
   const server =
     tls === undefined
       ? createServer(listener)
       : createSecureServer({ cert: await pemOf(tls.cert), key: await pemOf(tls.key) }, listener);
+  server.on('upgrade', (request: IncomingMessage, socket, head) => {
+    socket.on('error', () => socket.destroy());
+    const authenticate = (token: string | undefined): string | null =>
+      clientOf(request, tokens, `Bearer ${token ?? ''}`);
+    sockets.upgrade(request, socket, head, authenticate).catch(() => socket.destroy());
+  });
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
     server.listen(port, host, resolve);
@@ -70,7 +78,8 @@ export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {
     close: async () => {
       const closed = new Promise((resolve) => server.close(resolve));
       server.closeAllConnections();
-      await streams.close();
+      routes.close();
+      await Promise.all([sockets.close(), streams.close()]);
       await closed;
     },
   };
@@ -92,9 +101,9 @@ export function checkedAddress(
   if (isLocal || isSafe) return { host, port: Number(port) };
   throw argumentError(
     'SQL_ARGUMENT_INVALID',
-    'other machines would reach the database at this address without a certificate and a token',
+    'a non-loopback address would expose the database without a certificate and a token',
     bind,
-    'Give `tls` and `token`, or an address of this machine alone, such as 127.0.0.1:8080.',
+    'Pass `tls` and `token`, or bind to a loopback address such as 127.0.0.1:8080.',
   );
 }
 
@@ -103,7 +112,7 @@ const pemOf = (given: string): Promise<string> | string =>
 
 const hashOf = (text: string): string => createHash('sha256').update(text).digest('hex');
 
-/** The name of the client with each token, by the hash of what it sends, so that the time of a look-up tells nothing. Null: it may do everything. */
+/** Client names by the hash of their Authorization header, so that the lookup time reveals nothing. Null: all permissions. */
 type Tokens = ReadonlyMap<string, string | null>;
 
 /** @throws ClusterError `SQL_ARGUMENT_INVALID` */
@@ -115,192 +124,72 @@ function tokensOf({ token, tokens = {} }: ServeSqlOptions): Tokens {
   throw argumentError('SQL_ARGUMENT_INVALID', 'two clients of serveSql() have the same token', undefined);
 }
 
-/** The streams that wait for their next request, by the secret that it has to bring. */
-class Streams {
-  readonly #cluster: SqlCluster;
-  readonly #options: ConnectionOptions;
-  readonly #shares = new Shares(streamsMax);
-  readonly #stored = new Shares(storedMax);
-  readonly #idle = new Map<string, { readonly stream: HranaStream; readonly timer: NodeJS.Timeout }>();
-
-  constructor(cluster: SqlCluster, options: ConnectionOptions) {
-    this.#cluster = cluster;
-    this.#options = options;
-  }
-
-  /** Answers a client, which takes its share. */
-  serve<T>(client: string, work: () => Promise<T>): Promise<T> {
-    return this.#cluster.forClient?.(client, work) ?? work();
-  }
-
-  /** @throws Refusal */
-  take(baton: string | undefined, client: string | null): HranaStream {
-    if (baton === undefined || baton === fresh) {
-      if (this.#shares.fits(client ?? ''))
-        return new HranaStream(new Connection(this.#cluster, this.#options, client), this.#stored);
-      const open = this.#shares.of(client ?? '');
-      throw new Refusal(503, 'TOO_MANY_STREAMS', `${open} streams are open, and the rest is for others`);
-    }
-    const found = this.#idle.get(baton);
-    if (found === undefined)
-      throw new Refusal(
-        400,
-        'STREAM_EXPIRED',
-        `The stream is over: it was closed, or waited for more than ${idleMaxMs.transaction / 1000} s. A transaction in it was rolled back.`,
-      );
-    clearTimeout(found.timer);
-    this.#remove(baton, found.stream);
-    return found.stream;
-  }
-
-  #remove(baton: string, { connection }: HranaStream): void {
-    this.#idle.delete(baton);
-    this.#shares.remove(connection.client ?? '');
-  }
-
-  /** @returns the secret for the next request. */
-  keep(stream: HranaStream): string {
-    if (stream.isFresh) return fresh;
-    const baton = randomBytes(24).toString('base64url');
-    const timer = setTimeout(
-      () => {
-        this.#remove(baton, stream);
-        void stream.close();
-      },
-      stream.connection.isAutocommit ? idleMaxMs.other : idleMaxMs.transaction,
-    );
-    this.#shares.add(stream.connection.client ?? '');
-    this.#idle.set(baton, { stream, timer: timer.unref() });
-    return baton;
-  }
-
-  async close(): Promise<void> {
-    const open = [...this.#idle.values()];
-    this.#idle.clear();
-    for (const { timer } of open) clearTimeout(timer);
-    await Promise.all(open.map(({ stream }) => stream.close()));
-  }
-}
-
-/** A request that gets an answer of HTTP, and none of the protocol. */
-class Refusal extends Error {
-  readonly status: number;
-  readonly code: string;
-
-  constructor(status: number, code: string, message: string) {
-    super(message);
-    this.status = status;
-    this.code = code;
-  }
-}
-
 async function answer(
-  streams: Streams,
+  routes: Routes,
   tokens: Tokens,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const send = (status: number, lines: readonly object[]): void => {
-    response.writeHead(status, { 'content-type': 'application/json' });
-    response.end(lines.map((line) => JSON.stringify(line)).join('\n'));
-  };
-  try {
-    send(200, await answerOf(streams, tokens, request));
-  } catch (error) {
-    if (!(error instanceof Refusal)) return send(500, [errorOf(error)]);
-    // The rest of a body that is too long is not read.
-    if (!request.complete) response.setHeader('connection', 'close');
-    send(error.status, [{ message: error.message, code: error.code }]);
-  }
+  const { status, lines } = await responseTo(routes, tokens, request).catch(failure);
+  // The rest of an oversized body is not read.
+  if (status !== 200 && !request.complete) response.setHeader('connection', 'close');
+  response.writeHead(status, { 'content-type': 'application/json' });
+  if (Array.isArray(lines) && lines.length === 1) return void response.end(JSON.stringify(lines[0]));
+  // It fails when the client disconnects, which also ends the query.
+  await pipeline(chunksOf(lines), response).catch(() => undefined);
 }
 
-async function answerOf(
-  streams: Streams,
-  tokens: Tokens,
-  request: IncomingMessage,
-): Promise<readonly object[]> {
+async function* chunksOf(lines: Response['lines']): AsyncGenerator<string> {
+  let [chunk, separator] = ['', ''];
+  for await (const line of lines) {
+    chunk += separator + JSON.stringify(line);
+    separator = '\n';
+    if (chunk.length < chunkLength) continue;
+    yield chunk;
+    chunk = '';
+  }
+  yield chunk;
+}
+
+/** @throws HttpError */
+async function responseTo(routes: Routes, tokens: Tokens, request: IncomingMessage): Promise<Response> {
   const route = `${request.method} ${request.url?.replace(/[/?]*$/, '')}`;
-  // A client asks whether the server knows a version.
-  if (route === 'GET /v2' || route === 'GET /v3') return [{}];
-  const client = clientOf(request, tokens);
-  return client === null
-    ? answerRoute(streams, client, route, request)
-    : streams.serve(client, () => answerRoute(streams, client, route, request));
+  // A client asks whether the server supports a version.
+  if (/^GET \/v[123]$/.test(route)) return { status: 200, lines: [{}] };
+  const client = clientOf(request, tokens, request.headers.authorization ?? '');
+  checkRoute(route);
+  return routes.answer({ route, client, body: await bodyOf(request) });
 }
 
-async function answerRoute(
-  streams: Streams,
-  client: string | null,
-  route: string,
-  request: IncomingMessage,
-): Promise<readonly object[]> {
-  switch (route) {
-    case 'POST /v2/pipeline':
-    case 'POST /v3/pipeline': {
-      const { baton, requests } = await bodyOf(request, pipelineRequest);
-      const stream = streams.take(baton, client);
-      const results: object[] = [];
-      for (const one of requests) results.push(await stream.answer(one));
-      const isOver = requests.some(({ type }) => type === 'close');
-      // Further requests may have followed that one.
-      if (isOver) await stream.close();
-      return [{ baton: isOver ? null : streams.keep(stream), base_url: null, results }];
-    }
-    case 'POST /v3/cursor': {
-      const { baton, batch } = await bodyOf(request, cursorRequest);
-      const stream = streams.take(baton, client);
-      const { step_results: results, step_errors: errors } = await stream.runBatch(batch);
-      const entries = batch.steps.flatMap((_, step): readonly object[] => {
-        const [result, error] = [results[step] ?? null, errors[step] ?? null];
-        if (error !== null) return [{ type: 'step_error', step, error }];
-        if (result === null) return [];
-        const { cols, rows, ...end } = result;
-        return [
-          { type: 'step_begin', step, cols },
-          ...rows.map((row) => ({ type: 'row', row })),
-          { type: 'step_end', ...end },
-        ];
-      });
-      return [{ baton: streams.keep(stream), base_url: null }, ...entries];
-    }
-    default:
-      throw new Refusal(404, 'NOT_FOUND', 'This server speaks versions 2 and 3 of Hrana, in JSON.');
-  }
-}
-
-/** Who sends it; null: a program that may do everything. @throws Refusal */
-function clientOf({ headers }: IncomingMessage, tokens: Tokens): string | null {
+/** The name of the client; null: it has all permissions. @throws HttpError */
+function clientOf({ headers }: IncomingMessage, tokens: Tokens, authorization: string): string | null {
   if (tokens.size === 0) {
-    // Any page in a browser of this machine could send one.
+    // Otherwise any web page in a browser on this machine could send requests.
     if (headers.origin === undefined) return null;
-    throw new Refusal(403, 'TOKEN_REQUIRED', 'Pages in a browser need a server with a token.');
+    throw new HttpError(403, 'TOKEN_REQUIRED', 'Requests from a browser need a server with a token.');
   }
-  const client = tokens.get(hashOf(headers.authorization ?? ''));
+  const client = tokens.get(hashOf(authorization));
   if (client !== undefined) return client;
-  throw new Refusal(401, 'TOKEN_WRONG', 'The token is missing or wrong: give it as `authToken`.');
+  throw new HttpError(401, 'TOKEN_WRONG', 'The token is missing or invalid: pass it as `authToken`.');
 }
 
-/** @throws Refusal */
-async function bodyOf<Schema extends z.ZodType>(
-  request: IncomingMessage,
-  schema: Schema,
-): Promise<z.output<Schema>> {
-  const pieces: Buffer[] = [];
+/** @throws HttpError */
+async function bodyOf(request: IncomingMessage): Promise<unknown> {
+  const chunks: Buffer[] = [];
   let bytes = 0;
-  for await (const piece of request as AsyncIterable<Buffer>) {
-    bytes += piece.length;
+  for await (const chunk of request as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
     if (bytes > bodyBytesMax)
-      throw new Refusal(413, 'REQUEST_TOO_LARGE', `A request has at most ${bodyBytesMax / 2 ** 20} MiB.`);
-    pieces.push(piece);
+      throw new HttpError(
+        413,
+        'REQUEST_TOO_LARGE',
+        `The request exceeds the limit of ${bodyBytesMax / 2 ** 20} MiB.`,
+      );
+    chunks.push(chunk);
   }
-  let body: unknown;
   try {
-    body = JSON.parse(Buffer.concat(pieces).toString());
+    return JSON.parse(Buffer.concat(chunks).toString());
   } catch {
-    throw new Refusal(400, 'REQUEST_INVALID', 'The request is no JSON.');
+    throw new HttpError(400, 'REQUEST_INVALID', 'The request body is not valid JSON.');
   }
-  const { success, data, error } = schema.safeParse(body);
-  if (success) return data;
-  const [issue] = error.issues;
-  throw new Refusal(400, 'REQUEST_INVALID', `${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'wrong'}`);
 }

@@ -1,14 +1,14 @@
 /**
- * Runs queries in the main thread that end at once, such as a row by its key. To ask a thread would take ten times as long.
+ * Runs point reads, such as a row by its key, on the main thread. A round trip to a worker thread would take ten times as long.
  *
- * SQLite cannot stop a statement, so its program is judged first: see `endsAtOnce` of `plans.ts`. What turns out to be longer, or to need a lock,
- * is left to a thread.
+ * The SQLite binding cannot interrupt a statement, so its bytecode is checked first: see `endsAtOnce` of `plans.ts`. A query that turns out to be longer,
+ * or to need a lock, goes to a worker thread.
  *
- * All reads of a turn share one snapshot, which halves their cost. It ends before the event loop goes on, and when a write was applied. So a read
- * always sees what this process has heard of.
+ * All reads of one event loop turn share a snapshot, which halves their cost. It ends before the event loop continues, and when a write is applied. So a
+ * read always sees the writes that this process knows of.
  */
 import type { Statement, StatementResult } from '@cluster/transactions';
-import type { SqlColumn } from '../results.ts';
+import type { SqlColumn, SqlSuccess } from '../results.ts';
 import { parseStatements } from '../statements.ts';
 import { bound, Connection } from './connection.ts';
 import type { PreparedStatement } from './driver.ts';
@@ -29,7 +29,7 @@ const slowMs = 5;
 const diskReads = (): number => process.resourceUsage().fsRead;
 
 /** Null: the query has to run elsewhere. */
-export type ShortResult = StatementResult | null;
+export type ShortResult = (StatementResult & Pick<SqlSuccess, 'types'>) | null;
 
 interface ShortQuery {
   readonly statement: PreparedStatement;
@@ -59,11 +59,11 @@ export class ShortReads {
     this.#version = this.#connection.database.prepare('PRAGMA schema_version');
   }
 
-  read(query: Statement, resultBytesMax: number): ShortResult | Promise<ShortResult> {
+  read(query: Statement, resultBytesMax: number, isTyped = false): ShortResult | Promise<ShortResult> {
     const nowMs = performance.now();
     if (this.#beganMs !== null && nowMs > this.#beganMs + turnMs)
-      return this.#inNextTurn(query, resultBytesMax);
-    return this.#ifShort(query.sql, nowMs, (short) => run(short, query, resultBytesMax));
+      return this.#inNextTurn(query, resultBytesMax, isTyped);
+    return this.#ifShort(query.sql, nowMs, (short) => run(short, query, resultBytesMax, isTyped));
   }
 
   /** Null: a thread has to tell them. */
@@ -135,11 +135,11 @@ export class ShortReads {
     return reach && { statement, columns: statement.typedColumns, isWhole: reach === 'end' };
   }
 
-  #inNextTurn(query: Statement, resultBytesMax: number): Promise<ShortResult> | null {
+  #inNextTurn(query: Statement, resultBytesMax: number, isTyped: boolean): Promise<ShortResult> | null {
     if (this.#waiting.length >= waitingMax) return null;
     return new Promise((resolve) => {
       if (this.#waiting.length === 0) setImmediate(this.#serveWaiting);
-      this.#waiting.push(() => resolve(this.read(query, resultBytesMax)));
+      this.#waiting.push(() => resolve(this.read(query, resultBytesMax, isTyped)));
     });
   }
 
@@ -154,9 +154,10 @@ function run(
   { statement, columns, isWhole }: ShortQuery,
   { params }: Statement,
   resultBytesMax: number,
+  isTyped: boolean,
 ): ShortResult {
   const values = params.map(bound);
-  const collector = new RowCollector(resultBytesMax);
+  const collector = new RowCollector(resultBytesMax, isTyped);
   const rows = isWhole ? statement.all(values) : statement.rows(values);
   for (const row of rows) if (collector.rows.length === rowsMax || !collector.add(row)) return null;
   return {
@@ -164,5 +165,6 @@ function run(
     rows: collector.rows,
     rowsAffected: 0,
     lastInsertRowid: null,
+    ...(isTyped && { types: columns.map(({ type }) => type) }),
   };
 }

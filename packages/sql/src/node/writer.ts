@@ -1,4 +1,4 @@
-/** The writing thread. It is separate, so that a long statement never delays the heartbeats of the node. */
+/** The writer thread. It is separate, so that a long statement never delays the heartbeats of the node. */
 import { DatabaseFile } from './driver.ts';
 import { type ApplyOptions, SqlEngine } from './engine.ts';
 import type { HolderMark, WriterCalls } from './messages.ts';
@@ -39,8 +39,26 @@ export class Writer implements Promised<WriterCalls> {
     return this.#engine.rehearse(...call);
   }
 
+  speculate(...call: Parameters<WriterCalls['speculate']>): ReturnType<WriterCalls['speculate']> {
+    return this.#engine.speculate((speculation) => speculation.execute(...call));
+  }
+
+  seal(...call: Parameters<WriterCalls['seal']>): ReturnType<WriterCalls['seal']> {
+    return this.#engine.speculate((speculation) => speculation.seal(...call));
+  }
+
+  endSpeculation(transaction: number, isCommitted: boolean): void {
+    this.#engine.speculate((speculation) =>
+      isCommitted ? speculation.committed(transaction) : speculation.forget(transaction),
+    );
+  }
+
+  suspend(): void {
+    this.#engine.suspend();
+  }
+
   /**
-   * Installs the image in one transaction: readers keep the data that they read, and after a crash the database is either the old or the
+   * Installs the snapshot in one transaction: readers keep the data that they read, and after a crash the database is either the old or the
    * new one.
    *
    * The database learns only of entries that have something for it. So the last one that it has applied may come before `index`, the last

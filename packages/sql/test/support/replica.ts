@@ -2,6 +2,7 @@
 import type { SqlValue } from '@cluster/transactions';
 import { encodeCommand, type SingleCommand, type Write } from '../../src/commands.ts';
 import { type Applied, SqlEngine } from '../../src/node/engine.ts';
+import { inCurrentWording } from '../../src/node/legacy/error-wording.ts';
 import { readResult } from '../../src/packed.ts';
 import type { SqlResult } from '../../src/results.ts';
 
@@ -41,7 +42,7 @@ export class Replica {
   }
 
   results(entries: readonly LoggedEntry[]): SqlResult[] {
-    return this.apply(entries).results.map(readResult);
+    return this.apply(entries).results.map((bytes) => inCurrentWording(readResult(bytes)));
   }
 
   /** After the last entry, in a batch of its own. */

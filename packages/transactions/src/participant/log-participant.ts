@@ -56,6 +56,8 @@ interface OpenWork {
   ranAfter: number;
   /** The results that the caller saw are no longer correct. */
   isOutdated: boolean;
+  /** A statement has rolled back all earlier ones. */
+  isRolledBack: boolean;
   /** The id under which it holds the data for its turn; null while it has none. */
   turn: string | null;
   /** It is the first in the line of this node. */
@@ -127,6 +129,7 @@ export class LogParticipant implements Participant {
   *#run(id: string, statement: Statement): Task<StatementResult> {
     const { log, watch, transactions, callTimeoutMs, statementsMax = statementsDefault } = this.#options;
     const work = this.#workOf(id);
+    if (work.isRolledBack) throw rolledBack(id);
     if (work.isOutdated) throw outdated(id);
     if (beginsTurn.test(statement.sql)) {
       yield* this.#takeTurn(id, work);
@@ -144,7 +147,10 @@ export class LogParticipant implements Participant {
     const ranAfter = watch.appliedEntries;
     const statements = [...work.statements, transactions.accept?.(statement) ?? statement];
     const results = yield* wait<readonly StatementResult[]>((done) =>
-      transactions.rehearse(statements, done),
+      transactions.rehearse(statements, (outcome) => {
+        work.isRolledBack ||= !outcome.ok && transactions.isRollback?.(outcome.error) === true;
+        done(outcome);
+      }),
     );
     const digests = results.map(digestOf);
     const isOutdated = work.digests.some((digest, i) => digest !== digests[i]);
@@ -161,6 +167,7 @@ export class LogParticipant implements Participant {
         digests: [],
         ranAfter: 0,
         isOutdated: false,
+        isRolledBack: false,
         turn: null,
         isFirst: false,
         isVoting: false,
@@ -173,6 +180,7 @@ export class LogParticipant implements Participant {
 
   *#prepare(id: string): Task<Vote> {
     const work = this.#work.get(id);
+    if (work?.isRolledBack === true) throw rolledBack(id);
     if (work === undefined || work.isOutdated || work.statements.length === 0) return 'no';
     work.isVoting = true;
     yield* this.#enter(work);
@@ -301,6 +309,8 @@ export class LogParticipant implements Participant {
   }
 }
 
+const rolledBack = (id: string): ClusterError =>
+  transactionsError('MANAGER_TRANSACTION_REFUSED', `A statement has rolled back transaction ${id}.`);
 const outdated = (id: string): ClusterError =>
   transactionsError(
     'MANAGER_TRANSACTION_REFUSED',

@@ -4,7 +4,7 @@
  * A prepared transaction locks ("holds") all data of the database. Every replica refuses the ordinary writes that follow in the log, until the
  * outcome is in the log, too. The database itself stores the holder together with the applied index, so a restart or a snapshot does not lose it.
  */
-import type { Done } from '@cluster/core';
+import type { ClusterError, Done } from '@cluster/core';
 import type { StatementResult } from '../sql/sql.ts';
 import type { Statement, TransactionOutcome } from './participant.ts';
 
@@ -33,6 +33,8 @@ export interface DatabaseTransactions {
    * with the error of the first one that fails.
    */
   rehearse(statements: readonly Statement[], done: Done<readonly StatementResult[]>): void;
+  /** Whether this error of `rehearse` has rolled back the whole transaction, as `INSERT OR ROLLBACK` does. By default only the statement fails. */
+  isRollback?(error: ClusterError): boolean;
   /** Encodes an entry as a command for the log. Every replica applies it by {@link applyTransactionEntry}. */
   encode(entry: TransactionEntry): Uint8Array;
   /** The transaction that holds the data of this replica. It must be known when `restore`, `apply` or `install` of the state machine completes. */

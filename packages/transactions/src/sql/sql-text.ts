@@ -12,8 +12,8 @@ export const givenName = (params: readonly SqlValue[], at: number): string | num
   names.get(params)?.[at] ?? at;
 
 /**
- * The statement with numbers in place of names: `WHERE id = :id` becomes `WHERE id = ?1`. The values are copied, because the caller may use
- * the array again before the statement runs.
+ * The statement with numbers in place of names: `WHERE id = :id` becomes `WHERE id = ?1`. The values are copied, because the caller may reuse
+ * the array or a buffer before the statement runs.
  * @param argument where the values come from, for errors.
  * @throws ClusterError `MANAGER_ARGUMENT_INVALID` for a name without a value, a value without a name, and anything that is no value.
  */
@@ -26,7 +26,7 @@ export function withNumbers(
   checkParams(params, argument);
   // On the array itself, `map` would leave out what it lacks.
   if (Array.isArray(params))
-    return { sql, params: [...params].map((value, at) => checkedValue(value, argument, at)) };
+    return { sql, params: [...params].map((value, at) => captured(checkedValue(value, argument, at))) };
   const values = params as Readonly<Record<string, SqlValue>>;
   const numbers = new Map<string, number>();
   let text = '';
@@ -43,10 +43,12 @@ export function withNumbers(
   const unused = Object.keys(values).find((name) => !numbers.has(name));
   if (unused !== undefined) throw mismatch(`params has ${unused}, and the statement has no :${unused}`);
   const inOrder = [...numbers.keys()];
-  const list = inOrder.map((name) => checkedValue(values[name], argument, name));
+  const list = inOrder.map((name) => captured(checkedValue(values[name], argument, name)));
   names.set(list, inOrder);
   return { sql: text + sql.slice(copied), params: list };
 }
+
+const captured = (value: SqlValue): SqlValue => (value instanceof Uint8Array ? new Uint8Array(value) : value);
 
 /** Whether the statement takes a value of this name. */
 export function hasParameter(sql: string, name: string): boolean {

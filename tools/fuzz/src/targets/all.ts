@@ -2,6 +2,8 @@ import type { FuzzTarget } from '../target.ts';
 import { managerTarget } from './manager.ts';
 import { raftSnapshotsTarget } from './raft-snapshots.ts';
 import { raftTarget } from './raft.ts';
+import { sqlDifferentialTarget } from './sql-differential.ts';
+import { sqlGuardsTarget } from './sql-guards.ts';
 import { sqlTarget } from './sql.ts';
 import { swimTarget } from './swim.ts';
 import { transportTarget } from './transport.ts';
@@ -13,4 +15,6 @@ export const fuzzTargets: readonly FuzzTarget[] = [
   raftSnapshotsTarget,
   managerTarget,
   sqlTarget,
+  sqlGuardsTarget,
+  sqlDifferentialTarget,
 ];

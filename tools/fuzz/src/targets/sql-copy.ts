@@ -26,7 +26,7 @@ export function digestOf(path: string): string {
     return result.ok ? result.rows : [];
   };
   const schema = read(
-    "SELECT type, name, sql FROM sqlite_schema WHERE name NOT GLOB '_cluster_*' AND name NOT GLOB 'sqlite_*' ORDER BY name",
+    "SELECT type, name, sql FROM sqlite_schema WHERE name NOT GLOB '_cluster_*' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'pragma_*' ORDER BY name",
   );
   for (const [type, name, sql] of schema) {
     hash.update(`${String(name)} ${String(sql)}`);

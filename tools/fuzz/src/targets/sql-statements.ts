@@ -4,6 +4,7 @@ import type { Prng } from '@cluster/core';
 const tables = ['t0', 't1', 't2', 't3'] as const;
 const columns = ['a', 'b', 'c'] as const;
 const conflicts = ['', '', '', ' OR ROLLBACK', ' OR ABORT', ' OR FAIL', ' OR IGNORE', ' OR REPLACE'] as const;
+const notPortable = /random|CURRENT_|'now'|subsec|6e6f77|9223372036854775807|; /;
 
 export class Statements {
   readonly #prng: Prng;
@@ -11,8 +12,11 @@ export class Statements {
   /** The values of the parameters that were made, by number. Not all of them are in the text. */
   #values: unknown[] = [];
   #mayHaveValues = true;
+  readonly #isPortable: boolean;
 
-  constructor(prng: Prng, value: () => unknown) {
+  /** @param isPortable single statements only, which have the same result in plain SQLite: no clock, no `random()` and no maximum rowid. */
+  constructor(prng: Prng, value: () => unknown, isPortable = false) {
+    this.#isPortable = isPortable;
     this.#prng = prng;
     this.#value = value;
   }
@@ -35,11 +39,14 @@ export class Statements {
     if (pick < 86) return this.#schema();
     if (pick < 92) return this.#query();
     if (pick < 95) return this.#fullText();
-    return `${this.#any()}; ${this.#any()}`;
+    return this.#isPortable ? this.#any() : `${this.#any()}; ${this.#any()}`;
   }
 
   #of<T>(choices: readonly T[]): T {
-    return choices[this.#prng.below(choices.length)] as T;
+    const allowed = this.#isPortable
+      ? choices.filter((choice) => !notPortable.test(String(choice)))
+      : choices;
+    return allowed[this.#prng.below(allowed.length)] as T;
   }
 
   /** In an order that follows from how SQLite executes it. */
@@ -139,6 +146,11 @@ export class Statements {
       `CREATE TABLE IF NOT EXISTS ${name} (a INTEGER, b TEXT, c REAL DEFAULT ${now}, PRIMARY KEY (a, b)) WITHOUT ROWID`,
       `CREATE TABLE IF NOT EXISTS ${name} (a, b CHECK (b <> 3), c AS (a || '-' || b) STORED)`,
       `CREATE TABLE IF NOT EXISTS ${name} (a INTEGER PRIMARY KEY AUTOINCREMENT, b REFERENCES ${this.#of(tables)} ON DELETE CASCADE, c)`,
+      ...(this.#isPortable
+        ? [
+            `CREATE TABLE IF NOT EXISTS ${name} (a PRIMARY KEY, b REFERENCES ${this.#of(tables)} DEFERRABLE INITIALLY DEFERRED, c)`,
+          ]
+        : []),
     ]);
   }
 

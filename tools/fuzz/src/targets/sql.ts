@@ -55,8 +55,8 @@ const endlessStatements = [
 /** Copies would differ in their result, or in what they give to a parameter without a value. */
 const refusedWrites = [
   { sql: 'INSERT INTO given (a) SELECT percentile(id, 50) FROM large', why: 'the function percentile' },
-  { sql: 'CREATE VIRTUAL TABLE area USING rtree (id, west, east)', why: 'tables of the kind rtree' },
-  { sql: 'INSERT INTO given (a) SELECT count(*) FROM sqlite_schema', why: 'sqlite_schema tells of one copy' },
+  { sql: 'CREATE VIRTUAL TABLE area USING rtree (id, west, east)', why: 'virtual table module rtree' },
+  { sql: 'INSERT INTO given (a) SELECT count(*) FROM sqlite_schema', why: 'sqlite_schema is specific' },
   { sql: 'INSERT INTO given (a, b) VALUES (?1, ?2)', why: 'SQL_PARAMETER_COUNT' },
 ] as const;
 

@@ -1,22 +1,28 @@
 /**
- * The database as a `Client` of `@libsql/client`, within the process: whatever works with that package works with the cluster. The types are those of
- * the package, which need not be installed.
+ * The database as an in-process `Client` of `@libsql/client`, for ORMs and other code that takes one. The types mirror that package, which need not be
+ * installed.
  */
-import type { SqlValue, Statement } from '@cluster/transactions';
+import type { SqlValue } from '@cluster/transactions';
 import { calls } from '../../arguments.ts';
-import { numbered } from './bind.ts';
-import { Connection, type ConnectionOptions, type SqlAnswer, type SqlCluster } from './connection.ts';
+import type { SqlSuccess } from '../../results.ts';
+import { initialCounters } from '../../script.ts';
+import type { BeginMode } from '../control-statements.ts';
+import { plainValue } from '../rows.ts';
+import { type BoundStatement, numbered } from './bind.ts';
+import type { SqlCluster } from './cluster.ts';
+import { Connection, type ConnectionOptions, newConnectionState } from './connection.ts';
+import { defaultFlags } from './pragmas.ts';
 import { SqliteError } from './sqlite-error.ts';
 
 /** A value in a result. */
 export type LibsqlValue = null | string | number | bigint | ArrayBuffer;
 /** A value for a parameter. A `Date` becomes its number of milliseconds. */
 export type LibsqlInValue = LibsqlValue | boolean | Uint8Array | Date;
-/** Values for the parameters, by place or by name. */
+/** Positional or named parameters. */
 export type LibsqlInArgs = LibsqlInValue[] | Record<string, LibsqlInValue>;
-/** A statement, with or without values. */
+/** A statement, with or without parameters. */
 export type LibsqlInStatement = string | { sql: string; args?: LibsqlInArgs };
-/** A row, whose values have both the names and the numbers of their columns. */
+/** A row, indexed by both column name and position. */
 export interface LibsqlRow {
   length: number;
   [index: number]: LibsqlValue;
@@ -33,9 +39,9 @@ export interface LibsqlResultSet {
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- as the package declares it
   toJSON(): any;
 }
-/** `write` waits for its turn at once, `read` refuses to write, `deferred` decides with its first write. */
+/** `write` takes the write lock immediately, `read` rejects writes, and `deferred` takes the lock at its first write. */
 export type LibsqlTransactionMode = 'write' | 'read' | 'deferred';
-/** A transaction over several calls. */
+/** An interactive transaction. */
 export interface LibsqlTransaction {
   execute(statement: LibsqlInStatement): Promise<LibsqlResultSet>;
   batch(statements: LibsqlInStatement[]): Promise<LibsqlResultSet[]>;
@@ -45,7 +51,7 @@ export interface LibsqlTransaction {
   close(): void;
   closed: boolean;
 }
-/** A `Client` as `@libsql/client` has it. */
+/** The `Client` interface of `@libsql/client`. */
 export interface LibsqlClient {
   execute(statement: LibsqlInStatement): Promise<LibsqlResultSet>;
   execute(sql: string, args?: LibsqlInArgs): Promise<LibsqlResultSet>;
@@ -63,10 +69,10 @@ export interface LibsqlClient {
   protocol: string;
 }
 
-const begins = { write: 'BEGIN IMMEDIATE', read: 'BEGIN READONLY', deferred: 'BEGIN' } as const;
+const beginModes = { write: 'immediate', read: 'readonly', deferred: 'deferred' } as const;
 
 /**
- * Makes the client for a running manager: `drizzle({ client: libsqlClient(manager) })`. Closing it leaves the manager as it is.
+ * Creates a client for a running manager: `drizzle({ client: libsqlClient(manager) })`. Closing it does not stop the manager.
  */
 export function libsqlClient(manager: SqlCluster, options: ConnectionOptions = {}): LibsqlClient {
   calls.check('libsqlClient', { manager }, options);
@@ -78,6 +84,8 @@ class InProcessClient implements LibsqlClient {
   closed = false;
   readonly #cluster: SqlCluster;
   readonly #options: ConnectionOptions;
+  /** Each call has a connection of its own, but `last_insert_rowid()` and `changes()` carry over, as with a `file:` URL. */
+  #counters = initialCounters;
 
   constructor(cluster: SqlCluster, options: ConnectionOptions) {
     this.#cluster = cluster;
@@ -86,41 +94,46 @@ class InProcessClient implements LibsqlClient {
 
   async execute(given: LibsqlInStatement, args?: LibsqlInArgs): Promise<LibsqlResultSet> {
     const statement = statementOf(typeof given === 'string' && args !== undefined ? [given, args] : given);
-    const connection = this.#connect();
-    const result = resultSet(await connection.execute(statement));
-    if (connection.isPlain) return result;
-    await connection.close();
-    throw new SqliteError(
-      'SQLITE_ERROR',
-      'each call has a connection of its own: use transaction(), batch() or migrate()',
-    );
+    return this.#call(async (connection) => {
+      const result = resultSet(await connection.execute(statement));
+      const { foreign_keys: checksKeys, defer_foreign_keys: defersKeys } = connection.state.flags;
+      if (connection.isAutocommit && checksKeys === defaultFlags.foreign_keys && !defersKeys) return result;
+      throw new SqliteError(
+        'SQLITE_ERROR',
+        'each call has a connection of its own: use transaction(), batch() or migrate()',
+      );
+    });
   }
 
   async batch(
     statements: (LibsqlInStatement | [string, LibsqlInArgs?])[],
     mode: LibsqlTransactionMode = 'deferred',
   ): Promise<LibsqlResultSet[]> {
-    return this.#together(this.#connect(), statements.map(statementOf), mode);
+    const [bound, beginMode] = [statements.map(statementOf), beginModeOf(mode)];
+    return this.#call((connection) => runBatch(connection, bound, beginMode));
   }
 
   async migrate(statements: LibsqlInStatement[]): Promise<LibsqlResultSet[]> {
-    const connection = this.#connect();
-    await connection.execute({ sql: 'PRAGMA foreign_keys = OFF', params: [] });
-    return this.#together(connection, statements.map(statementOf), 'deferred');
+    const bound = statements.map(statementOf);
+    return this.#call((connection) => {
+      connection.state.flags.foreign_keys = false;
+      return runBatch(connection, bound, 'deferred');
+    });
   }
 
   async transaction(mode: LibsqlTransactionMode = 'write'): Promise<LibsqlTransaction> {
     const connection = this.#connect();
-    await begin(connection, mode);
+    await connection.execute({ sql: `BEGIN ${beginModeOf(mode)}`, params: [] });
+    connection.requiresTransaction = true;
     return new InProcessTransaction(connection);
   }
 
-  executeMultiple(sql: string): Promise<void> {
-    return this.#connect().executeAll(sql);
+  async executeMultiple(sql: string): Promise<void> {
+    await this.#call((connection) => connection.executeAll(sql));
   }
 
   async sync(): Promise<undefined> {
-    // Every node has the data already.
+    // There is no embedded replica to sync.
   }
 
   close(): void {
@@ -131,29 +144,24 @@ class InProcessClient implements LibsqlClient {
     this.closed = false;
   }
 
-  async #together(
-    connection: Connection,
-    statements: readonly Statement[],
-    mode: LibsqlTransactionMode,
-  ): Promise<LibsqlResultSet[]> {
-    const [only, ...others] = statements;
-    // One statement is a transaction by itself.
-    if (only !== undefined && others.length === 0 && connection.isPlain && mode !== 'read')
-      return [resultSet(await connection.execute(only))];
-    await begin(connection, mode);
+  /** A transaction that the work leaves open is rolled back. */
+  async #call<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
+    const connection = this.#connect();
+    const before = connection.state.counters;
     try {
-      const results = await runAll(connection, statements);
-      await connection.execute({ sql: 'COMMIT', params: [] });
-      return results;
-    } catch (error) {
+      return await work(connection);
+    } finally {
+      if (connection.state.counters !== before) this.#counters = connection.state.counters;
       await connection.close();
-      throw error;
     }
   }
 
   #connect(): Connection {
     if (this.closed) throw new SqliteError('CLIENT_CLOSED', 'the client is closed');
-    return new Connection(this.#cluster, this.#options);
+    return new Connection(this.#cluster, this.#options, null, {
+      ...newConnectionState(),
+      counters: this.#counters,
+    });
   }
 }
 
@@ -166,21 +174,19 @@ class InProcessTransaction implements LibsqlTransaction {
   }
 
   async execute(statement: LibsqlInStatement): Promise<LibsqlResultSet> {
-    return resultSet(await this.#open.execute(statementOf(statement)));
+    return resultSet(await this.#use((connection) => connection.execute(statementOf(statement))));
   }
 
   async batch(statements: LibsqlInStatement[]): Promise<LibsqlResultSet[]> {
-    return runAll(this.#open, statements.map(statementOf));
+    return this.#use((connection) => runAll(connection, statements.map(statementOf)));
   }
 
   async executeMultiple(sql: string): Promise<void> {
-    await this.#open.executeAll(sql);
+    await this.#use((connection) => connection.executeAll(sql));
   }
 
   async commit(): Promise<void> {
-    const connection = this.#open;
-    this.closed = true;
-    await connection.execute({ sql: 'COMMIT', params: [] });
+    await this.#use((connection) => connection.execute({ sql: 'COMMIT', params: [] }));
   }
 
   async rollback(): Promise<void> {
@@ -192,19 +198,35 @@ class InProcessTransaction implements LibsqlTransaction {
     void this.rollback();
   }
 
-  get #open(): Connection {
-    if (this.closed) throw new SqliteError('TRANSACTION_CLOSED', 'the transaction is closed');
-    return this.#connection;
+  async #use<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
+    try {
+      return await work(this.#connection);
+    } finally {
+      this.closed ||= this.#connection.isAutocommit;
+    }
   }
 }
 
-async function begin(connection: Connection, mode: LibsqlTransactionMode): Promise<void> {
-  if (!Object.hasOwn(begins, mode))
-    throw new RangeError('the mode of a transaction is "write", "read" or "deferred"');
-  await connection.execute({ sql: begins[mode], params: [] });
+function beginModeOf(mode: LibsqlTransactionMode): BeginMode {
+  if (Object.hasOwn(beginModes, mode)) return beginModes[mode];
+  throw new RangeError('The transaction mode must be "write", "read" or "deferred".');
 }
 
-async function runAll(connection: Connection, statements: readonly Statement[]): Promise<LibsqlResultSet[]> {
+async function runBatch(
+  connection: Connection,
+  statements: readonly BoundStatement[],
+  mode: BeginMode,
+): Promise<LibsqlResultSet[]> {
+  const { results, failure } = await connection.batch(statements, mode);
+  if (failure === undefined) return results.map(resultSet);
+  const { at, error } = failure;
+  throw at >= 0 && at < statements.length ? Object.assign(error, { statementIndex: at }) : error;
+}
+
+async function runAll(
+  connection: Connection,
+  statements: readonly BoundStatement[],
+): Promise<LibsqlResultSet[]> {
   const results: LibsqlResultSet[] = [];
   for (const statement of statements) {
     try {
@@ -217,7 +239,7 @@ async function runAll(connection: Connection, statements: readonly Statement[]):
   return results;
 }
 
-function statementOf(given: LibsqlInStatement | [string, LibsqlInArgs?]): Statement {
+function statementOf(given: LibsqlInStatement | [string, LibsqlInArgs?]): BoundStatement {
   const [sql, args = []] =
     typeof given === 'string' ? [given] : Array.isArray(given) ? given : [given.sql, given.args];
   return Array.isArray(args)
@@ -229,14 +251,22 @@ function statementOf(given: LibsqlInStatement | [string, LibsqlInArgs?]): Statem
 
 function valueOf(value: LibsqlInValue): SqlValue {
   if (value instanceof Date) return value.getTime();
-  if (value instanceof ArrayBuffer) return new Uint8Array(value);
-  return value;
+  // Copied, because the caller may reuse its buffer before the statement runs.
+  if (value instanceof ArrayBuffer) return new Uint8Array(value.slice(0));
+  return value instanceof Uint8Array ? new Uint8Array(value) : value;
 }
 
-function resultSet({ columns, types, rows, rowsAffected, lastInsertRowid }: SqlAnswer): LibsqlResultSet {
+function resultSet({
+  columns,
+  types = [],
+  rows: typed,
+  rowsAffected,
+  lastInsertRowid,
+}: SqlSuccess): LibsqlResultSet {
+  const rows = typed.map((row) => row.map(plainValue));
   const set = {
     columns: [...columns],
-    columnTypes: types.map((type) => type ?? ''),
+    columnTypes: columns.map((_, at) => types[at] ?? ''),
     rows: rows.map((row) => rowOf(row, columns)),
     rowsAffected,
     lastInsertRowid: lastInsertRowid === null ? undefined : BigInt(lastInsertRowid),
@@ -259,11 +289,11 @@ function resultSet({ columns, types, rows, rowsAffected, lastInsertRowid }: SqlA
   };
 }
 
-/** The names are visible in lists of the keys, and the numbers are not. The first of several columns with one name has it. */
+/** Names are enumerable, and positions are not. Of several columns with the same name, the first gets it. */
 function rowOf(values: readonly SqlValue[], columns: readonly string[]): LibsqlRow {
   const row = Object.defineProperty({}, 'length', { value: values.length }) as LibsqlRow;
   for (const [at, given] of values.entries()) {
-    const value = given instanceof Uint8Array ? given.slice().buffer : (given as LibsqlValue);
+    const value = given instanceof Uint8Array ? new Uint8Array(given).buffer : (given as LibsqlValue);
     Object.defineProperty(row, at, { value });
     const name = columns[at] ?? '';
     if (!Object.hasOwn(row, name))

@@ -1,397 +1,503 @@
 /**
- * A connection, as programs for SQLite know it. It has a state: a transaction that is open, and settings.
+ * A connection as SQLite clients know it, with an open transaction, savepoints and PRAGMA settings. Any node can serve one.
  *
- * Each node has the data, and any node can serve a connection. A transaction is one of `manager.transactions` on the main database. A single
- * statement is a query of the manager.
+ * A statement in autocommit mode and a batch are one script each. An interactive transaction is a `LocalTransaction`.
  */
-import { type Clients, ClusterError, refusalFor } from '@cluster/core';
-import type {
-  QueryResult,
-  SqlParams,
-  Statement,
-  StatementResult,
-  Transaction,
-  TransactionManager,
-} from '@cluster/transactions';
+import { ClusterError, refusalFor } from '@cluster/core';
+import type { SqlValue } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
-import { sqlTokens } from '@cluster/transactions/thread';
-import type { SqlColumn } from '../../results.ts';
-import { savepointCommand } from '../../savepoints.ts';
+import { noRows, type SqlColumn, type SqlSuccess } from '../../results.ts';
+import {
+  type Counters,
+  flagPragmas,
+  type ForeignKeys,
+  initialCounters,
+  type SavepointStep,
+  type Script,
+  type ScriptOutcome,
+  type SqlStep,
+  type Step,
+} from '../../script.ts';
+import { dropsTable, outdated } from '../../settings.ts';
 import { splitStatements } from '../../split.ts';
-import { parseStatements } from '../../statements.ts';
-import { joined } from './bind.ts';
-import { answerPragma } from './pragmas.ts';
-import { SqliteError } from './sqlite-error.ts';
-import { TransactionQueue } from './transaction-queue.ts';
+import { checkClockIndexes, parseStatements } from '../../statements.ts';
+import { withExactValues } from '../../values.ts';
+import {
+  type BeginMode,
+  beginsWithControl,
+  type ControlStatement,
+  controlStatement,
+  isSameName,
+  type Pragma,
+  savepointStatement,
+} from '../control-statements.ts';
+import { beginEmulated, runAlone } from '../legacy/emulated-transactions.ts';
+import { typedValue } from '../rows.ts';
+import { type BoundStatement, columnName } from './bind.ts';
+import { ClusterAccess, type ReadConsistency, type SqlCluster } from './cluster.ts';
+import { defaultFlags, type Flags, meaningOf } from './pragmas.ts';
+import { SqliteError, succeeded } from './sqlite-error.ts';
+import { isRead, isWrite, LocalTransaction, type OpenTransaction } from './transaction.ts';
 
-/** What the clients need of a `ClusterNetworkManager`. */
-export interface SqlCluster {
-  query(sql: string, options?: { readonly params?: SqlParams }): Promise<QueryResult>;
-  readonly transactions: Pick<TransactionManager, 'begin'>;
-  /** What those may do that have a name. */
-  readonly clients?: Clients | undefined;
-  /** Runs work that takes the share of a client. */
-  forClient?<T>(name: string, work: () => Promise<T>): Promise<T>;
-  /** The database of this node, which knows the declared types of columns. */
-  readonly database?: unknown;
-}
-
-/** The result of a statement, with the declared type of each column; null where a column has none, or it is not known. */
-export interface SqlAnswer extends StatementResult {
-  readonly types: readonly (string | null)[];
-}
-
-interface DescribingDatabase {
-  columnsOf(sql: string): Promise<readonly SqlColumn[]>;
-}
-
-/** How a transaction begins: `immediate` waits until it may write, `reading` refuses to write. */
-type BeginMode = 'deferred' | 'immediate' | 'reading';
-
-/** A transaction that this connection has begun. */
-interface OpenTransaction {
-  run(statement: Statement): Promise<StatementResult>;
-  commit(): Promise<void>;
-  rollback(): Promise<void>;
-}
-
-/** Options of all that serves connections. */
+/** Options of `libsqlClient()` and `serveSql()`. */
 export interface ConnectionOptions {
   /** How long a transaction may be open before it is rolled back, in milliseconds. Default 10,000. */
   readonly transactionMaxMs?: number;
+  /**
+   * Which writes a read outside a transaction sees. Default `linearizable`: all that were acknowledged before it, at any node. `read-your-writes`: those
+   * of this node. `stale`: whatever the replica has. The latter two save a Raft round trip.
+   */
+  readonly consistency?: ReadConsistency;
+}
+
+/** What a connection remembers between transactions. */
+export interface ConnectionState {
+  counters: Counters;
+  readonly flags: Flags;
+}
+
+/** The results of a batch. After an error they are those before it, and everything is rolled back. */
+export interface BatchOutcome {
+  readonly results: readonly SqlSuccess[];
+  /** `at`: -1 for BEGIN, the index of a statement, or their number for COMMIT. */
+  readonly failure?: { readonly at: number; readonly error: SqliteError };
+}
+
+interface Open {
+  readonly transaction: OpenTransaction;
+  readonly isReadOnly: boolean;
+  readonly savepoints: string[];
+  /** Whether a savepoint has begun it. Releasing that one commits. */
+  readonly isSavepoint: boolean;
 }
 
 const transactionDefaultMs = 10_000;
 
-const nothing: StatementResult = { columns: [], rows: [], rowsAffected: 0, lastInsertRowid: null };
-
-/** Programs at one node stand in one line, through whichever client. */
-const lines = new WeakMap<SqlCluster, TransactionQueue>();
+export const newConnectionState = (): ConnectionState => ({
+  counters: initialCounters,
+  flags: { ...defaultFlags },
+});
 
 export class Connection {
-  readonly #cluster: SqlCluster;
-  readonly #line: TransactionQueue;
-  readonly #transactionMaxMs: number;
-  /** Whose connection it is; null: that of a program that may do everything. */
+  /** Whose connection it is; null: it has all permissions. */
   readonly client: string | null;
-  #transaction: OpenTransaction | null = null;
-  /** Why the transaction is gone. Until the program ends it, its statements are refused: they must not run on their own. */
+  readonly state: ConnectionState;
+  /** Whether statements are rejected outside a transaction, so that none runs in autocommit mode after an unexpected rollback. */
+  requiresTransaction = false;
+  readonly #access: ClusterAccess;
+  readonly #transactionMaxMs: number;
+  readonly #consistency: ReadConsistency;
+  #open: Open | null = null;
+  /** Why the cluster has rolled the transaction back. Until the client ends it, its statements fail with this error. */
   #loss: SqliteError | null = null;
-  /** The savepoint that began the transaction. Its release is the commit. */
-  #outermost: string | null = null;
-  #checksKeys = true;
+  #isClosed = false;
+  /** Calls run one at a time, in order. */
+  #last: Promise<unknown> | null = null;
 
   constructor(
     cluster: SqlCluster,
-    { transactionMaxMs = transactionDefaultMs }: ConnectionOptions = {},
+    { transactionMaxMs = transactionDefaultMs, consistency = 'linearizable' }: ConnectionOptions = {},
     client: string | null = null,
+    state: ConnectionState = newConnectionState(),
   ) {
-    this.#cluster = cluster;
+    this.#access = ClusterAccess.of(cluster);
     this.client = client;
+    this.state = state;
     this.#transactionMaxMs = transactionMaxMs;
-    let line = lines.get(cluster);
-    if (line === undefined) lines.set(cluster, (line = new TransactionQueue()));
-    this.#line = line;
+    this.#consistency = consistency;
   }
 
-  /** Whether a statement would be committed by itself. */
   get isAutocommit(): boolean {
-    return this.#transaction === null && this.#loss === null;
-  }
-
-  /** Whether nothing of it would last beyond its end. */
-  get isPlain(): boolean {
-    return this.isAutocommit && this.#checksKeys;
+    return this.#open === null && this.#loss === null;
   }
 
   /** @throws SqliteError */
-  async execute(statement: Statement): Promise<SqlAnswer> {
-    try {
-      const result = await this.#execute(statement);
-      return { types: await this.#typesOf(statement.sql, result), ...result };
-    } catch (error) {
-      throw SqliteError.from(error);
-    }
+  execute(statement: BoundStatement): Promise<SqlSuccess> {
+    return this.#inOrder(() => this.#execute(statement));
   }
 
-  /**
-   * Runs the statements of a text one after the other, up to the first that fails. Those between `PRAGMA foreign_keys = OFF` and `ON` are a
-   * transaction: tools build a table anew with them.
-   * @throws SqliteError
-   */
+  /** Runs the statements of a string in order, up to the first that fails. @throws SqliteError */
   async executeAll(text: string): Promise<void> {
-    let isRebuild = false;
-    const endRebuild = async (): Promise<void> => {
-      if (isRebuild) await this.execute({ sql: 'COMMIT', params: [] });
-      isRebuild = false;
-    };
-    try {
-      for (const sql of splitStatements(text)) {
-        const [verb] = firstWords(sql);
-        if (verb === 'pragma') await endRebuild();
-        else if (!this.#checksKeys && this.isAutocommit && verb !== 'begin') {
-          await this.#begin('deferred');
-          isRebuild = true;
-        }
-        await this.execute({ sql, params: [] });
-      }
-      await endRebuild();
-    } catch (error) {
-      if (isRebuild) await this.close();
-      throw error;
+    await this.#inOrder(() => this.#executeAll(splitStatements(text)));
+  }
+
+  /** Runs the statements as one transaction. */
+  batch(statements: readonly BoundStatement[], mode: BeginMode): Promise<BatchOutcome> {
+    return this.#inOrder(() => this.#batch(statements, mode));
+  }
+
+  /** The result columns of a statement, which is not executed. @throws SqliteError if it does not compile */
+  describe(sql: string): Promise<readonly SqlColumn[]> {
+    return this.#inOrder(async () => {
+      this.#checkPermission('read');
+      const control = controlStatement(sql);
+      const meaning =
+        control?.kind === 'pragma'
+          ? meaningOf(control, this.state.flags, await this.#access.supportsScripts())
+          : null;
+      if (meaning?.kind === 'answer') return meaning.result.columns.map((name) => ({ name, type: null }));
+      const query = meaning?.kind === 'step' && meaning.step.kind === 'sql' ? meaning.step.sql : null;
+      if (control !== null && query === null) return [];
+      // The replica does not know the tables that an open transaction has created.
+      return this.isAutocommit ? this.#access.describe(query ?? sql) : this.#access.columnsOf(query ?? sql);
+    });
+  }
+
+  /** Streams the rows of a query in autocommit mode, without a size limit. Null: this statement or this cluster cannot. */
+  async stream(
+    statement: BoundStatement,
+  ): Promise<{
+    readonly columns: readonly SqlColumn[];
+    readonly rows: AsyncIterable<readonly SqlValue[]>;
+  } | null> {
+    const { sql, params, spellings = [] } = statement;
+    if (!this.isAutocommit || beginsWithControl(sql) || !isRead(stepOf(statement))) return null;
+    const known = await this.describe(sql);
+    const rows = this.#access.cluster.rows?.(sql, { params });
+    if (rows === undefined || known.length === 0) return null;
+    async function* typed(plain: AsyncIterable<readonly SqlValue[]>): AsyncGenerator<readonly SqlValue[]> {
+      for await (const row of plain) yield row.map((value, at) => typedValue(value, known[at]?.type));
     }
+    return {
+      columns: known.map(({ name, type }) => ({ name: columnName(name, spellings), type })),
+      rows: typed(rows),
+    };
   }
 
-  /** The columns that a statement returns; none where this node cannot tell them. */
-  async columnsOf(sql: string): Promise<readonly SqlColumn[]> {
-    this.#checkRight('read');
-    const { database } = this.#cluster;
-    return describes(database) ? database.columnsOf(sql) : [];
-  }
-
-  /** Rolls back what is open. */
+  /** Rolls back an open transaction, and rejects further statements. */
   async close(): Promise<void> {
-    const transaction = this.#transaction;
-    this.#forget();
-    await transaction?.rollback();
+    this.#isClosed = true;
+    await this.#rollback();
   }
 
-  async #execute(statement: Statement): Promise<StatementResult> {
-    const [first = '', ...others] = firstWords(statement.sql);
-    switch (first) {
+  #inOrder<T>(work: () => Promise<T>): Promise<T> {
+    const run = async (): Promise<T> => {
+      try {
+        return await work();
+      } catch (error) {
+        throw SqliteError.from(error);
+      }
+    };
+    const result = this.#last === null ? run() : this.#last.then(run, run);
+    this.#last = result;
+    return result;
+  }
+
+  async #execute(statement: BoundStatement): Promise<SqlSuccess> {
+    const { sql, params } = statement;
+    if (this.#isClosed || (this.requiresTransaction && this.isAutocommit)) throw closed();
+    const control = controlStatement(sql);
+    if (control !== null) return this.#control(control);
+    const step = stepOrNull(statement);
+    if (step !== null) return named(await this.#run(step), statement);
+    // It is empty, or has several statements with control statements among them.
+    const statements = splitStatements(sql);
+    if (statements.length === 1) stepOf(statement);
+    if (statements.length > 1 && params.length > 0)
+      throw new SqliteError(
+        'SQLITE_ERROR',
+        'a string with transaction control or PRAGMA cannot have parameters',
+      );
+    return this.#executeAll(statements);
+  }
+
+  /** @returns the last result. */
+  async #executeAll(statements: readonly string[]): Promise<SqlSuccess> {
+    let result = noRows;
+    for (let at = 0; at < statements.length;) {
+      const rebuild = this.isAutocommit && !this.state.flags.foreign_keys ? rebuildAt(statements, at) : [];
+      if (rebuild.length === 0) {
+        result = await this.#execute({ sql: statements[at++] as string, params: [] });
+        continue;
+      }
+      // A table rebuild that stopped halfway would lose the table, so it runs atomically.
+      const { failure } = await this.#batch(
+        rebuild.map((sql) => ({ sql, params: [] })),
+        'deferred',
+      );
+      if (failure !== undefined) throw failure.error;
+      at += rebuild.length;
+    }
+    return result;
+  }
+
+  async #control(control: ControlStatement): Promise<SqlSuccess> {
+    switch (control.kind) {
       case 'begin':
-        await this.#begin(modeOf(others));
-        return nothing;
+        await this.#begin(control.mode);
+        return noRows;
       case 'commit':
-      case 'end':
         await this.#commit();
-        return nothing;
+        return noRows;
+      case 'abort':
+        if (this.isAutocommit)
+          throw new SqliteError('SQLITE_ERROR', 'cannot rollback - no transaction is active');
+        await this.#rollback();
+        return noRows;
       case 'savepoint':
       case 'release':
       case 'rollback':
-        if (savepointCommand(statement.sql) !== null) return this.#savepoint(statement);
-        if (this.isAutocommit)
-          throw new SqliteError('SQLITE_ERROR', 'cannot rollback - no transaction is active');
-        await this.close();
-        return nothing;
+        return this.#savepoint(control);
       case 'pragma':
-        return this.#pragma(statement.sql);
-      case '':
-        // Tools send texts of nothing but a comment.
-        return isEmpty(statement.sql) ? nothing : this.#run(statement);
-      default:
-        return this.#run(statement);
+        return this.#pragma(control);
+      case 'vacuum':
+        if (!this.isAutocommit)
+          throw new SqliteError('SQLITE_ERROR', 'cannot VACUUM from within a transaction');
+        this.#checkPermission('write');
+        if (!(await this.#access.supportsScripts())) throw outdated();
+        await this.#access.write({ steps: [], counters: initialCounters, foreignKeys: 'on', vacuum: true });
+        return noRows;
     }
   }
 
-  async #run(statement: Statement): Promise<StatementResult> {
+  async #run(step: Step): Promise<SqlSuccess> {
     if (this.#loss !== null) throw this.#loss;
-    const isRead = savepointCommand(statement.sql) !== null || isQuery(statement);
-    this.#checkRight(isRead ? 'read' : 'write');
-    if (this.#transaction !== null) return this.#runIn(this.#transaction, statement);
-    return this.#cluster.query(statement.sql, { params: statement.params });
-  }
-
-  /** @throws ClusterError `MANAGER_RIGHT_MISSING` */
-  #checkRight(to: 'read' | 'write'): void {
-    if (this.client === null) return;
-    const refusal = refusalFor(this.#cluster.clients, this.client, { to, database: mainParticipant });
-    if (refusal !== null) throw refusal;
-  }
-
-  async #runIn(transaction: OpenTransaction, statement: Statement): Promise<StatementResult> {
+    const writes = isWrite(step);
+    this.#checkPermission(writes ? 'write' : 'read');
+    const open = this.#open;
+    if (open === null) return this.#runAlone(step);
+    if (writes && open.isReadOnly)
+      throw new SqliteError('SQLITE_READONLY', 'attempt to write in a read-only transaction');
     try {
-      return await transaction.run(statement);
+      return await open.transaction.run(step);
     } catch (error) {
       const failure = SqliteError.from(error);
-      // The cluster has ended the transaction.
-      if (failure.code === 'SQLITE_BUSY' && this.#transaction === transaction) {
-        await this.close();
-        this.#loss = failure;
-      }
+      if (this.#open !== open) throw failure;
+      // After an error of SQLite itself, such as that of `OR ROLLBACK`, the connection is in autocommit mode.
+      const isLost =
+        failure.code === 'SQLITE_BUSY' || (!open.transaction.isOpen && !failure.code.startsWith('SQLITE_'));
+      if (isLost || !open.transaction.isOpen) await this.#rollback();
+      if (isLost) this.#loss = failure;
       throw failure;
     }
   }
 
-  async #begin(mode: BeginMode): Promise<void> {
-    if (!this.isAutocommit)
-      throw new SqliteError('SQLITE_ERROR', 'cannot start a transaction within a transaction');
-    this.#transaction = this.#checksKeys ? await this.#beginInteractive(mode) : new Rebuild(this.#cluster);
+  async #runAlone(step: Step): Promise<SqlSuccess> {
+    const { flags } = this.state;
+    if (!(await this.#access.supportsScripts()))
+      return runAlone(this.#access, step, flags.foreign_keys, this.#consistency);
+    const { results } = await this.#runScript(
+      [step.kind === 'sql' ? { ...step, mayFail: true } : step],
+      this.#foreignKeys(false),
+    );
+    const result = results.at(-1) ?? noRows;
+    if (result.ok || result.tooLarge !== true || isRead(step)) return succeeded(result);
+    // Replicas store the results of a script. Those of an interactive transaction stay on this node, and may be larger.
+    const {
+      results: [large = noRows],
+      failure,
+    } = await this.#stepByStep([() => this.#run(step)], 'immediate', false);
+    if (failure !== undefined) throw failure.error;
+    return large;
   }
 
-  async #beginInteractive(mode: BeginMode): Promise<OpenTransaction> {
-    // Others wait for it, even if it writes nothing.
-    if (mode === 'immediate') this.#checkRight('write');
-    const leaveLine = mode === 'immediate' ? await this.#line.enter(this.client) : null;
+  /** @returns the outcome, without the results of the steps for the connection's flags. */
+  async #runScript(steps: readonly Step[], foreignKeys: ForeignKeys): Promise<ScriptOutcome> {
+    const { state } = this;
+    if (steps.every(isRead))
+      return this.#access.read({ steps, counters: state.counters, foreignKeys: 'on' }, this.#consistency);
+    const flags = this.#flagSteps();
+    const script: Script = { steps: [...flags, ...steps], counters: state.counters, foreignKeys };
+    const outcome = await this.#access.write(script);
+    state.counters = outcome.counters;
+    state.flags.defer_foreign_keys = false;
+    return { ...outcome, results: outcome.results.slice(flags.length) };
+  }
+
+  async #batch(statements: readonly BoundStatement[], mode: BeginMode): Promise<BatchOutcome> {
+    const isRebuild = !this.state.flags.foreign_keys && statements.some(({ sql }) => dropsTable(sql));
+    const asScript = await this.#batchAsScript(statements, mode, isRebuild);
+    const calls = statements.map((statement) => () => this.#execute(statement));
+    return asScript ?? this.#stepByStep(calls, mode, isRebuild);
+  }
+
+  /** Null: nothing has happened, and the batch has to run as an interactive transaction. */
+  async #batchAsScript(
+    statements: readonly BoundStatement[],
+    mode: BeginMode,
+    isRebuild: boolean,
+  ): Promise<BatchOutcome | null> {
+    let steps: Step[];
     try {
-      const transaction = await this.#cluster.transactions.begin({ timeoutMs: this.#transactionMaxMs });
-      if (leaveLine !== null) await takeTurn(transaction);
-      return new InteractiveTransaction(
-        transaction,
-        () => this.#line.enter(this.client),
-        mode === 'reading',
-        leaveLine,
-      );
-    } catch (error) {
-      leaveLine?.();
-      throw error;
+      steps = statements.map((statement) => savepointStatement(statement.sql) ?? stepOf(statement));
+      this.#checkPermission(mode !== 'immediate' && steps.every(isRead) ? 'read' : 'write');
+    } catch {
+      // The interactive transaction reports the error at the right statement.
+      return null;
     }
+    if (this.#isClosed || !this.isAutocommit || steps.length === 0) return null;
+    if ((mode === 'readonly' && !steps.every(isRead)) || !(await this.#access.supportsScripts())) return null;
+    let outcome: ScriptOutcome;
+    try {
+      outcome = await this.#runScript(steps, this.#foreignKeys(isRebuild));
+    } catch (error) {
+      if (ClusterError.is(error) && error.code === 'SQL_WRITE_TOO_LONG' && steps.length > 1) return null;
+      return { results: [], failure: { at: 0, error: SqliteError.from(error) } };
+    }
+    const results = outcome.results.flatMap((result, at) => (result.ok ? named(result, statements[at]) : []));
+    const last = outcome.results.at(-1);
+    if (last === undefined || last.ok) return { results };
+    // A query may be too large for a script, or may read what differs between replicas.
+    if (last.code === undefined && results.length < steps.length) return null;
+    return { results, failure: { at: results.length, error: SqliteError.of(last) } };
+  }
+
+  async #stepByStep(
+    calls: readonly (() => Promise<SqlSuccess>)[],
+    mode: BeginMode,
+    isRebuild: boolean,
+  ): Promise<BatchOutcome> {
+    const results: SqlSuccess[] = [];
+    let hasBegun = false;
+    try {
+      await this.#begin(mode, { isRebuild });
+      hasBegun = true;
+      for (const call of calls) {
+        if (this.isAutocommit) throw closed();
+        results.push(await call());
+      }
+      await this.#commit();
+      return { results };
+    } catch (error) {
+      if (hasBegun) await this.#rollback();
+      return { results, failure: { at: hasBegun ? results.length : -1, error: SqliteError.from(error) } };
+    }
+  }
+
+  async #begin(mode: BeginMode, { isRebuild = false, isSavepoint = false } = {}): Promise<void> {
+    if (!this.isAutocommit)
+      throw new SqliteError('SQLITE_ERROR', 'cannot start a transaction within a transaction');
+    const isImmediate = mode === 'immediate';
+    // Other writers wait for it, even if it writes nothing.
+    this.#checkPermission(isImmediate ? 'write' : 'read');
+    const { client, state } = this;
+    const options = {
+      client,
+      state,
+      foreignKeys: this.#foreignKeys(isRebuild),
+      timeoutMs: this.#transactionMaxMs,
+    };
+    const replica = await this.#access.localReplica();
+    let transaction: OpenTransaction;
+    if (replica === null) {
+      const foreignKeys = state.flags.defer_foreign_keys ? 'rebuild' : options.foreignKeys;
+      transaction = await beginEmulated(this.#access, isImmediate, { ...options, foreignKeys });
+    } else {
+      const local = (transaction = new LocalTransaction(this.#access, replica, options));
+      await local.begin(isImmediate);
+    }
+    this.#open = { transaction, isReadOnly: mode === 'readonly', savepoints: [], isSavepoint };
+    if (this.#isClosed) {
+      await this.#rollback();
+      throw closed();
+    }
+    for (const step of this.#flagSteps()) await transaction.run(step);
   }
 
   async #commit(): Promise<void> {
-    const [transaction, loss] = [this.#transaction, this.#loss];
-    this.#forget();
+    const [open, loss] = [this.#open, this.#loss];
+    this.#loss = null;
     if (loss !== null) throw loss;
-    if (transaction === null)
-      throw new SqliteError('SQLITE_ERROR', 'cannot commit - no transaction is active');
-    await transaction.commit();
-  }
-
-  async #savepoint(statement: Statement): Promise<StatementResult> {
-    const { type, name } = savepointCommand(statement.sql) ?? { type: 'savepoint', name: '' };
-    if (this.isAutocommit && type === 'savepoint') {
-      await this.#begin('deferred');
-      this.#outermost = name;
-    } else if (this.isAutocommit) throw new SqliteError('SQLITE_ERROR', `no such savepoint: ${name}`);
-    if (type === 'release' && name === this.#outermost) {
-      await this.#commit();
-      return nothing;
+    if (open === null) throw new SqliteError('SQLITE_ERROR', 'cannot commit - no transaction is active');
+    try {
+      await open.transaction.commit();
+    } finally {
+      // As in SQLite, a violated deferred constraint leaves the transaction open.
+      if (!open.transaction.isOpen) this.#forget();
     }
-    return this.#run(statement);
   }
 
-  #pragma(sql: string): Promise<StatementResult> | StatementResult {
-    const answer = answerPragma(sql, this.#checksKeys);
-    if ('query' in answer) return this.#run({ sql: answer.query, params: [] });
-    // As in SQLite, this has no effect within a transaction.
-    if (answer.checksKeys !== undefined && this.isAutocommit) this.#checksKeys = answer.checksKeys;
-    return { ...nothing, ...answer.result };
+  async #rollback(): Promise<void> {
+    const transaction = this.#open?.transaction;
+    this.#forget();
+    await transaction?.rollback();
   }
 
   #forget(): void {
-    this.#transaction = null;
+    if (this.#open !== null) this.state.flags.defer_foreign_keys = false;
+    this.#open = null;
     this.#loss = null;
-    this.#outermost = null;
   }
 
-  async #typesOf(sql: string, { columns }: StatementResult): Promise<SqlAnswer['types']> {
-    const known = columns.length === 0 ? [] : await this.columnsOf(sql);
-    return columns.map((name, at) => (known[at]?.name === name ? known[at].type : null));
+  async #savepoint(step: SavepointStep): Promise<SqlSuccess> {
+    const { kind, name } = step;
+    if (this.#loss !== null) throw this.#loss;
+    if (this.isAutocommit && kind === 'savepoint') await this.#begin('deferred', { isSavepoint: true });
+    const { savepoints = [], isSavepoint = false } = this.#open ?? {};
+    const at = savepoints.findLastIndex((one) => isSameName(one, name));
+    if (kind !== 'savepoint' && at === -1)
+      throw new SqliteError('SQLITE_ERROR', `no such savepoint: ${name}`);
+    if (kind === 'release' && at === 0 && isSavepoint) await this.#commit();
+    else await this.#run(step);
+    if (kind === 'savepoint') savepoints.push(name);
+    else savepoints.length = kind === 'release' ? at : at + 1;
+    return noRows;
+  }
+
+  async #pragma(pragma: Pragma): Promise<SqlSuccess> {
+    const { flags } = this.state;
+    const meaning = meaningOf(pragma, flags, await this.#access.supportsScripts());
+    if (meaning.kind === 'answer') return meaning.result;
+    if (meaning.kind === 'step') return this.#run(meaning.step);
+    const { name, isOn } = meaning;
+    // As in SQLite, `foreign_keys` cannot change inside a transaction.
+    if (!this.isAutocommit && name === 'foreign_keys') return noRows;
+    if (!this.isAutocommit && name !== 'foreign_keys')
+      await this.#run({ kind: 'pragma', name, value: Number(isOn) });
+    flags[name] = isOn;
+    return noRows;
+  }
+
+  #flagSteps(): readonly Step[] {
+    return flagPragmas
+      .filter((name) => this.state.flags[name])
+      .map((name) => ({ kind: 'pragma', name, value: 1 }));
+  }
+
+  #foreignKeys(isRebuild: boolean): ForeignKeys {
+    if (this.state.flags.foreign_keys) return 'on';
+    return isRebuild ? 'rebuild' : 'off';
+  }
+
+  /** @throws ClusterError `MANAGER_RIGHT_MISSING` */
+  #checkPermission(to: 'read' | 'write'): void {
+    if (this.client === null) return;
+    const refusal = refusalFor(this.#access.cluster.clients, this.client, { to, database: mainParticipant });
+    if (refusal !== null) throw refusal;
   }
 }
 
-/** Makes all other writers of the cluster wait. A node of an older release refuses that, and then transactions of several nodes may conflict. */
-async function takeTurn(transaction: Transaction): Promise<void> {
+const closed = (): SqliteError => new SqliteError('TRANSACTION_CLOSED', 'the transaction is closed');
+
+/** @throws ClusterError for anything but queries, DML and DDL with valid parameters. */
+function stepOf(statement: BoundStatement): SqlStep {
+  const { sql, params } = withExactValues(statement);
+  checkClockIndexes(parseStatements(sql));
+  return { kind: 'sql', sql, params };
+}
+
+/** Null for SQL that is empty, or contains control statements. */
+function stepOrNull(statement: BoundStatement): SqlStep | null {
   try {
-    await transaction.query('BEGIN IMMEDIATE');
+    return stepOf(statement);
   } catch (error) {
-    if (ClusterError.is(error) && error.fault === 'caller') return;
-    await transaction.abort('it did not get its turn');
+    const statements = splitStatements(statement.sql);
+    if (statements.length === 0 || statements.some(beginsWithControl)) return null;
     throw error;
   }
 }
 
-/** A transaction of the cluster. */
-class InteractiveTransaction implements OpenTransaction {
-  readonly #transaction: Transaction;
-  readonly #enterLine: () => Promise<() => void>;
-  readonly #isReading: boolean;
-  #leaveLine: (() => void) | null;
-  #hasWritten = false;
-
-  constructor(
-    transaction: Transaction,
-    enterLine: () => Promise<() => void>,
-    isReading: boolean,
-    leaveLine: (() => void) | null,
-  ) {
-    this.#transaction = transaction;
-    this.#enterLine = enterLine;
-    this.#isReading = isReading;
-    this.#leaveLine = leaveLine;
-  }
-
-  async run(statement: Statement): Promise<StatementResult> {
-    if (savepointCommand(statement.sql) === null && !isQuery(statement)) {
-      if (this.#isReading)
-        throw new SqliteError('SQLITE_READONLY', 'the transaction was begun for reading only');
-      if (this.#leaveLine === null) {
-        this.#leaveLine = await this.#enterLine();
-        await takeTurn(this.#transaction);
-      }
-      this.#hasWritten = true;
-    }
-    return this.#transaction.query(statement.sql, { params: statement.params });
-  }
-
-  async commit(): Promise<void> {
-    try {
-      // Each query has seen the same data as those before it. So there is nothing left to agree on.
-      if (this.#hasWritten) await this.#transaction.commit();
-      else await this.#transaction.abort('it has changed nothing');
-    } finally {
-      this.#leaveLine?.();
-    }
-  }
-
-  async rollback(): Promise<void> {
-    await this.#transaction.abort('its program has rolled it back');
-    this.#leaveLine?.();
-  }
+/** The statements from `at` up to the next control statement, if they drop a table. Otherwise none. */
+function rebuildAt(statements: readonly string[], at: number): readonly string[] {
+  // A run that does not drop a table was examined at its first statement.
+  if (at > 0 && !beginsWithControl(statements[at - 1] as string)) return [];
+  const end = statements.findIndex((sql, index) => index >= at && beginsWithControl(sql));
+  const run = statements.slice(at, end === -1 ? undefined : end);
+  return run.some(dropsTable) ? run : [];
 }
 
-/**
- * A transaction in which foreign keys are off, as tools write it to rebuild a table. Its statements run together when it is committed, because they
- * need a setting of their own. Until then their results are empty.
- */
-class Rebuild implements OpenTransaction {
-  readonly #cluster: SqlCluster;
-  readonly #statements: Statement[] = [];
-
-  constructor(cluster: SqlCluster) {
-    this.#cluster = cluster;
-  }
-
-  async run(statement: Statement): Promise<StatementResult> {
-    if (savepointCommand(statement.sql) !== null)
-      throw new SqliteError('SQLITE_ERROR', 'there are no savepoints while foreign keys are off');
-    if (isQuery(statement)) return this.#cluster.query(statement.sql, { params: statement.params });
-    this.#statements.push(statement);
-    return nothing;
-  }
-
-  async commit(): Promise<void> {
-    if (this.#statements.length === 0) return;
-    const { sql, params } = joined(this.#statements);
-    await this.#cluster.query(`PRAGMA foreign_keys = OFF;\n${sql}`, { params });
-  }
-
-  async rollback(): Promise<void> {
-    this.#statements.length = 0;
-  }
+function named(result: SqlSuccess, statement: BoundStatement | undefined): SqlSuccess {
+  const spellings = statement?.spellings;
+  if (spellings === undefined || result.columns.length === 0) return result;
+  return { ...result, columns: result.columns.map((name) => columnName(name, spellings)) };
 }
-
-/** Up to four words, in lower case. */
-function firstWords(sql: string): string[] {
-  const words: string[] = [];
-  for (const { kind, start, end } of sqlTokens(sql)) {
-    if (kind !== 'word' || words.length === 4) break;
-    words.push(sql.slice(start, end).toLowerCase());
-  }
-  return words;
-}
-
-function isEmpty(sql: string): boolean {
-  for (const { start, end } of sqlTokens(sql)) if (sql.slice(start, end) !== ';') return false;
-  return true;
-}
-
-function modeOf(words: readonly string[]): BeginMode {
-  if (words.includes('readonly')) return 'reading';
-  return words.some((word) => word === 'immediate' || word === 'exclusive') ? 'immediate' : 'deferred';
-}
-
-const isQuery = ({ sql }: Statement): boolean => parseStatements(sql).every(({ readOnly }) => readOnly);
-
-const describes = (database: unknown): database is DescribingDatabase =>
-  typeof (database as Partial<DescribingDatabase> | null | undefined)?.columnsOf === 'function';

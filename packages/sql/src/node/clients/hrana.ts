@@ -1,14 +1,21 @@
 /**
- * libSQL's protocol "Hrana" in its JSON form: what requests and answers look like, and what they mean for a connection.
+ * libSQL's protocol Hrana in its JSON encoding: its requests and responses, and what they do on a connection.
  * https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
  */
 import type { Shares } from '@cluster/core';
-import type { SqlValue, Statement } from '@cluster/transactions';
+import type { SqlValue } from '@cluster/transactions';
 import { sqlTokens } from '@cluster/transactions/thread';
 import * as z from 'zod';
+import { noRows, type SqlSuccess } from '../../results.ts';
 import { parseStatements } from '../../statements.ts';
-import { numbered } from './bind.ts';
-import type { Connection, SqlAnswer } from './connection.ts';
+import {
+  type BeginMode,
+  beginsWithControl,
+  type ControlStatement,
+  controlStatement,
+} from '../control-statements.ts';
+import { type BoundStatement, type GivenValue, numbered, WholeReal } from './bind.ts';
+import type { Connection } from './connection.ts';
 import { SqliteError } from './sqlite-error.ts';
 
 const value = z.discriminatedUnion('type', [
@@ -45,15 +52,21 @@ const condition: z.ZodType<Condition> = z.lazy(() =>
 const batch = z.object({
   steps: z.array(z.object({ condition: optional(condition), stmt: statement })),
 });
-const request = z.discriminatedUnion('type', [
-  z.object({ type: z.literal('close') }),
-  z.object({ type: z.literal('execute'), stmt: statement }),
-  z.object({ type: z.literal('batch'), batch }),
+export const executeRequest = z.object({ stmt: statement });
+export const batchRequest = z.object({ batch });
+/** The requests that all transports have. */
+export const streamRequest = z.discriminatedUnion('type', [
+  executeRequest.extend({ type: z.literal('execute') }),
+  batchRequest.extend({ type: z.literal('batch') }),
   z.object({ type: z.literal('sequence'), ...text }),
   z.object({ type: z.literal('describe'), ...text }),
+  z.object({ type: z.literal('get_autocommit') }),
+]);
+const request = z.discriminatedUnion('type', [
+  ...streamRequest.options,
+  z.object({ type: z.literal('close') }),
   z.object({ type: z.literal('store_sql'), sql_id: z.int(), sql: z.string() }),
   z.object({ type: z.literal('close_sql'), sql_id: z.int() }),
-  z.object({ type: z.literal('get_autocommit') }),
 ]);
 const baton = optional(z.string());
 
@@ -65,56 +78,155 @@ type Batch = z.output<typeof batch>;
 type HranaRequest = z.output<typeof request>;
 type HranaValue = z.output<typeof value>;
 
+type HranaStatement = z.output<typeof statement>;
+type StreamRequest = z.output<typeof streamRequest>;
+
+type Answer =
+  | { readonly type: 'ok'; readonly response: { readonly type: string; readonly result?: unknown } }
+  | { readonly type: 'error'; readonly error: ReturnType<typeof errorOf> };
+
 /** The result of each step that has run; null for the others. */
 interface BatchResult {
   readonly step_results: (ReturnType<typeof resultOf> | null)[];
   readonly step_errors: (ReturnType<typeof errorOf> | null)[];
 }
 
-/** What it takes to store a text, beside its characters. */
-const textOverhead = 100;
+/** The cost of storing a SQL string, in addition to its characters. */
+const storedOverhead = 100;
 
-/** The state of one stream: a connection, and the texts that its client has stored. */
+/** The SQL strings that a client has stored under ids. */
+export class StoredSql {
+  readonly #client: string;
+  readonly #shares: Shares;
+  readonly #strings = new Map<number, string>();
+
+  /** @param shares the stored characters of all clients. */
+  constructor(client: string, shares: Shares) {
+    this.#client = client;
+    this.#shares = shares;
+  }
+
+  get size(): number {
+    return this.#strings.size;
+  }
+
+  /** @param sql undefined: removes the id. @throws SqliteError */
+  set(id: number, sql: string | undefined): void {
+    const old = this.#strings.get(id);
+    if (old !== undefined) this.#shares.remove(this.#client, old.length + storedOverhead);
+    this.#strings.delete(id);
+    if (sql === undefined) return;
+    if (!this.#shares.fits(this.#client, sql.length + storedOverhead))
+      throw new SqliteError(
+        'SQLITE_ERROR',
+        'the client has reached its limit of stored SQL: close some statements',
+      );
+    this.#shares.add(this.#client, sql.length + storedOverhead);
+    this.#strings.set(id, sql);
+  }
+
+  clear(): void {
+    for (const id of this.#strings.keys()) this.set(id, undefined);
+  }
+
+  /** The request with the SQL that its ids stand for now. */
+  resolved(given: StreamRequest): StreamRequest {
+    if (given.type === 'execute') return { ...given, stmt: this.#resolved(given.stmt) };
+    if (given.type === 'batch') return { ...given, batch: this.resolvedBatch(given.batch) };
+    return given.type === 'get_autocommit' ? given : this.#resolved(given);
+  }
+
+  resolvedBatch({ steps }: Batch): Batch {
+    return { steps: steps.map((step) => ({ ...step, stmt: this.#resolved(step.stmt) })) };
+  }
+
+  /** @throws SqliteError */
+  sqlOf(given: Text): string {
+    const { sql } = this.#resolved(given);
+    if (sql === undefined)
+      throw new SqliteError('SQLITE_ERROR', 'the request has neither SQL nor a stored sql_id');
+    return sql;
+  }
+
+  #resolved<T extends Text>(given: T): T {
+    return given.sql !== undefined || given.sql_id === undefined
+      ? given
+      : { ...given, sql: this.#strings.get(given.sql_id) };
+  }
+}
+
+/** One stream: a connection, and the SQL that its client has stored. */
 export class HranaStream {
   readonly connection: Connection;
-  readonly #texts = new Map<number, string>();
-  readonly #stored: Shares;
+  readonly store: StoredSql;
 
-  /** @param stored the characters in the texts of all streams, by client. */
-  constructor(connection: Connection, stored: Shares) {
+  constructor(connection: Connection, store: StoredSql) {
     this.connection = connection;
-    this.#stored = stored;
+    this.store = store;
   }
 
-  /** Whether a new stream would do as well for the next request. */
-  get isFresh(): boolean {
-    return this.connection.isPlain && this.#texts.size === 0;
-  }
-
-  /** Executes a request. An error is an answer, too. */
-  async answer(request: HranaRequest): Promise<object> {
+  /** Executes a request. An error is a response, too. */
+  async answer(given: HranaRequest): Promise<Answer> {
     try {
-      return { type: 'ok', response: { type: request.type, ...(await this.#execute(request)) } };
+      return { type: 'ok', response: { type: given.type, ...(await this.execute(given)) } };
     } catch (error) {
       return { type: 'error', error: errorOf(error) };
     }
   }
 
-  /** Forgets the texts, and rolls back what is open. */
-  close(): Promise<void> {
-    for (const id of this.#texts.keys()) this.#forget(id);
-    return this.connection.close();
+  /** @returns the fields of the response. @throws SqliteError */
+  async execute(given: HranaRequest): Promise<object> {
+    switch (given.type) {
+      case 'execute':
+        return { result: await this.#run(given.stmt) };
+      case 'batch':
+        return { result: await this.#runBatch(given.batch) };
+      case 'sequence':
+        await this.connection.executeAll(this.store.sqlOf(given));
+        return {};
+      case 'describe':
+        return { result: await this.#describe(this.store.sqlOf(given)) };
+      case 'store_sql':
+        this.store.set(given.sql_id, given.sql);
+        return {};
+      case 'close_sql':
+        this.store.set(given.sql_id, undefined);
+        return {};
+      case 'get_autocommit':
+        return { is_autocommit: this.connection.isAutocommit };
+      case 'close':
+        await this.connection.close();
+        return {};
+    }
   }
 
-  async runBatch({ steps }: Batch): Promise<BatchResult> {
+  /** Runs a batch, and returns its results as cursor entries. If the last step is a query that exceeds the result limit, its rows are streamed. */
+  async cursor(given: Batch): Promise<AsyncIterable<object>> {
+    const results = await this.#runBatch(given);
+    const last = given.steps.at(-1);
+    const isLarge = last !== undefined && results.step_errors.at(-1)?.code === 'SQL_RESULT_TOO_LARGE';
+    return entriesOf(
+      results,
+      isLarge ? await this.connection.stream(this.#bound(last.stmt)).catch(() => null) : null,
+    );
+  }
+
+  async #run(stmt: HranaStatement): Promise<ReturnType<typeof resultOf>> {
+    return resultOf(await this.connection.execute(this.#bound(stmt)), stmt.want_rows);
+  }
+
+  async #runBatch({ steps }: Batch): Promise<BatchResult> {
     const results: BatchResult = { step_results: steps.map(() => null), step_errors: steps.map(() => null) };
-    for (const [at, { condition: given, stmt }] of steps.entries()) {
+    for (let at = 0; at < steps.length; at++) {
+      const { condition: given, stmt } = steps[at] as Batch['steps'][number];
       if (given !== undefined && !this.#holds(given, results)) continue;
+      const transaction = this.#transactionAt(steps, at);
+      if (transaction !== null) {
+        at = await this.#runTransaction(steps, at, transaction, results);
+        continue;
+      }
       try {
-        results.step_results[at] = resultOf(
-          await this.connection.execute(this.#statementOf(stmt)),
-          stmt.want_rows,
-        );
+        results.step_results[at] = await this.#run(stmt);
       } catch (error) {
         results.step_errors[at] = errorOf(error);
       }
@@ -122,46 +234,51 @@ export class HranaStream {
     return results;
   }
 
-  async #execute(request: HranaRequest): Promise<object> {
-    switch (request.type) {
-      case 'execute': {
-        const { stmt } = request;
-        return { result: resultOf(await this.connection.execute(this.#statementOf(stmt)), stmt.want_rows) };
+  /**
+   * Recognises how clients send `batch()`: BEGIN, statements that each need the previous one to succeed, COMMIT, and ROLLBACK unless that succeeded.
+   * @returns null for anything else.
+   */
+  #transactionAt(steps: Batch['steps'], begin: number): WholeTransaction | null {
+    const controlAt = (at: number): ControlStatement | null =>
+      at < steps.length ? controlStatement(this.store.sqlOf(steps[at]?.stmt as HranaStatement)) : null;
+    try {
+      const first = controlAt(begin);
+      if (first?.kind !== 'begin' || !this.connection.isAutocommit) return null;
+      const statements: BoundStatement[] = [];
+      for (let at = begin + 1; needsPrevious(steps[at]?.condition, at); at++) {
+        const kind = controlAt(at)?.kind;
+        const next = steps[at + 1]?.condition;
+        if (
+          kind === 'commit' &&
+          next?.type === 'not' &&
+          isOk(next.cond, at) &&
+          controlAt(at + 1)?.kind === 'abort'
+        )
+          return { mode: first.mode, statements };
+        if (kind === 'commit' || kind === 'abort') return null;
+        statements.push(this.#bound(steps[at]?.stmt as HranaStatement));
       }
-      case 'batch':
-        return { result: await this.runBatch(request.batch) };
-      case 'sequence':
-        await this.connection.executeAll(this.#textOf(request));
-        return {};
-      case 'describe':
-        return { result: await this.#describe(this.#textOf(request)) };
-      case 'store_sql':
-        this.#store(request.sql_id, request.sql);
-        return {};
-      case 'close_sql':
-        this.#forget(request.sql_id);
-        return {};
-      case 'get_autocommit':
-        return { is_autocommit: this.connection.isAutocommit };
-      case 'close':
-        await this.close();
-        return {};
+    } catch {
+      // The invalid step reports its error when it runs.
     }
+    return null;
   }
 
-  #store(id: number, sql: string): void {
-    const client = this.connection.client ?? '';
-    this.#forget(id);
-    if (!this.#stored.fits(client, sql.length + textOverhead))
-      throw new SqliteError('SQLITE_ERROR', 'the streams of this client store too many texts: close some');
-    this.#stored.add(client, sql.length + textOverhead);
-    this.#texts.set(id, sql);
-  }
-
-  #forget(id: number): void {
-    const sql = this.#texts.get(id);
-    if (sql !== undefined) this.#stored.remove(this.connection.client ?? '', sql.length + textOverhead);
-    this.#texts.delete(id);
+  /** @returns the index of its last step, the ROLLBACK. */
+  async #runTransaction(
+    steps: Batch['steps'],
+    begin: number,
+    { mode, statements }: WholeTransaction,
+    into: BatchResult,
+  ): Promise<number> {
+    const { results, failure } = await this.connection.batch(statements, mode);
+    const commit = begin + 1 + statements.length;
+    if (failure?.at !== -1) into.step_results[begin] = resultOf(noRows);
+    for (const [at, result] of results.entries())
+      into.step_results[begin + 1 + at] = resultOf(result, steps[begin + 1 + at]?.stmt.want_rows);
+    if (failure !== undefined) into.step_errors[begin + 1 + failure.at] = errorOf(failure.error);
+    into.step_results[failure === undefined ? commit : commit + 1] = resultOf(noRows);
+    return commit + 1;
   }
 
   async #describe(sql: string): Promise<object> {
@@ -170,12 +287,14 @@ export class HranaStream {
     for (const { kind, start, end } of sqlTokens(sql))
       if (kind === 'parameter')
         names.add(sql[start] === '?' && end === start + 1 ? `?${++plain}` : sql.slice(start, end));
-    const statements = parseStatements(sql);
+    const columns = await this.connection.describe(sql);
+    const statements = beginsWithControl(sql) ? null : parseStatements(sql);
     return {
       params: [...names].map((name) => ({ name: name.startsWith('?') ? null : name })),
-      cols: (await this.connection.columnsOf(sql)).map(({ name, type }) => ({ name, decltype: type })),
-      is_explain: statements[0]?.verb === 'explain',
-      is_readonly: statements.every(({ readOnly }) => readOnly),
+      cols: columns.map(({ name, type }) => ({ name, decltype: type })),
+      is_explain: statements?.[0]?.verb === 'explain',
+      is_readonly:
+        statements?.every(({ readOnly }) => readOnly) ?? isReadOnly(controlStatement(sql), columns.length),
     };
   }
 
@@ -199,21 +318,70 @@ export class HranaStream {
     return holds(given);
   }
 
-  #textOf({ sql, sql_id: id }: Text): string {
-    const found = sql ?? (id === undefined ? undefined : this.#texts.get(id));
-    if (found === undefined) throw new SqliteError('SQLITE_ERROR', 'the request has no text of SQL');
-    return found;
-  }
-
-  #statementOf({ args, named_args: named = [], ...rest }: z.output<typeof statement>): Statement {
-    return numbered(this.#textOf(rest), {
+  #bound({ args, named_args: named = [], ...rest }: HranaStatement): BoundStatement {
+    return numbered(this.store.sqlOf(rest), {
       args: args?.map(valueOf),
       named: Object.fromEntries(named.map((one) => [one.name, valueOf(one.value)])),
     });
   }
 }
 
-/** `constraint` is no part of the protocol. Clients leave out what they do not know. */
+interface WholeTransaction {
+  readonly mode: BeginMode;
+  readonly statements: readonly BoundStatement[];
+}
+
+const isOk = (given: Condition | undefined, step: number): boolean =>
+  given?.type === 'ok' && given.step === step;
+
+/** Whether a step runs only if the previous one has succeeded, and perhaps only while the transaction is open. */
+function needsPrevious(given: Condition | undefined, at: number): boolean {
+  if (given?.type !== 'and') return isOk(given, at - 1);
+  const [first, second, ...others] = given.conds;
+  return (
+    isOk(first, at - 1) &&
+    second?.type === 'not' &&
+    second.cond.type === 'is_autocommit' &&
+    others.length === 0
+  );
+}
+
+/** As `sqlite3_stmt_readonly`. */
+function isReadOnly(control: ControlStatement | null, columns: number): boolean {
+  if (control?.kind === 'begin') return control.mode !== 'immediate';
+  return control?.kind === 'pragma' ? columns > 0 : control !== null && control.kind !== 'vacuum';
+}
+
+/** @param streamed replaces the result of the last step. */
+async function* entriesOf(
+  { step_results: results, step_errors: errors }: BatchResult,
+  streamed: Awaited<ReturnType<Connection['stream']>>,
+): AsyncGenerator<object> {
+  for (const [step, result] of results.entries()) {
+    const error = errors[step] ?? null;
+    if (streamed !== null && step === results.length - 1) {
+      yield {
+        type: 'step_begin',
+        step,
+        cols: streamed.columns.map(({ name, type }) => ({ name, decltype: type })),
+      };
+      try {
+        for await (const row of streamed.rows) yield { type: 'row', row: row.map(hranaValue) };
+        yield { type: 'step_end', affected_row_count: 0, last_insert_rowid: null };
+      } catch (cause) {
+        yield { type: 'step_error', step, error: errorOf(cause) };
+      }
+    } else if (error !== null) yield { type: 'step_error', step, error };
+    else if (result !== null) {
+      const { cols, rows, ...end } = result;
+      yield { type: 'step_begin', step, cols };
+      for (const row of rows) yield { type: 'row', row };
+      yield { type: 'step_end', ...end };
+    }
+  }
+}
+
+/** `constraint` is our extension of the protocol. Clients ignore unknown fields. */
 export function errorOf(
   error: unknown,
 ): Pick<SqliteError, 'code' | 'constraint'> & { readonly message: string } {
@@ -221,7 +389,7 @@ export function errorOf(
   return { message: reason, code, constraint };
 }
 
-function valueOf(given: HranaValue): SqlValue {
+function valueOf(given: HranaValue): GivenValue {
   switch (given.type) {
     case 'null':
       return null;
@@ -230,30 +398,29 @@ function valueOf(given: HranaValue): SqlValue {
     case 'blob':
       return new Uint8Array(Buffer.from(given.base64, 'base64'));
     case 'float':
+      return Number.isSafeInteger(given.value) ? new WholeReal(given.value) : given.value;
     case 'text':
       return given.value;
   }
 }
 
-function resultOf({ columns, types, rows, rowsAffected, lastInsertRowid }: SqlAnswer, wantRows = true) {
-  const isReal = types.map((type) => /REAL|FLOA|DOUB/i.test(type ?? ''));
+function resultOf({ columns, types = [], rows, rowsAffected, lastInsertRowid }: SqlSuccess, wantRows = true) {
   return {
     cols: columns.map((name, at) => ({ name, decltype: types[at] ?? null })),
-    rows: wantRows ? rows.map((row) => row.map((one, at) => hranaValue(one, isReal[at] === true))) : [],
+    rows: wantRows ? rows.map((row) => row.map(hranaValue)) : [],
     affected_row_count: rowsAffected,
     last_insert_rowid: lastInsertRowid === null ? null : String(lastInsertRowid),
     replication_index: null,
   };
 }
 
-/** @param isReal whether the column holds fractions only, also where one has no digits after the point. */
-function hranaValue(given: SqlValue, isReal: boolean): HranaValue {
+function hranaValue(given: SqlValue): HranaValue {
   if (given === null) return { type: 'null' };
-  if (given instanceof Uint8Array) return { type: 'blob', base64: Buffer.from(given).toString('base64') };
+  // Without padding, as libSQL writes it: its Go client reads padded base64 as NULL.
+  if (given instanceof Uint8Array)
+    return { type: 'blob', base64: Buffer.from(given).toString('base64').replaceAll('=', '') };
   if (typeof given === 'string') return { type: 'text', value: given };
+  if (typeof given !== 'number') return { type: 'integer', value: String(BigInt(given)) };
   // JSON has no infinite numbers.
-  if (typeof given === 'number' && !Number.isFinite(given)) return { type: 'text', value: String(given) };
-  if (typeof given === 'number' && (isReal || !Number.isSafeInteger(given)))
-    return { type: 'float', value: given };
-  return { type: 'integer', value: String(BigInt(given)) };
+  return Number.isFinite(given) ? { type: 'float', value: given } : { type: 'text', value: String(given) };
 }

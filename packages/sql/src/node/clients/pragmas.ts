@@ -1,64 +1,82 @@
-/** Answers the `PRAGMA` statements that programs for SQLite send: questions about the schema, and settings of a connection or a file. */
-import type { StatementResult } from '@cluster/transactions';
-import { sqlTokens } from '@cluster/transactions/thread';
-import { descriptions } from '../authorizer.ts';
+/** What the `PRAGMA` statements of SQLite clients mean in a cluster. */
+import { noRows, type SqlSuccess } from '../../results.ts';
+import { type flagPragmas, headerPragmas, type Step } from '../../script.ts';
+import { queryPragmas } from '../authorizer.ts';
+import type { Pragma } from '../control-statements.ts';
 import { SqliteError } from './sqlite-error.ts';
 
-type Answer =
-  /** A query that has the answer. */
-  { readonly query: string } | { readonly result: Partial<StatementResult>; readonly checksKeys?: boolean };
+/** The boolean settings of a connection. */
+export type Flag = 'foreign_keys' | (typeof flagPragmas)[number];
+export type Flags = Record<Flag, boolean>;
+export const defaultFlags: Readonly<Flags> = {
+  foreign_keys: true,
+  defer_foreign_keys: false,
+  legacy_alter_table: false,
+};
 
-/** What any file of a cluster answers. */
-const constants = new Map<string, StatementResult['rows']>([
-  ['application_id', [[0]]],
-  ['database_list', [[0, 'main', '']]],
-  ['encoding', [['UTF-8']]],
-  // A change of the schema is checked as a whole, before it is committed.
-  ['foreign_key_check', []],
-  ['journal_mode', [['wal']]],
-  ['user_version', [[0]]],
+export type PragmaMeaning =
+  | { readonly kind: 'step'; readonly step: Step }
+  | { readonly kind: 'flag'; readonly name: Flag; readonly isOn: boolean }
+  | { readonly kind: 'answer'; readonly result: SqlSuccess };
+
+type Answer = Pick<SqlSuccess, 'columns' | 'rows'>;
+
+/** They are the same for every database of a cluster. */
+const constants = new Map<string, Answer>([
+  ['database_list', { columns: ['seq', 'name', 'file'], rows: [[0n, 'main', '']] }],
+  ['encoding', { columns: ['encoding'], rows: [['UTF-8']] }],
+  ['journal_mode', { columns: ['journal_mode'], rows: [['wal']] }],
 ]);
-const columnsOf = new Map([
-  ['database_list', ['seq', 'name', 'file']],
-  ['foreign_key_check', ['table', 'rowid', 'parent', 'fkid']],
+/** Replicas before command version 3 cannot read these, and cannot have other values. */
+const constantsBeforeScripts = new Map<string, Answer>([
+  ['application_id', { columns: ['application_id'], rows: [[0n]] }],
+  ['foreign_key_check', { columns: ['table', 'rowid', 'parent', 'fkid'], rows: [] }],
+  ['user_version', { columns: ['user_version'], rows: [[0n]] }],
 ]);
-/** Every node chooses these for itself. They change no result, so that a program may try to set them. */
-const ofTheNode = new Set([
+/** Each node tunes these itself. They change no result, so setting them is accepted and ignored. */
+const tuning = new Set([
   'busy_timeout',
   'cache_size',
   'journal_size_limit',
   'mmap_size',
   'optimize',
+  'page_size',
   'synchronous',
   'temp_store',
   'wal_autocheckpoint',
   'wal_checkpoint',
 ]);
 
-/** @throws SqliteError for a setting that is not offered */
-export function answerPragma(sql: string, checksKeys: boolean): Answer {
-  const words = Array.from(sqlTokens(sql), ({ start, end }) => sql.slice(start, end)).filter(
-    (word) => word !== ';',
-  );
-  if (words[2] === '.') words.splice(1, 2);
-  const name = words[1]?.toLowerCase() ?? '';
-  // `PRAGMA table_info(t)` and `PRAGMA table_info = t`.
-  const value = words[2] === '(' || words[2] === '=' ? words.slice(3).join('').replace(/\)$/, '') : null;
-  if (descriptions.has(name)) {
-    const text =
-      value === null ? '' : `('${value.replace(/^(["'`[])(.*)["'`\]]$/, '$2').replaceAll("'", "''")}')`;
-    return { query: `SELECT * FROM pragma_${name}${text}` };
-  }
-  const isOn = /^'?(?:on|yes|true|1)'?$/i.test(value ?? '');
-  if (name === 'foreign_keys')
+const answer = (rows: Partial<Answer> = {}): PragmaMeaning => ({
+  kind: 'answer',
+  result: { ...noRows, ...rows },
+});
+
+/** @throws SqliteError for an unsupported PRAGMA */
+export function meaningOf(
+  { name, value }: Pragma,
+  flags: Readonly<Flags>,
+  hasScripts: boolean,
+): PragmaMeaning {
+  if (isFlag(name))
     return value === null
-      ? { result: { columns: [name], rows: [[Number(checksKeys)]] } }
-      : { result: {}, checksKeys: isOn };
-  // While foreign keys are off, they are checked at the end of a transaction.
-  if (name === 'defer_foreign_keys' && value !== null) return { result: {}, checksKeys: !isOn };
-  const rows = constants.get(name);
-  if (rows !== undefined && (value === null || name === 'journal_mode'))
-    return { result: { columns: columnsOf.get(name) ?? [name], rows } };
-  if (ofTheNode.has(name)) return { result: {} };
-  throw new SqliteError('SQLITE_ERROR', `the setting ${name} is not offered`);
+      ? answer({ columns: [name], rows: [[BigInt(flags[name])]] })
+      : { kind: 'flag', name, isOn: /^(?:on|yes|true|0*[1-9]\d*)$/i.test(value) };
+  const constant = constants.get(name) ?? (hasScripts ? undefined : constantsBeforeScripts.get(name));
+  if (constant !== undefined && (value === null || name === 'journal_mode')) return answer(constant);
+  const header = headerPragmas.find((one) => one === name);
+  if (header !== undefined && value !== null) {
+    const number = Number.parseInt(value);
+    // As in SQLite, anything but a 32-bit integer is 0.
+    return {
+      kind: 'step',
+      step: { kind: 'pragma', name: header, value: (number | 0) === number ? number : 0 },
+    };
+  }
+  if (tuning.has(name) && (value !== null || !queryPragmas.has(name))) return answer();
+  if (!queryPragmas.has(name)) throw new SqliteError('SQLITE_ERROR', `PRAGMA ${name} is not supported`);
+  const sql = `SELECT * FROM pragma_${name}${value === null ? '' : '(?)'}`;
+  return { kind: 'step', step: { kind: 'sql', sql, params: value === null ? [] : [value] } };
 }
+
+const isFlag = (name: string): name is Flag => Object.hasOwn(defaultFlags, name);

@@ -1,27 +1,42 @@
-/** Errors as clients of SQLite know them: with a code such as `SQLITE_CONSTRAINT`, and what SQLite itself says. */
+/** Errors as SQLite clients expect them: with a code such as `SQLITE_CONSTRAINT`, and SQLite's own message. */
 import { type BrokenConstraint, brokenConstraint, ClusterError, describeError } from '@cluster/core';
 import { sqlErrors } from '../../error-codes.ts';
-import { statementFailure } from '../../errors.ts';
+import { errorOf, statementFailure } from '../../errors.ts';
+import type { SqlFailure, SqlResult, SqlSuccess } from '../../results.ts';
+import { generalError } from '../driver.ts';
 
-/** Beginnings of messages, each with its extended code and number. */
-const constraints = [
-  [/^UNIQUE constraint/, 'SQLITE_CONSTRAINT_UNIQUE', 2067],
-  [/^NOT NULL constraint/, 'SQLITE_CONSTRAINT_NOTNULL', 1299],
-  [
-    /^FOREIGN KEY constraint|^rows of .* refer to rows of .* that do not exist$/s,
-    'SQLITE_CONSTRAINT_FOREIGNKEY',
-    787,
-  ],
-  [/^CHECK constraint/, 'SQLITE_CONSTRAINT_CHECK', 275],
-  [/^cannot store \w+ value in/, 'SQLITE_CONSTRAINT_DATATYPE', 3091],
+/** Names by extended result code: https://sqlite.org/rescode.html */
+const codeNames = new Map([
+  [11, 'CORRUPT'],
+  [18, 'TOOBIG'],
+  [19, 'CONSTRAINT'],
+  [20, 'MISMATCH'],
+  [25, 'RANGE'],
+  [275, 'CONSTRAINT_CHECK'],
+  [787, 'CONSTRAINT_FOREIGNKEY'],
+  [1299, 'CONSTRAINT_NOTNULL'],
+  [1555, 'CONSTRAINT_PRIMARYKEY'],
+  [1811, 'CONSTRAINT_TRIGGER'],
+  [2067, 'CONSTRAINT_UNIQUE'],
+  [2579, 'CONSTRAINT_ROWID'],
+  [3091, 'CONSTRAINT_DATATYPE'],
+]);
+/** For failures without a result code. */
+const codesByMessage = [
+  [/^UNIQUE constraint/, 2067],
+  [/^NOT NULL constraint/, 1299],
+  [/^FOREIGN KEY constraint|^rows of .* refer to rows of .* that do not exist$/s, 787],
+  [/^CHECK constraint/, 275],
+  [/^cannot store \w+ value in/, 3091],
+  [/^datatype mismatch$/, 20],
+  [/^string or blob too big$/, 18],
 ] as const;
 const busy = 5;
-const general = 1;
 
-/** An error with the fields of `LibsqlError`, which programs and their tools read. */
+/** An error with the fields of `LibsqlError`, which applications and ORMs read. */
 export class SqliteError extends Error {
   /**
-   * Such as `SQLITE_CONSTRAINT`. With `SQLITE_BUSY` nothing has happened: repeat the transaction. Where it may have happened, the error keeps its own
+   * Such as `SQLITE_CONSTRAINT`. After `SQLITE_BUSY` nothing was applied: retry the transaction. If it may have been applied, the error keeps its own
    * code, such as `MANAGER_TRANSACTION_UNKNOWN`.
    */
   readonly code: string;
@@ -46,12 +61,20 @@ export class SqliteError extends Error {
     if (rawCode !== undefined) this.rawCode = rawCode;
   }
 
-  /** The rule of a table that a statement has broken; null for any other error. */
+  /** The constraint that the statement violated; null for any other error. */
   get constraint(): BrokenConstraint | null {
     return brokenConstraint(this);
   }
 
-  /** The error that a client gets for one of the cluster. */
+  /** The error for a failed statement. */
+  static of(failure: SqlFailure): SqliteError {
+    const cause = errorOf(failure);
+    return failure.tooLarge === true
+      ? SqliteError.from(cause)
+      : rejection(failure.error, failure.code, cause);
+  }
+
+  /** The error that a client gets for any other. */
   static from(error: unknown): SqliteError {
     if (error instanceof SqliteError) return error;
     if (!ClusterError.is(error))
@@ -62,9 +85,27 @@ export class SqliteError extends Error {
       return new SqliteError('SQLITE_BUSY', `${message} ${advice}`, { cause: error });
     const failure = statementFailure(error);
     if (failure === null) return new SqliteError(code, `${message} ${advice}`, { cause: error });
-    const [, extendedCode, rawCode] = constraints.find(([pattern]) => pattern.test(failure)) ?? [];
-    return extendedCode === undefined
-      ? new SqliteError('SQLITE_ERROR', failure, { rawCode: general, cause: error })
-      : new SqliteError('SQLITE_CONSTRAINT', failure, { extendedCode, rawCode, cause: error });
+    return rejection(failure, undefined, error);
   }
+}
+
+function rejection(message: string, code: number = generalError, cause?: unknown): SqliteError {
+  const named = codesByMessage.find(([pattern]) => pattern.test(message))?.[1];
+  // Programs such as Prisma recognise every duplicate key by the code of UNIQUE.
+  const rawCode = code === generalError || named === 2067 ? (named ?? code) : code;
+  const [primary = 'ERROR', extended] = [
+    codeNames.get(rawCode & 0xff),
+    rawCode > 0xff && codeNames.get(rawCode),
+  ];
+  return new SqliteError(`SQLITE_${primary}`, message, {
+    rawCode,
+    cause,
+    ...(typeof extended === 'string' && { extendedCode: `SQLITE_${extended}` }),
+  });
+}
+
+/** @throws SqliteError for a failed statement. */
+export function succeeded(result: SqlResult): SqlSuccess {
+  if (result.ok) return result;
+  throw SqliteError.of(result);
 }

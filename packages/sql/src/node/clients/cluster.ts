@@ -1,0 +1,235 @@
+/** How all SQL connections of one manager reach the cluster: scripts, the local replica and the write queue. */
+import { type Clients, type Clock, ClusterError, complete, toPromise } from '@cluster/core';
+import { systemClock } from '@cluster/core/node';
+import type {
+  QueryResult,
+  QueryRows,
+  SqlParams,
+  SqlValue,
+  Transaction,
+  TransactionManager,
+} from '@cluster/transactions';
+import { turnOf, type WriteGrant, WriteQueue } from '@cluster/transactions/database';
+import type { SqlColumn } from '../../results.ts';
+import {
+  initialCounters,
+  packScript,
+  readOutcome,
+  type Script,
+  type ScriptOutcome,
+  scriptSql,
+} from '../../script.ts';
+import type { SqliteDatabase } from '../database.ts';
+import { type LocalReplica, localReplicas } from '../local-replica.ts';
+import { whenUpToDate } from '../migrate.ts';
+
+/** Which writes a read sees; see `QueryOptions.consistency` of the manager. */
+export type ReadConsistency = 'linearizable' | 'read-your-writes' | 'stale';
+
+/** What the SQL clients need of a `ClusterNetworkManager`. */
+export interface SqlCluster {
+  readonly nodeId?: string;
+  query(
+    sql: string,
+    options?: {
+      readonly params?: SqlParams;
+      readonly consistency?: ReadConsistency;
+      readonly timeoutMs?: number;
+    },
+  ): Promise<QueryResult>;
+  /** A linearizable read on this node's replica. Without it, transactions use two-phase commit. */
+  read?(sql: string): Promise<QueryRows>;
+  /** Without it, cursors have the size limit of a query. */
+  rows?(sql: string, options?: { readonly params?: SqlParams }): AsyncIterable<readonly SqlValue[]>;
+  readonly transactions: Pick<TransactionManager, 'begin'>;
+  /** The permissions of named clients. */
+  readonly clients?: Clients | undefined;
+  /** Runs work that counts against a client's fair share. */
+  forClient?<T>(name: string, work: () => Promise<T>): Promise<T>;
+  /** Carries requests between the SQL servers of different nodes. Without it, a transaction continues only at its own node. */
+  readonly sqlStreams?: {
+    serve(handler: (request: Uint8Array) => Promise<Uint8Array>): void;
+    forward(nodeId: string, request: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
+  };
+  /** The database of this node. */
+  readonly database?: unknown;
+}
+
+/** The database lock. It is held by a transaction of the manager that has no statements, so the leader releases it if this node dies. */
+interface Lock {
+  readonly id: string;
+  readonly transaction: Transaction;
+}
+
+export type LockGrant = WriteGrant<Lock>;
+
+const lockWaitMaxMs = 30_000;
+const lockAttemptMs = 10_000;
+/** A new cluster agrees on its command version within `firstMs`, so the first statements wait for that. Later, a mixed cluster is asked again rarely. */
+const probeMs = { first: 1500, pause: 25, again: 1000 };
+const replicaCheckedMs = 1000;
+
+const accesses = new WeakMap<SqlCluster, ClusterAccess>();
+
+export class ClusterAccess {
+  readonly cluster: SqlCluster;
+  readonly clock: Clock;
+  readonly #local: LocalReplica | undefined;
+  readonly #queue: WriteQueue<Lock>;
+  readonly #commits = new Set<Promise<unknown>>();
+  #lastLock: string | null = null;
+  #hasScripts = false;
+  #probe: Promise<void> | null = null;
+  #probedMs: number | null = null;
+  #replicaSeenMs = -Infinity;
+
+  /** @param clock counts only in the first call for a cluster. */
+  static of(cluster: SqlCluster, clock: Clock = systemClock): ClusterAccess {
+    let access = accesses.get(cluster);
+    if (access === undefined) accesses.set(cluster, (access = new ClusterAccess(cluster, clock)));
+    return access;
+  }
+
+  private constructor(cluster: SqlCluster, clock: Clock) {
+    this.cluster = cluster;
+    this.clock = clock;
+    this.#local = localReplicas.get(cluster.database as object);
+    this.#queue = new WriteQueue({
+      clock,
+      waitMaxMs: lockWaitMaxMs,
+      acquire: (done) => void complete(() => this.#acquire(), done),
+      release: ({ transaction }) => void transaction.abort('the node released the database lock'),
+    });
+  }
+
+  /** Whether the cluster has reached the command version of scripts. It never goes back. */
+  supportsScripts(): true | Promise<boolean> {
+    this.#hasScripts ||= this.#local?.supportsScripts === true;
+    return this.#hasScripts || this.#askForScripts();
+  }
+
+  /** This node's replica, if it can run transactions; null on a gateway and in a mixed cluster. */
+  async localReplica(): Promise<LocalReplica | null> {
+    const local = this.#local;
+    if (!(await this.supportsScripts()) || local?.supportsScripts !== true || this.cluster.read === undefined)
+      return null;
+    try {
+      // A node that was removed from the Raft group keeps its data.
+      if (this.clock.nowMs() > this.#replicaSeenMs + replicaCheckedMs) await this.barrier();
+      return local;
+    } catch (error) {
+      if (ClusterError.is(error) && error.code === 'MANAGER_NOT_VOTER') return null;
+      throw error;
+    }
+  }
+
+  /** Resolves when this node's replica has applied every write that was acknowledged before. */
+  async barrier(): Promise<void> {
+    await this.cluster.read?.('SELECT 1');
+    this.#replicaSeenMs = this.clock.nowMs();
+  }
+
+  /** The result columns of a statement; none at a gateway. @throws ClusterError `SQL_REJECTED` if it does not compile. */
+  async describe(sql: string): Promise<readonly SqlColumn[]> {
+    const replica = await this.localReplica();
+    if (replica === null) return this.columnsOf(sql);
+    await this.barrier();
+    return replica.describe(sql);
+  }
+
+  /** The result columns of a statement, as far as this node's database knows them. */
+  async columnsOf(sql: string): Promise<readonly SqlColumn[]> {
+    const database = this.cluster.database as Partial<Pick<SqliteDatabase, 'columnsOf'>> | null | undefined;
+    return (await database?.columnsOf?.(sql)) ?? [];
+  }
+
+  async read(script: Script, consistency: ReadConsistency): Promise<ScriptOutcome> {
+    const options = { params: [packScript(script)], consistency };
+    return readOutcome(await this.cluster.query(scriptSql('read', labelOf(script)), options));
+  }
+
+  write(script: Script): Promise<ScriptOutcome> {
+    const [sql, params] = [scriptSql('write', labelOf(script)), [packScript(script)]];
+    const send = (): Promise<QueryResult> => this.cluster.query(sql, { params });
+    // A gateway may reach a node that has not learned the new command version yet.
+    const written = (this.#local?.supportsScripts === true ? send() : whenUpToDate(send)).then(readOutcome);
+    if (script.precondition === undefined) return written;
+    const forget = (): void => void this.#commits.delete(settled);
+    const settled = written.then(forget, forget);
+    this.#commits.add(settled);
+    return written;
+  }
+
+  /** Resolves when the commits of interactive transactions that are in flight now have their results. */
+  async commitsSettled(): Promise<void> {
+    await Promise.all(this.#commits);
+  }
+
+  /** Waits until a write transaction may run. @throws ClusterError */
+  lock(client: string | null, kind: string): Promise<LockGrant> {
+    return toPromise((done) => this.#queue.enter(client ?? '', kind, done));
+  }
+
+  async #acquire(): Promise<Lock> {
+    await this.#lastLockReleased();
+    const transaction = await this.cluster.transactions.begin({ timeoutMs: lockAttemptMs });
+    try {
+      await transaction.query('BEGIN IMMEDIATE');
+    } catch (error) {
+      await transaction.abort('it did not get the database lock');
+      throw error;
+    }
+    this.#lastLock = turnOf(transaction.id) ?? '';
+    if (this.#local?.lockHolder === this.#lastLock) this.#replicaSeenMs = this.clock.nowMs();
+    return { id: this.#lastLock, transaction };
+  }
+
+  /** This node's other writes wait for the release, and have to get into the Raft log before the next lock does. */
+  #lastLockReleased(): Promise<void> | undefined {
+    const local = this.#local;
+    const isHeld = (): boolean => local?.lockHolder === this.#lastLock && this.#lastLock !== null;
+    if (local === undefined || !isHeld()) return undefined;
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        stopListening();
+        this.clock.setTimer(0, resolve);
+      };
+      const timer = this.clock.setTimer(lockAttemptMs / 10, end);
+      const stopListening = local.onApplied(() => isHeld() || end());
+    });
+  }
+
+  async #askForScripts(): Promise<boolean> {
+    if (this.#local === undefined) return false;
+    if (this.#probedMs === null || this.clock.nowMs() >= this.#probedMs + probeMs.again)
+      await (this.#probe ??= this.#runProbe());
+    return this.#hasScripts;
+  }
+
+  async #runProbe(): Promise<void> {
+    const { clock, cluster } = this;
+    const dueMs = clock.nowMs() + (this.#probedMs === null ? probeMs.first : 0);
+    const params = [packScript({ steps: [], counters: initialCounters, foreignKeys: 'on' })];
+    for (;;) {
+      const failure: unknown = await cluster
+        .query(scriptSql('read'), { params, timeoutMs: probeMs.again })
+        .then(
+          () => null,
+          (error: unknown) => error,
+        );
+      this.#hasScripts = failure === null || this.#local?.supportsScripts === true;
+      const isStopped = ClusterError.is(failure) && /^MANAGER_(?:STOPPED|NOT_RUNNING)$/.test(failure.code);
+      if (this.#hasScripts || isStopped || clock.nowMs() >= dueMs) break;
+      await new Promise<void>((resolve) => void clock.setTimer(probeMs.pause, resolve));
+    }
+    this.#probedMs = clock.nowMs();
+    this.#probe = null;
+  }
+}
+
+function labelOf({ steps, precondition }: Script): string {
+  if (precondition !== undefined) return 'COMMIT';
+  const last = steps.at(-1);
+  return last?.kind === 'sql' && (steps.length === 1 || last.mayFail === true) ? last.sql : 'BATCH';
+}

@@ -1,0 +1,156 @@
+/**
+ * Hrana streams over HTTP. Each response carries a *baton*, with which the next request continues the stream, at any node behind a load balancer.
+ *
+ * A stream without a transaction and without stored SQL is stateless: the baton itself holds the connection's settings. Any other stays at its node,
+ * which the baton names beside a secret, and other nodes forward its requests.
+ */
+import { randomBytes } from 'node:crypto';
+import { Shares } from '@cluster/core';
+import type { SqlCluster } from './cluster.ts';
+import {
+  Connection,
+  type ConnectionOptions,
+  type ConnectionState,
+  newConnectionState,
+} from './connection.ts';
+import { HranaStream, StoredSql } from './hrana.ts';
+import { HttpError } from './http-error.ts';
+import type { Flag } from './pragmas.ts';
+
+/** How long a stream may wait for its next request. */
+const idleMaxMs = { transaction: 10_000, other: 600_000 };
+const streamsMax = 10_000;
+/** Characters of SQL that all streams may store. */
+const storedMax = 64 * 1024 * 1024;
+
+/** The baton of a stream in its initial state. */
+const fresh = 'fresh';
+const flagOrder: readonly Flag[] = ['foreign_keys', 'defer_foreign_keys', 'legacy_alter_table'];
+const stateless = /^state:(-?\d{1,19}):(\d{1,18}):([01]{3})$/;
+
+function batonOf({ counters, flags }: ConnectionState): string {
+  const bits = flagOrder.map((name) => Number(flags[name])).join('');
+  return `state:${counters.lastInsertRowid}:${counters.changes}:${bits}`;
+}
+
+const initialBaton = batonOf(newConnectionState());
+
+/** Null for the baton of a stream that a node keeps. */
+function stateOf(baton: string): ConnectionState | null {
+  const [, rowId, changes, bits] = stateless.exec(baton === fresh ? initialBaton : baton) ?? [];
+  if (rowId === undefined || changes === undefined || bits === undefined) return null;
+  const { flags } = newConnectionState();
+  for (const [at, name] of flagOrder.entries()) flags[name] = bits[at] === '1';
+  return { counters: { lastInsertRowid: BigInt.asIntN(64, BigInt(rowId)), changes: BigInt(changes) }, flags };
+}
+
+/** The node that keeps the stream; null if the baton names none. */
+export const ownerOf = (baton: string | undefined): string | null =>
+  /^node:([^:]+):/.exec(baton ?? '')?.[1] ?? null;
+
+export const expired = (): HttpError =>
+  new HttpError(
+    400,
+    'STREAM_EXPIRED',
+    `The stream has expired: it was closed, its node is down, or it was idle for more than ${idleMaxMs.transaction / 1000} s. An open transaction was rolled back.`,
+  );
+
+/** The streams of one server. */
+export class Streams {
+  readonly #cluster: SqlCluster;
+  readonly #options: ConnectionOptions;
+  /** The open streams, by client. */
+  readonly #shares = new Shares(streamsMax);
+  readonly #stored = new Shares(storedMax);
+  readonly #idle = new Map<string, { readonly stream: HranaStream; readonly timer: NodeJS.Timeout }>();
+  #isClosed = false;
+
+  constructor(cluster: SqlCluster, options: ConnectionOptions) {
+    this.#cluster = cluster;
+    this.#options = options;
+  }
+
+  /** Runs work that counts against the client's fair share. */
+  serve<T>(client: string | null, work: () => Promise<T>): Promise<T> {
+    return (client === null ? undefined : this.#cluster.forClient?.(client, work)) ?? work();
+  }
+
+  has(baton: string): boolean {
+    return this.#idle.has(baton);
+  }
+
+  /** The SQL strings of a new stream, or of a WebSocket whose streams share them. */
+  newStore(client: string | null): StoredSql {
+    return new StoredSql(client ?? '', this.#stored);
+  }
+
+  /** Opens a stream, which has to be passed to {@link keep} or {@link end}. @throws HttpError */
+  open(
+    client: string | null,
+    state?: ConnectionState,
+    store: StoredSql = this.newStore(client),
+  ): HranaStream {
+    if (!this.#shares.fits(client ?? '')) {
+      const open = this.#shares.of(client ?? '');
+      throw new HttpError(
+        503,
+        'TOO_MANY_STREAMS',
+        `The client has reached its limit of ${open} open streams.`,
+      );
+    }
+    this.#shares.add(client ?? '');
+    return new HranaStream(new Connection(this.#cluster, this.#options, client, state), store);
+  }
+
+  /** Continues a stream, as {@link open}. @throws HttpError */
+  take(baton: string | undefined, client: string | null): HranaStream {
+    const state = stateOf(baton ?? fresh);
+    if (state !== null) return this.open(client, state);
+    const found = this.#idle.get(baton ?? '');
+    if (found?.stream.connection.client !== client) throw expired();
+    clearTimeout(found.timer);
+    this.#idle.delete(baton ?? '');
+    return found.stream;
+  }
+
+  /** @returns the baton for the next request. */
+  keep(stream: HranaStream): string {
+    const baton = this.#batonFor(stream);
+    if (ownerOf(baton) === null || this.#isClosed) {
+      void this.end(stream);
+      return baton;
+    }
+    const expire = (): void => {
+      this.#idle.delete(baton);
+      void this.end(stream);
+    };
+    const timer = setTimeout(
+      expire,
+      stream.connection.isAutocommit ? idleMaxMs.other : idleMaxMs.transaction,
+    );
+    this.#idle.set(baton, { stream, timer: timer.unref() });
+    return baton;
+  }
+
+  #batonFor({ connection, store }: HranaStream): string {
+    if (!connection.isAutocommit || store.size > 0)
+      return `node:${this.#cluster.nodeId ?? '-'}:${randomBytes(24).toString('base64url')}`;
+    const baton = batonOf(connection.state);
+    return baton === initialBaton ? fresh : baton;
+  }
+
+  /** Rolls back an open transaction. @param keepsStore whether other streams share its stored SQL. */
+  end({ connection, store }: HranaStream, keepsStore = false): Promise<void> {
+    this.#shares.remove(connection.client ?? '');
+    if (!keepsStore) store.clear();
+    return connection.close();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    const open = [...this.#idle.values()];
+    this.#idle.clear();
+    for (const { timer } of open) clearTimeout(timer);
+    await Promise.all(open.map(({ stream }) => this.end(stream)));
+  }
+}

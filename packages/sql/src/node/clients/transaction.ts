@@ -1,0 +1,252 @@
+/**
+ * An interactive transaction on this node's replica.
+ *
+ * It reads from a snapshot until its first write. Then it joins the write queue, and runs speculatively on the writer thread. Its commit is one
+ * conditional script in the Raft log: see `speculation.ts`.
+ */
+import { ClusterError, type TimerHandle } from '@cluster/core';
+import { transactionsError } from '@cluster/transactions';
+import { noRows, type SqlSuccess } from '../../results.ts';
+import type { Counters, ForeignKeys, ScriptOutcome, SqlStep, Step } from '../../script.ts';
+import { parseStatements } from '../../statements.ts';
+import { type LocalReplica, timeAndSeed } from '../local-replica.ts';
+import type { SeenStep, SpeculationCall } from '../speculation.ts';
+import type { ClusterAccess, LockGrant } from './cluster.ts';
+import { SqliteError, succeeded } from './sqlite-error.ts';
+
+/** A transaction that a connection has begun. All methods throw `SqliteError` or `ClusterError`. */
+export interface OpenTransaction {
+  /** False once it is committed or rolled back. */
+  readonly isOpen: boolean;
+  run(step: Step): Promise<SqlSuccess>;
+  commit(): Promise<void>;
+  rollback(): Promise<void>;
+}
+
+export interface TransactionOptions {
+  readonly client: string | null;
+  readonly foreignKeys: ForeignKeys;
+  readonly timeoutMs: number;
+  /** Of the connection. The transaction updates them. */
+  readonly state: { counters: Counters };
+}
+
+const statementsMax = 10_000;
+
+export const isRead = (step: Step): boolean =>
+  step.kind === 'sql' && parseStatements(step.sql).every(({ readOnly }) => readOnly);
+
+/** Whether the step changes the database, and not only the state of the transaction. */
+export const isWrite = (step: Step): boolean =>
+  step.kind === 'sql'
+    ? !isRead(step)
+    : step.kind === 'pragma' && /^(?:user_version|application_id)$/.test(step.name);
+
+export class LocalTransaction implements OpenTransaction {
+  isOpen = true;
+  readonly #access: ClusterAccess;
+  readonly #replica: LocalReplica;
+  readonly #options: TransactionOptions;
+  readonly #id: number;
+  readonly #counters: Counters;
+  #timer: TimerHandle | null = null;
+  readonly #cancel = new AbortController();
+  #isTimedOut = false;
+  #isCommitting = false;
+  /** The data version of its snapshot; null: it has not read from one. */
+  #version: number | null = null;
+  #hasSnapshot = false;
+  #grant: LockGrant | null = null;
+  /** Whether the writer thread knows it. */
+  #isSpeculating = false;
+  /** Steps that the writer thread has not seen. */
+  #unsent: SeenStep[] = [];
+  #statements = 0;
+
+  constructor(access: ClusterAccess, replica: LocalReplica, options: TransactionOptions) {
+    this.#access = access;
+    this.#replica = replica;
+    this.#options = options;
+    this.#id = replica.newTransaction();
+    this.#counters = options.state.counters;
+  }
+
+  /** Starts the time limit. @param isImmediate whether it first waits for the write lock. */
+  async begin(isImmediate: boolean): Promise<void> {
+    if (isImmediate) await this.#lock();
+    this.#timer = this.#access.clock.setTimer(this.#options.timeoutMs, () => {
+      this.#isTimedOut = true;
+      if (!this.#isCommitting) this.#end(false);
+    });
+  }
+
+  async run(step: Step): Promise<SqlSuccess> {
+    this.#checkOpen();
+    if (++this.#statements > statementsMax)
+      throw transactionsError(
+        'MANAGER_TRANSACTION_TOO_LARGE',
+        `Transaction exceeds the limit of ${statementsMax} statements.`,
+      );
+    try {
+      if (step.kind !== 'sql' && !isWrite(step)) {
+        this.#unsent.push({ step, result: noRows });
+        return noRows;
+      }
+      const timed = step.kind === 'sql' ? { ...step, ...timeAndSeed(), mayFail: true } : step;
+      if (this.#grant === null && timed.kind === 'sql' && isRead(timed)) return await this.#read(timed);
+      return await this.#execute(timed);
+    } catch (error) {
+      if (this.#isTimedOut) throw this.#timedOut();
+      // After a failure of the writer thread, it is unknown how much of the statement has run.
+      if (ClusterError.is(error) && error.code === 'SQL_DATABASE_FAILED') this.#end(false);
+      throw error;
+    }
+  }
+
+  async commit(): Promise<void> {
+    this.#checkOpen();
+    // Its snapshot holds only committed data, as of a moment within the transaction.
+    if (!this.#isSpeculating) return this.#end(false);
+    this.#isCommitting = true;
+    let violation: SqliteError | null = null;
+    let isCommitted = false;
+    try {
+      violation = await this.#commit();
+      isCommitted = violation === null;
+    } finally {
+      this.#isCommitting = false;
+      if (violation === null || this.#isTimedOut) this.#end(isCommitted);
+    }
+    if (violation !== null) throw violation;
+  }
+
+  async rollback(): Promise<void> {
+    if (!this.#isCommitting) this.#end(false);
+  }
+
+  async #read(step: SqlStep): Promise<SqlSuccess> {
+    const { client, state } = this.#options;
+    if (!this.#hasSnapshot) await this.#access.barrier();
+    this.#checkOpen();
+    this.#hasSnapshot = true;
+    const call = { caller: callerOf(client), signal: this.#cancel.signal };
+    const { result, version } = await this.#replica.read(this.#id, step, state.counters, call);
+    this.#checkOpen();
+    this.#version = version;
+    if (result.ok) this.#unsent.push({ step, result });
+    return succeeded(result);
+  }
+
+  async #execute(step: Step): Promise<SqlSuccess> {
+    const { client, foreignKeys, state } = this.#options;
+    if (this.#grant === null) await this.#lock();
+    for (let isAdmitted = false; ; isAdmitted = true) {
+      this.#checkOpen();
+      const answer = await this.#replica.execute(this.#nextCall(), step, isAdmitted);
+      this.#checkOpen();
+      if (answer.status === 'conflict') throw this.#conflict();
+      if (answer.status !== 'mayBeLong') {
+        state.counters = answer.counters;
+        if (answer.status === 'rolledBack') this.#end(false);
+        return succeeded(answer.result);
+      }
+      // The child process sees only what is applied.
+      await this.#access.commitsSettled();
+      await this.#replica.dryRun(
+        { steps: [...answer.writes, step], counters: this.#counters, foreignKeys },
+        callerOf(client),
+      );
+    }
+  }
+
+  /** @returns the violation of a deferred constraint, after which the transaction is still open. */
+  async #commit(): Promise<SqliteError | null> {
+    for (;;) {
+      const grant = this.#grant as LockGrant;
+      const sealed = await this.#replica.seal(this.#nextCall(), grant.lock.id);
+      if (sealed.status === 'conflict') throw this.#conflict();
+      if (sealed.status === 'violated') return SqliteError.of(sealed.failure);
+      const written = this.#access.write(sealed.script);
+      grant.proposed();
+      const { status, results } = await written.catch(inDoubt);
+      if (status !== 'conflict') {
+        for (const result of results) succeeded(result);
+        return null;
+      }
+      // Nothing was applied. The statements run again on the current data, under a new lock.
+      grant.end('conflict');
+      if (this.#isTimedOut) throw this.#timedOut();
+      await this.#access.barrier();
+      await this.#lock();
+    }
+  }
+
+  async #lock(): Promise<void> {
+    const grant = await this.#access.lock(this.#options.client, this.#options.foreignKeys);
+    this.#grant = grant;
+    if (!this.isOpen) grant.end();
+    this.#endSnapshot();
+  }
+
+  #nextCall(): SpeculationCall {
+    const call = { transaction: this.#id, earlier: this.#unsent };
+    this.#unsent = [];
+    if (this.#isSpeculating) return call;
+    this.#isSpeculating = true;
+    const { foreignKeys } = this.#options;
+    const { resultBytesMax } = this.#replica;
+    return {
+      ...call,
+      opening: { counters: this.#counters, foreignKeys, resultBytesMax, version: this.#version },
+    };
+  }
+
+  #endSnapshot(): void {
+    if (this.#hasSnapshot) this.#replica.endSnapshot(this.#id);
+    this.#hasSnapshot = false;
+  }
+
+  #end(isCommitted: boolean): void {
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    this.#timer?.cancel();
+    if (this.#hasSnapshot) this.#cancel.abort();
+    this.#endSnapshot();
+    if (this.#isSpeculating) this.#replica.end(this.#id, isCommitted);
+    this.#grant?.end();
+  }
+
+  #checkOpen(): void {
+    if (this.#isTimedOut) throw this.#timedOut();
+    if (!this.isOpen) throw new SqliteError('TRANSACTION_CLOSED', 'the transaction is closed');
+  }
+
+  #timedOut(): SqliteError {
+    const { timeoutMs } = this.#options;
+    return new SqliteError(
+      'SQLITE_BUSY',
+      `the transaction exceeded the limit of ${timeoutMs} ms and was rolled back`,
+    );
+  }
+
+  #conflict(): SqliteError {
+    this.#end(false);
+    return new SqliteError(
+      'SQLITE_BUSY',
+      'a concurrent write changed data that the transaction has read, so it was rolled back',
+    );
+  }
+}
+
+const callerOf = (client: string | null): string | undefined =>
+  client === null ? undefined : `client/${client}`;
+
+/** A commit that may be in the Raft log must not look like one that can be retried. */
+function inDoubt(cause: unknown): Promise<ScriptOutcome> {
+  if (!ClusterError.is(cause) || cause.retry !== 'unsafe') throw cause;
+  throw transactionsError(
+    'MANAGER_TRANSACTION_UNKNOWN',
+    `The outcome of the commit is unknown. ${cause.message}`,
+    { cause },
+  );
+}

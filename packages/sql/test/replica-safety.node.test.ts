@@ -1,0 +1,186 @@
+// No statement stops or splits the replicas, and a replica that an older release has left damaged starts.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from '@photostructure/sqlite';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { newestRules } from '../src/commands.ts';
+import { sqlite } from '../src/node/database.ts';
+import { Reader } from '../src/node/read-worker.ts';
+import type { SqlResult } from '../src/results.ts';
+import { entry, Replica } from './support/replica.ts';
+
+let folder = '';
+let replica: Replica;
+let index = 0;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'sql-safety-'));
+  replica = new Replica(join(folder, 'a.db'));
+  index = 1;
+  replica.engine.apply({
+    entries: [],
+    sessions: [{ type: 'open', clientId: 1, index, owner: 'a' }],
+    lastIndex: index,
+  });
+  run('CREATE TABLE t (a, b)');
+});
+afterEach(() => {
+  replica.engine.close();
+  rmSync(folder, { recursive: true });
+});
+
+const shown = (result: SqlResult | undefined): unknown => (result?.ok === true ? result.rows : result?.error);
+/** Each entry is a day later than the previous one. */
+function run(sql: string, rules = newestRules): unknown {
+  const write = { sql, params: [], rules, atMs: Date.UTC(2026, 0, ++index), seed: index };
+  return shown(replica.results([entry(index, write, { clientId: 1, sequence: index })])[0]);
+}
+const takesWrites = (): void => expect(run('INSERT INTO t VALUES (8, 9) RETURNING a')).toEqual([[8]]);
+
+const attachments = [
+  'ALTER TABLE _cluster_none ADD COLUMN tenant',
+  'ALTER TABLE _cluster_results RENAME COLUMN result TO other',
+  'ALTER TABLE _cluster_none RENAME TO mine',
+  "CREATE TRIGGER audit BEFORE INSERT ON _cluster_results BEGIN SELECT RAISE(ABORT, 'no'); END",
+  'CREATE UNIQUE INDEX once ON _cluster_meta (1) WHERE value > 2',
+  'CREATE TABLE child (a REFERENCES "_CLUSTER_none" (missing))',
+];
+
+describe.each([0, 2, newestRules])('under command version %i', (rules) => {
+  it.each([...attachments, 'ALTER TABLE t RENAME TO _cluster_mine'])('%s is rejected', (sql) => {
+    expect(run(sql, rules)).toMatch(/reserved for internal tables/);
+    takesWrites();
+  });
+
+  it.each([
+    'CREATE VIRTUAL TABLE f USING fts5(a); CREATE TABLE child (a REFERENCES f_data (missing))',
+    'CREATE TABLE child (a REFERENCES F_IDX (missing)); CREATE VIRTUAL TABLE f USING fts5(a)',
+    'CREATE VIRTUAL TABLE f USING fts5(a); CREATE UNIQUE INDEX once ON f_docsize (sz)',
+  ])('%s is rejected', (sql) => expect(run(sql, rules)).toMatch(/shadow tables/));
+
+  it('a temporary table cannot shadow an internal one', () => {
+    expect(run('CREATE TABLE temp._CLUSTER_META (a)', rules)).toEqual(expect.any(String));
+    takesWrites();
+  });
+
+  it.each([
+    'CREATE TABLE pragma_table_list (a)',
+    `CREATE TABLE a_wide (${Array.from({ length: 2000 }, (_, at) => `c${at}`).join()})`,
+  ])('the bookkeeping survives an awkward schema %#', (sql) => {
+    expect(run(sql, rules)).toEqual([]);
+    index += 1024;
+    takesWrites();
+  });
+
+  it("an index on 'now' that is already in the log does not stop the replica", () => {
+    run("CREATE INDEX live ON t (a) WHERE b > date('now')", rules);
+    run("INSERT INTO t VALUES ('ann', date('now', '+1 day'))", rules);
+    run("DELETE FROM t WHERE b <= date('now')", rules);
+    expect(run("UPDATE t SET b = 1 WHERE a = 'ann' AND b > date('now') RETURNING a", rules)).toEqual([]);
+    takesWrites();
+  });
+});
+
+it.each(attachments)('a replica on which 0.3 has applied %s starts, with its sessions', (sql) => {
+  replica.engine.close();
+  const file = new DatabaseSync(replica.path);
+  file.exec(sql);
+  file.close();
+  replica = new Replica(replica.path);
+  expect(replica.engine.restore()).toMatchObject({
+    appliedIndex: 2,
+    sessions: [{ owner: 'a', results: [{ sequence: 2 }] }],
+  });
+  takesWrites();
+});
+
+it.each([
+  ['CREATE TABLE temp.x (a)', /temporary objects/],
+  ['CREATE TRIGGER temp.x AFTER INSERT ON t BEGIN DELETE FROM t; END', /temporary objects/],
+  ['CREATE TABLE x (a DEFAULT (1 + sin(1)))', /sin\(\) is not supported/],
+  ['ALTER TABLE t ADD COLUMN c DEFAULT (total_changes())', /total_changes\(\) is not supported/],
+  ['CREATE TABLE x AS SELECT max(rowid) FROM sqlite_master', /specific to one replica/],
+  ['INSERT INTO t (a) SELECT count(*) FROM SQLITE_MASTER', /specific to one replica/],
+  ['INSERT INTO t (a) SELECT count(*) FROM _CLUSTER_RESULTS', /reserved/],
+  ['ANALYZE; INSERT INTO t (a) SELECT stat FROM sqlite_stat1', /specific to one replica/],
+  ['DROP TABLE IF EXISTS _cluster_probe_child', /reserved/],
+  ['INSERT INTO t (a) VALUES (last_insert_rowid())', /needs an earlier write/],
+])('%s could differ between replicas, and is rejected', (sql, why) => {
+  expect(run(sql)).toMatch(why);
+  expect(run('SELECT count(*) FROM t')).toEqual([[0]]);
+});
+
+it('a deferred foreign key fails its own command, even if the next one in the batch would satisfy it', () => {
+  run(
+    'CREATE TABLE p (id INTEGER PRIMARY KEY); CREATE TABLE c (p REFERENCES p DEFERRABLE INITIALLY DEFERRED)',
+  );
+  const writes = [
+    'INSERT INTO c VALUES (1)',
+    'INSERT INTO p VALUES (1)',
+    'INSERT INTO c VALUES (2); INSERT INTO p VALUES (2)',
+  ];
+  const entries = writes.map((sql) => entry(++index, { sql, params: [], rules: newestRules }));
+  expect(replica.results(entries).map(shown)).toEqual(['FOREIGN KEY constraint failed', [], []]);
+  expect(run('SELECT p FROM c')).toEqual([[2]]);
+});
+
+it.each([
+  'SAVEPOINT a; DELETE FROM t',
+  'RELEASE a; COMMIT',
+  "SAVEPOINT a; ATTACH 'x' AS x",
+  'RELEASE _cluster_command',
+])('%s in a transaction does not bypass the authorizer', (sql) => {
+  takesWrites();
+  const statements = ['SAVEPOINT a', sql].map((one) => ({ sql: one, params: [] }));
+  expect(replica.engine.rehearse(statements, newestRules).results.map(({ ok }) => ok)).toEqual([true, false]);
+  expect(run('SELECT count(*) FROM t')).toEqual([[1]]);
+});
+
+it('describing a statement does not execute its PRAGMA', () => {
+  const reader = new Reader(replica.path);
+  expect(reader.describe('EXPLAIN PRAGMA case_sensitive_like = ON')).toMatchObject({ ok: false });
+  expect(reader.read({ sql: "SELECT 'a' LIKE 'A'", params: [] }, 100)).toMatchObject({ rows: [[1]] });
+  reader.close();
+});
+
+it("an index on 'now' is rejected before it is in the log, and other indexes on dates are not", () => {
+  const encode = (index: string) => () =>
+    sqlite({ dir: folder }).encodeWrite(`CREATE UNIQUE INDEX i ON t ${index}`);
+  for (const index of ["(a) WHERE b > datetime('NOW', '-1 day')", '(a, unixepoch())', "(strftime('%s'))"])
+    expect(encode(index)).toThrow('Non-deterministic use');
+  expect(encode("(date(a), strftime('%Y', b)) WHERE a <> 'now'")).not.toThrow();
+});
+
+describe("libSQL's ALTER COLUMN", () => {
+  beforeEach(
+    () =>
+      void run(
+        "INSERT INTO t VALUES (1, NULL); ALTER TABLE t ADD COLUMN c DEFAULT 'old'; CREATE INDEX i ON t (c)",
+      ),
+  );
+
+  it('changes the type, the default and constraints, and keeps the stored values', () => {
+    expect(
+      run(`ALTER TABLE "t" ALTER COLUMN \`C\` TO c TEXT NOT NULL DEFAULT 'new' CHECK (c <> '') -- why`),
+    ).toEqual([]);
+    replica.restart();
+    expect(run('INSERT INTO t (a) VALUES (2); SELECT c FROM t ORDER BY a')).toEqual([['old'], ['new']]);
+    expect(run('INSERT INTO t (c) VALUES (NULL)')).toBe('NOT NULL constraint failed: t.c');
+  });
+
+  it.each([
+    ['b TO b NOT NULL', /existing rows violate/],
+    ['c TO c COLLATE NOCASE', /rebuild the table/],
+    ['a TO a INTEGER PRIMARY KEY', /rebuild the table/],
+    ['a TO a UNIQUE', /rebuild the table/],
+    ['a TO a, extra', /rebuild the table/],
+    ['b TO b AS (a)', /rebuild the table/],
+    ['a TO a CHECK (sin(a))', /not authorized/],
+    ['a TO a REFERENCES _cluster_none', /reserved/],
+    ['a TO a NOT', /syntax error/],
+    ['z TO z', /no such column/],
+  ])('rejects %s, and changes nothing', (change, why) => {
+    expect(run(`ALTER TABLE t ALTER COLUMN ${change}`)).toMatch(why);
+    expect(run('INSERT INTO t (a) VALUES (1) RETURNING *')).toEqual([[1, null, 'old']]);
+  });
+});

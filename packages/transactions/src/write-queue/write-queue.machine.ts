@@ -1,0 +1,58 @@
+/**
+ * How one node holds the lock of a replicated database for its interactive write transactions.
+ *
+ * Taking and releasing the lock each cost a Raft round trip. So the node keeps it for a time slice, and runs many transactions under it. The lock only
+ * prevents conflicts: replicas validate each commit against the data, whoever holds the lock.
+ */
+import { effect } from '@cluster/core';
+import { setup } from 'xstate';
+
+export type WriteQueueEvent =
+  /** A transaction is waiting. */
+  | { readonly type: 'REQUESTED' }
+  | { readonly type: 'LOCK_ACQUIRED' }
+  | { readonly type: 'LOCK_FAILED' }
+  /** The replicas have rejected a commit, so the lock was probably lost. */
+  | { readonly type: 'CONFLICT' }
+  /** No transaction is running, and no commit is in flight. */
+  | { readonly type: 'DRAINED' };
+
+/** The queue of one node's interactive write transactions. */
+export const writeQueueMachine = setup({
+  types: { events: {} as WriteQueueEvent },
+  delays: { timeSlice: 100, lockTimeout: 2000 },
+  actions: { acquireLock: effect(), releaseLock: effect(), rejectFirst: effect() },
+}).createMachine({
+  id: 'transactions.writeQueue',
+  initial: 'idle',
+  states: {
+    idle: {
+      description: 'This node does not hold the lock, and no transaction is waiting.',
+      on: { REQUESTED: 'acquiring' },
+    },
+    acquiring: {
+      description: 'A request for the lock is in the Raft log, or waits for another node to release it.',
+      entry: 'acquireLock',
+      on: { LOCK_ACQUIRED: 'holding', LOCK_FAILED: { target: 'idle', actions: 'rejectFirst' } },
+    },
+    holding: {
+      description:
+        'All other writers of the cluster wait. A transaction that outlasts the lock timeout continues optimistically.',
+      initial: 'admitting',
+      exit: 'releaseLock',
+      after: { lockTimeout: 'idle' },
+      on: { DRAINED: 'idle' },
+      states: {
+        admitting: {
+          description:
+            'Transactions run one at a time. The next starts as soon as the previous commit is proposed.',
+          after: { timeSlice: 'draining' },
+          on: { CONFLICT: 'draining' },
+        },
+        draining: {
+          description: 'No further transaction starts, so that other writers get the lock.',
+        },
+      },
+    },
+  },
+});
