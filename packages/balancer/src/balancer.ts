@@ -119,7 +119,7 @@ function preferredOf(
   return both.length === 0 ? byCaller : both;
 }
 
-/** A hedged request is optional, so a rate-limited key is no error. */
+/** A hedged request is optional, so a rate-limited key is not an error. */
 function unlessOverloaded<T>(prepare: () => T): T | null {
   try {
     return prepare();

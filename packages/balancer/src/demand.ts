@@ -9,9 +9,9 @@ import { QueryWindow } from './query-window.ts';
 /** Number of keys in a report. */
 const keysMax = 5;
 
-/** The queries that a node gets, from all routers together. */
+/** The request rate of an endpoint, from all balancers together. */
 export interface Demand {
-  /** From all routers together. */
+  /** From all balancers together. */
   readonly queriesPerSecond: number;
   /** The busiest keys. */
   readonly keys: readonly HotKey[];

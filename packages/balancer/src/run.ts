@@ -27,7 +27,7 @@ export interface RunOptions extends PickRequest {
    * Whether an error is the endpoint's fault. If not, it is rethrown without a retry and does not count towards ejection.
    * Default: every error except a `ClusterError` with `fault: 'caller'`.
    */
-  readonly isEndpointError?: ((error: unknown) => boolean) | undefined;
+  readonly isEndpointError?: ((error: unknown) => boolean | Promise<boolean>) | undefined;
   /** Cancels the call with `BALANCER_ABORTED`, which does not count against the endpoint. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -103,7 +103,7 @@ export class Runner {
       return { ok: true, value };
     } catch (error) {
       if (signal?.aborted) throw aborted(signal);
-      const hasFailed = controller.signal.aborted || isEndpointError(error);
+      const hasFailed = controller.signal.aborted || (await isEndpointError(error));
       route.done({ ok: !hasFailed, load });
       if (hasFailed) return { ok: false, error };
       throw error;

@@ -293,7 +293,7 @@ export class SwimEngine {
 
   /**
    * Call this when you have proof by other means, such as a certificate, that the member of this name is at this gossip address. The
-   * member's claim from there is then believed at once. Without proof, it would have to wait until the member at the old address has been
+   * member's claim from there is then accepted immediately. Without proof, it would have to wait until the member at the old address has been
    * dead for `nameReclaimMs`.
    */
   vouch(name: string, address: Address): void {
@@ -321,7 +321,7 @@ export class SwimEngine {
    * Calls the listener when others have this member on record at another address, for example because it has moved. They do not believe the
    * new address before the old one has been dead for `nameReclaimMs`, or `vouch` is called for it. @returns ends the subscription.
    *
-   * A restarted member may be back in its pool before `start` is done, so an address that is known already is reported at once.
+   * A restarted member may be back in its pool before `start` is done, so an address that is known already is reported immediately.
    */
   onKnownElsewhere(listener: (address: Address) => void): () => void {
     if (this.#addressElsewhere !== null)

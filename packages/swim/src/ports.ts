@@ -24,7 +24,7 @@ export interface Keys {
   remove(key: Uint8Array): string | null;
 }
 
-/** Encrypts messages with the first key, and decrypts them with any key in force. */
+/** Encrypts messages with the first key, and decrypts them with any installed key. */
 export interface PacketCipher {
   /** Bytes that encryption adds. */
   readonly overheadBytes: number;

@@ -4,7 +4,7 @@ import { crc32 } from './wire/crc32.ts';
 
 const checksumBytes = 4;
 
-/** The content; null when there is no such file, undefined when the file is damaged. */
+/** The content; null when there is no such file, undefined when the file is corrupt. */
 export function* readSmallFile(disk: Disk, path: string): Task<Uint8Array | null | undefined> {
   let file: DiskFile;
   try {

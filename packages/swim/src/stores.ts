@@ -17,7 +17,7 @@ import { readSmallFile, replaceSmallFile } from './small-file.ts';
 const names = { incarnation: 'incarnation', peers: 'peers', keys: 'keys' } as const;
 const incarnationBytes = 4;
 
-/** @param folder created if it does not exist. */
+/** Persists the incarnation number. @param folder the directory, created if missing. */
 export function diskIncarnations(disk: Disk, folder: string): IncarnationStore {
   return {
     load: (done: Done<number>) => runTask(loadIncarnation(disk, `${folder}/${names.incarnation}`), done),
@@ -45,7 +45,7 @@ const keysSchema: z.ZodType<SavedKeys> = z.object({
   keys: z.array(z.string()).min(1),
 });
 
-/** @param folder created if it does not exist. */
+/** Persists the member list. @param folder the directory, created if missing. */
 export function diskPeers(disk: Disk, folder: string): PeerStore {
   return {
     load: (done) => runTask(loadAs(disk, `${folder}/${names.peers}`, peersSchema, [] as const), done),
@@ -53,7 +53,7 @@ export function diskPeers(disk: Disk, folder: string): PeerStore {
   };
 }
 
-/** @param folder created if it does not exist. On Node the file can be read by its owner only. */
+/** Persists rotated gossip keys; on Node, only the file's owner can read them. @param folder the directory, created if missing. */
 export function diskKeys(disk: Disk, folder: string): KeyStore {
   return {
     load: (done) => runTask(loadAs(disk, `${folder}/${names.keys}`, keysSchema, null), done),

@@ -6,6 +6,7 @@ import {
   type DumpTraceOptions,
   EventHub,
   fromBase64,
+  guardedLogger,
   noRecording,
   onAbort,
   type Recording,
@@ -41,7 +42,7 @@ export interface Cancellable {
 export interface PingOptions extends Cancellable {
   /** Datagrams in the train. Default 1. */
   readonly count?: number | undefined;
-  /** Time to wait for answers after the last datagram. Default 2000. */
+  /** Time to wait for acks after the last datagram. Default 2000. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -53,7 +54,7 @@ export interface QueryOptions extends Cancellable {
   readonly tags?: Readonly<Record<string, string>> | undefined;
   /** Also yield an `ack` from every member that has received the query. */
   readonly acks?: boolean | undefined;
-  /** Number of other members that also relay each answer. Default 0. */
+  /** Number of other members that also relay each response. Default 0. */
   readonly relayFactor?: number | undefined;
   /** Default: 16 gossip rounds, times log10 of the pool size. */
   readonly timeoutMs?: number | undefined;
@@ -96,12 +97,12 @@ export class Swim {
       capacity: eventsMax,
       coalesce: coalescing,
       onOverflow: (dropped) => ({ type: 'Overflow', member: null, dropped, atMs: clock.nowMs() }),
-      logger,
+      logger: guardedLogger(logger),
     });
     this.metadata = new Metadata(engine.metadata, engine.self().name);
     engine.onEvent((event) => {
       this.#events.publish(event);
-      if (event.lost) this.#close();
+      if (event.lost) void this.stop();
     });
     engine.onUserEvent((event) => this.#events.publish(event));
     engine.onEventsMissed((dropped) =>
@@ -119,7 +120,7 @@ export class Swim {
       ...ports,
       // Ends the readers of events, too: after a bug no event follows.
       onFailure: (error) => {
-        swim.#close();
+        void swim.stop();
         return ports.onFailure?.(error);
       },
     });
@@ -155,7 +156,7 @@ export class Swim {
     return this.#engine.members();
   }
 
-  /** The members that are believed alive, this one first. Suspects are not among them. */
+  /** The members that are alive in the local view, this one first. Suspects are not among them. */
   alive(): readonly Member[] {
     return this.members().filter(({ state }) => state === 'Alive');
   }
@@ -235,7 +236,7 @@ export class Swim {
   }
 
   /**
-   * Responds to queries of this name with the handler's result. If it returns `undefined`, nothing is sent. If it fails, that is logged too.
+   * Responds to queries of this name with the handler's result. If it returns `undefined` or fails, nothing is sent. Failures are logged.
    * @returns a function that removes the handler.
    */
   onQuery(name: string, handler: (query: Query) => QueryReply | Promise<QueryReply>): () => void {
@@ -266,8 +267,8 @@ export class Swim {
   }
 
   /**
-   * Says that a member is at this gossip address. Call it only when you can prove that by other means, such as a certificate. The
-   * member is believed there at once, and gets the name; see `nameConflict`.
+   * Asserts that a member is at this gossip address. Call it only if you can prove that by other means, such as a certificate. The
+   * address is accepted immediately, and wins any name conflict.
    */
   vouch(member: string, address: Address): void {
     calls.check('vouch', { member, address });
@@ -292,7 +293,7 @@ export class Swim {
     this.#engine.forget(member);
   }
 
-  /** Calls the listener when others know this member at another address. Then {@link Swim.vouch} for it at theirs. */
+  /** Calls the listener if other members have a different address for this one. Call {@link Swim.vouch} on them to correct it. */
   onKnownElsewhere(listener: (address: Address) => void): () => void {
     return this.#engine.onKnownElsewhere(listener);
   }

@@ -291,7 +291,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
     this.#markAsNews(owner, nowMs, out);
   }
 
-  /** Another member holds a map that our former life wrote. Our current map must get a higher version, even if it is empty. */
+  /** Another member holds a map that we wrote before a restart. Our current map must get a higher version, even if it is empty. */
   #handleOwnVersion(heard: Version, nowMs: number, out: Out): void {
     const own = this.#own.version;
     const isForeign = compareGenerations(heard, own) !== 0 || heard.counter > own.counter;

@@ -80,7 +80,7 @@ export function write(map: OwnerMap, key: string, value: Uint8Array | null, nowM
   return { version: { ...version, counter }, collectedTo, entries, tombstones, bytes };
 }
 
-/** The same content, with the version of another life. */
+/** The same content, with the version of another generation. */
 export const inLife = (map: OwnerMap, { epoch, boot }: Generation): OwnerMap => ({
   ...map,
   version: { epoch, boot, counter: map.version.counter },

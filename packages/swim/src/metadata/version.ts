@@ -5,9 +5,9 @@
  * epoch than the last. Otherwise the owner learns its previous epoch from the replicas of other members, and then takes a higher one.
  */
 export interface Generation {
-  /** The incarnation at the start of the life, or one above the epoch of another life of this name that was heard of. */
+  /** The incarnation at the start, or one above the highest epoch seen for this member. */
   readonly epoch: number;
-  /** A random number that distinguishes two lives with the same epoch. */
+  /** A random number that distinguishes two generations with the same epoch. */
   readonly boot: number;
 }
 
@@ -15,7 +15,7 @@ export interface Generation {
 export const epochMax = 0xffff_ffff;
 
 export interface Version extends Generation {
-  /** Number of writes in this life so far. */
+  /** Number of writes in this generation so far. */
   readonly counter: number;
 }
 

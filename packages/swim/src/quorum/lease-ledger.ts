@@ -20,11 +20,11 @@ export interface LeaseRequest {
 /** Whether a side of a partition got the lease, and for how long. */
 export interface LeaseAnswer {
   readonly granted: boolean;
-  /** `fenced`: this life never gets the lease again. `outside`: refused for now, because another side is about to take the lease. */
+  /** `fenced`: this boot ID never gets the lease again. `outside`: refused for now, because another side is about to take the lease. */
   readonly reason: 'fenced' | 'outside' | null;
   /** Fencing epoch. Every action under the lease carries it, and receivers refuse lower ones. */
   readonly epoch: number;
-  /** Fenced lives of the members in `without`. Their ownership may be taken over. */
+  /** Fenced process instances (`name/boot`) of the members in `without`. Their ownership may be taken over. */
   readonly fenced: readonly string[];
   /** Whether members in `without` may still hold the lease. Then ask again. */
   readonly pending: boolean;

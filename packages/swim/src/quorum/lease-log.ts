@@ -50,7 +50,7 @@ function decode<T>(schema: z.ZodType<T>, bytes: Uint8Array): T | null {
   }
 }
 
-/** The ledger as a log's state machine. Equal requests in equal order give equal answers and images everywhere. */
+/** The lease as a deterministic state machine for a replicated log. */
 export class LeaseReplica {
   readonly #ledger = new LeaseLedger();
 
@@ -58,7 +58,7 @@ export class LeaseReplica {
     return this.#ledger.epoch;
   }
 
-  /** @returns the answer for the proposer. Bytes that are no request have no effect, and the answer is empty. */
+  /** @returns the response for the proposer. A malformed command has no effect, and gets an empty response. */
   apply(index: number, command: Uint8Array): Uint8Array {
     const request = decode(commandSchema, command);
     // A request cannot have outlasted its own index, so this one is wrong.
@@ -66,11 +66,12 @@ export class LeaseReplica {
     return encodeJson(this.#ledger.take(request, index, request.outlasted));
   }
 
+  /** Takes a snapshot. */
   image(): Uint8Array {
     return encodeJson(this.#ledger.state());
   }
 
-  /** @returns false when the bytes are no image. Nothing has changed then. */
+  /** Restores a snapshot. @returns false, without changing anything, if it is malformed. */
   install(image: Uint8Array): boolean {
     const state = decode(stateSchema, image);
     if (state !== null) this.#ledger.restore(state);
@@ -115,7 +116,7 @@ export class LoggedLease implements LeasePort {
     this.#prune(atMs);
   }
 
-  /** The index up to which no renewal counts any more; 0 while none is known to have expired. */
+  /** The index up to which all renewals have expired; 0 while none is known to have expired. */
   get outlasted(): number {
     const nowMs = this.#options.clock.nowMs();
     this.#prune(nowMs);

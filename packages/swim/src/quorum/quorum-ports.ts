@@ -39,7 +39,7 @@ export interface QuorumOwner {
 /** The ports of a `QuorumEngine`. */
 export interface QuorumPorts {
   readonly clock: Clock;
-  /** Boot id, different from that of every earlier life of this node. */
+  /** The boot ID: unique for each start or rejoin of this node. */
   readonly boot: string;
   readonly owner: QuorumOwner;
   /** Required by all strategies but keep-majority. */
