@@ -5,7 +5,7 @@ import type { Role, SessionKey, Transition } from './core/types.ts';
 
 /** Options for proposing a command. */
 export interface ProposeOptions {
-  /** Makes repeating safe: a sequence of a session is applied once. */
+  /** Makes retries safe: each sequence of a session is applied exactly once. */
   readonly session?: SessionKey | undefined;
   /** Default: `proposalTimeoutMs`. */
   readonly timeoutMs?: number | undefined;
@@ -14,16 +14,15 @@ export interface ProposeOptions {
 /** Options for a read. */
 export interface ReadOptions extends Pick<ProposeOptions, 'timeoutMs'> {
   /**
-   * `lease`: a leader that has a lease answers without asking other nodes (thesis 6.4.1). Without a lease, at other
-   * nodes and without `leaseReads` it works as `linearizable`, the default. A lease read is linearizable too, as long
-   * as the voters' clocks run at about the same speed.
+   * `lease`: a leader with a lease responds without a round of messages (thesis 6.4.1). Without a lease, on followers
+   * and without `leaseReads`, it behaves like `linearizable`, the default. A lease read is linearizable as long as
+   * clock drift between the voters is bounded.
    */
   readonly consistency?: 'linearizable' | 'lease' | undefined;
   /**
-   * In ms. The read may miss writes that were acknowledged within this time, but none that were acknowledged earlier.
-   * The node asks the leader only if its last request is older than that, with one request for all its reads. The time
-   * is measured by this node's clock, within 5 %. Without the port `wallClock`, which reveals suspends, the node always
-   * asks. Default: 0, linearizable.
+   * The maximum staleness in ms: the read may miss only writes acknowledged within this time. The node contacts the
+   * leader only if its last read request is older. The time is measured by this node's clock, within 5%. Without the
+   * port `wallClock`, which detects process suspension, the node always contacts the leader. Default: 0, linearizable.
    */
   readonly staleMsMax?: number | undefined;
 }
@@ -35,14 +34,13 @@ export interface SessionOptions extends Pick<ProposeOptions, 'timeoutMs'> {
 /** Options for a membership change. */
 export interface ChangeOptions extends Pick<ProposeOptions, 'timeoutMs'> {
   /**
-   * `auto`: in one step if at most one voter changes, otherwise through a joint configuration that ends by itself.
-   * `joint`: always through a joint configuration. `explicit`: into a joint configuration that stays until `leave`,
-   * which takes no changes. Default: `auto`.
+   * `auto`: a single step if at most one voter changes, otherwise joint consensus. `joint`: always joint consensus.
+   * `explicit`: enters a joint configuration that stays until `leave`, which takes no changes. Default: `auto`.
    */
   readonly transition?: Transition | undefined;
 }
 
-/** The present state of a replica. */
+/** The current state of a replica. */
 export interface RaftStatus {
   readonly nodeId: string;
   readonly groupId: number;
@@ -51,7 +49,7 @@ export interface RaftStatus {
   readonly leaderId: string | null;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** The log holds the entries from `firstIndex` to `lastIndex`. A snapshot covers what came before. */
+  /** The Raft log holds the entries from `firstIndex` to `lastIndex`. Earlier ones are compacted into a snapshot. */
   readonly firstIndex: number;
   readonly lastIndex: number;
   /** Bytes of the entries in the log. */
@@ -62,55 +60,52 @@ export interface RaftStatus {
   readonly voters: readonly string[];
   /** All members in this node's log, with learners. In a joint configuration it also has the old voters. */
   readonly configuration: Configuration;
-  /**
-   * Index of the configuration in the log. The configuration is committed once this index is. 0 for the one that the
-   * group begins with.
-   */
+  /** The log index of the configuration; 0 for the bootstrap configuration. It is committed once this index is. */
   readonly configurationIndex: number;
-  /** Other nodes report that the committed members do not include this node. Its own log may not show it. */
+  /** Other nodes report that this node is not in the committed configuration. Its own log may not show that. */
   readonly leftOut: boolean;
-  /** The log's number as text; null until it is committed. Two logs of the same nodes have different numbers. */
+  /** The log ID, which tells independently bootstrapped groups apart; null until it is committed. */
   readonly log: string | null;
   /**
-   * `waiting`: this node's storage is not the one that the others rely on, or this node has no log although there is
-   * one. It has no vote until it has caught up and has been added (again).
+   * `waiting`: this node's data directory was wiped or replaced, or it has not received the log of an existing group
+   * yet. It cannot vote until it has caught up and has been admitted.
    */
   readonly admission: 'member' | 'waiting';
-  /** Members that have another log. Their messages are refused. */
+  /** Members from a different cluster. Their messages are rejected. */
   readonly strangers: readonly StrangerStatus[];
-  /** At the leader: members that have returned with another storage, and have no vote yet. */
+  /** On the leader: members whose data directory was wiped or replaced, and that are not voters again yet. */
   readonly returning: readonly string[];
-  /** At the leader: all nodes that get the log from it. */
+  /** On the leader: the replication progress of every other member. */
   readonly followers: readonly FollowerStatus[];
   /**
-   * At the leader: ms since a majority, this node included, was last heard from. Null at other nodes. While a group
-   * without work rests, nobody is expected to speak, and that time does not count.
+   * On the leader: ms since it last heard from a majority, including itself. Null on other nodes. Time in which the
+   * group is quiescent does not count.
    */
   readonly majorityHeardMsAgo: number | null;
 }
 
-/** A member that has another log. */
+/** A member from a different cluster. */
 export interface StrangerStatus {
   readonly nodeId: string;
-  /** Null if the member names no log, as older releases do. */
+  /** The member's log ID; null if it runs a release without log IDs. */
   readonly log: string | null;
 }
 
-/** How far another member is, as the leader knows it. */
+/** The replication progress of a member, as the leader knows it. */
 export interface FollowerStatus {
   readonly nodeId: string;
-  /** The member has the log up to this index on its disk. */
+  /** The member has durably stored the log up to this index. */
   readonly matchIndex: number;
   readonly heardMsAgo: number;
 }
 
-/** Something that happened at a replica, and the group of the replica. */
+/** An event of a replica, with the ID of its Raft group. */
 export type RaftEvent = RaftEventBody & { readonly groupId: number };
 
 export type RaftEventBody =
   | { readonly type: 'LeaderChanged'; readonly leaderId: string | null; readonly term: number }
   | { readonly type: 'RoleChanged'; readonly role: Role; readonly term: number }
-  /** This node has taken a snapshot. It is on the disk, and the log was shortened. */
+  /** This node has taken a snapshot. It is durable, and the log has been compacted. */
   | { readonly type: 'SnapshotTaken'; readonly index: number; readonly term: number; readonly bytes: number }
   /** A snapshot from the leader has replaced log and state. */
   | {
@@ -119,29 +114,28 @@ export type RaftEventBody =
       readonly term: number;
       readonly bytes: number;
     }
-  /** No snapshot was taken, or one from the leader could not be stored. The replica goes on and tries again. */
+  /** Taking a snapshot, or storing one from the leader, failed. The replica continues and retries. */
   | { readonly type: 'SnapshotFailed'; readonly reason: string }
-  /** These members are committed. `index` is the index of their entry in the log, 0 for the configured ones. */
+  /** This configuration is committed. `index` is the index of its entry; 0 for the bootstrap configuration. */
   | { readonly type: 'MembersChanged'; readonly configuration: Configuration; readonly index: number }
   /**
-   * Other nodes report that the members committed up to this index do not include this node. Its own log does not show
-   * it. The node stands in no election until its log holds a later configuration. It can be added again like any other
-   * node.
+   * Other nodes report that the configuration committed at this index does not include this node. The node stops
+   * campaigning until its log holds a later configuration. It can be added again like any other node.
    */
   | { readonly type: 'LeftOut'; readonly index: number }
   /**
-   * A member has another log, or names none (`log` is null). Its messages are refused. This goes on until the member is
-   * stopped and its data removed.
+   * A member has a different log ID, or none (`log` is null), so it belongs to a different cluster. Its messages are
+   * rejected until it is restarted with an empty data directory.
    */
   | { readonly type: 'StrangerHeard'; readonly peer: string; readonly log: string | null }
   /**
-   * A member, or this node itself, has returned with another storage than the others rely on: an empty one or an older
-   * copy. It has no vote now. `isTakenIn`: it will get its vote back automatically.
+   * The data directory of a member, or of this node, was wiped or rolled back, so that node cannot vote. `isTakenIn`:
+   * it will be readmitted automatically.
    */
   | { readonly type: 'StorageReplaced'; readonly nodeId: string; readonly isTakenIn: boolean }
-  /** The member has caught up, and has its vote again. */
+  /** The member has caught up, and is a voter again. */
   | { readonly type: 'StorageTakenIn'; readonly nodeId: string }
-  /** The replica has stopped for good. */
+  /** The replica has stopped permanently. */
   | { readonly type: 'Failed'; readonly error: ClusterError }
-  /** The reader was too slow. This many events are missing here. */
+  /** The consumer was too slow, and this many events were dropped. */
   | { readonly type: 'Overflow'; readonly dropped: number };

@@ -10,7 +10,7 @@ import { changesGone } from './errors.ts';
 import type { RaftCore } from './core/raft-core.ts';
 import type { AppliedEntry } from './core/types.ts';
 
-/** Commands that were applied, and the index to go on from. */
+/** A page of applied commands, and the index of the next page. */
 export interface AppliedCommands {
   readonly commands: readonly AppliedEntry[];
   /** The index to pass to the next call. */

@@ -14,12 +14,12 @@ const changes: ValueRule = {
 /** The same names that `restoreBackup` accepts. */
 const folder: ValueRule = {
   accepts: isInside,
-  expected: 'the name of a folder: up to 64 letters, digits, hyphens or underscores, or a dot',
+  expected: 'a directory name of up to 64 letters, digits, hyphens or underscores, or a dot',
 };
 
 const names: ValueRule = {
   accepts: (value) => Array.isArray(value) && value.length > 0 && value.every(rules.name.accepts),
-  expected: 'an array of texts with at least one',
+  expected: 'a non-empty array of strings',
 };
 
 export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {

@@ -41,8 +41,8 @@ const notLeader = (groupId: number, what: string): ClusterError =>
   new ClusterError({
     code: 'RAFT_NOT_LEADER',
     fault: 'caller',
-    message: `Only the leader of group ${groupId} can ${what}, and this node does not lead it.`,
-    advice: 'Ask the node that status() names as leader.',
+    message: `Cannot ${what}: this node is not the leader of Raft group ${groupId}.`,
+    advice: 'Send the request to the node in status().leaderId.',
     retry: 'safe',
   });
 
@@ -51,8 +51,8 @@ const changeInvalid = (message: string, advice: string): ClusterError =>
 
 export const memberInvalid = (nodeId: string): ClusterError =>
   changeInvalid(
-    `${JSON.stringify(nodeId)} is no name of a node.`,
-    'A name is 1 to 128 letters, digits, dots, underscores or hyphens.',
+    `${JSON.stringify(nodeId)} is not a valid node ID.`,
+    'A node ID has 1 to 128 letters, digits, dots, underscores or hyphens.',
   );
 
 export function changeError(groupId: number, outcome: Exclude<ChangeOutcome, 'done'>): ClusterError {
@@ -60,57 +60,62 @@ export function changeError(groupId: number, outcome: Exclude<ChangeOutcome, 'do
     case 'abandoned':
       return aborted(groupId, 'safe');
     case 'notLeader':
-      return notLeader(groupId, 'change who the members are');
+      return notLeader(groupId, 'change the membership');
     case 'underWay':
     case 'alreadyJoint':
       return new ClusterError({
         code: 'RAFT_CHANGE_UNDER_WAY',
         fault: 'caller',
-        message: `The members of group ${groupId} are being changed, or its lead is being handed over, already.`,
-        advice:
-          'Wait for the end of that; an explicit joint configuration has to be left by `transition: leave`.',
+        message: `A membership change or leadership transfer is already in progress in Raft group ${groupId}.`,
+        advice: 'Wait until it has finished. End an explicit joint configuration with `transition: leave`.',
         retry: 'safe',
       });
     case 'notReady':
       return new ClusterError({
         code: 'RAFT_CHANGE_NOT_READY',
         fault: 'environment',
-        message: `This leader of group ${groupId} has not committed anything yet: what its predecessor changed last is not known.`,
-        advice: 'Try again in a moment; a majority of the voters must run and reach each other.',
+        message: `The new leader of Raft group ${groupId} has not committed an entry yet, so it cannot change the membership.`,
+        advice: 'Retry shortly. A majority of the voters must be running and connected.',
         retry: 'safe',
       });
     case 'votersSilent':
       return new ClusterError({
         code: 'RAFT_CHANGE_NOT_READY',
         fault: 'environment',
-        message: `The change of group ${groupId} was not begun: it would leave a majority that needs voters which are silent, or have lost their storage.`,
+        message: `The membership change of Raft group ${groupId} was rejected: the new quorum would need voters that are unreachable or have lost their data.`,
         advice:
-          'Start those again, or remove them before any other, and add a node that has lost its storage as `staged`; then try again. status().followers says who is heard.',
+          'Restart those voters or remove them first, and add a wiped node as `staged`. status().followers shows when each last responded.',
         retry: 'safe',
       });
     case 'unfinished':
       return new ClusterError({
         code: 'RAFT_CHANGE_UNFINISHED',
         fault: 'environment',
-        message: `The change of group ${groupId} was begun and is not agreed on in time, or another node leads now.`,
-        advice: 'Look at status().configuration at the leader; asking for the same again is safe.',
+        message: `The membership change of Raft group ${groupId} started, but timed out or was interrupted by a leader change.`,
+        advice: 'Check status().configuration on the leader. It is safe to retry the same change.',
         stateChanged: true,
         retry: 'safe',
       });
     case 'notJoint':
       return changeInvalid(
-        `Group ${groupId} has no joint configuration to leave.`,
-        'Look at status().configuration.',
+        `Raft group ${groupId} has no joint configuration to leave.`,
+        'Check status().configuration.',
       );
     case 'noVoters':
-      return changeInvalid(`Nobody would have a vote in group ${groupId}.`, 'Leave at least one voter.');
+      return changeInvalid(
+        `The change would leave Raft group ${groupId} without voters.`,
+        'Keep at least one voter.',
+      );
     case 'needsJoint':
       return changeInvalid(
-        `More than one voter of group ${groupId} changes at once.`,
-        'Let the transition be auto or joint.',
+        `Changing more than one voter of Raft group ${groupId} requires joint consensus.`,
+        'Set `transition` to auto or joint.',
       );
     case 'tooManyMembers':
-      return changeInvalid(`Group ${groupId} would have more than 63 members.`, 'Remove some first.');
+      return changeInvalid(
+        `Raft group ${groupId} would exceed the limit of 63 members.`,
+        'Remove some first.',
+      );
   }
 }
 
@@ -119,28 +124,28 @@ export function transferError(groupId: number, outcome: Exclude<TransferOutcome,
     case 'abandoned':
       return aborted(groupId, 'safe');
     case 'notLeader':
-      return notLeader(groupId, 'hand its lead over');
+      return notLeader(groupId, 'transfer leadership');
     case 'targetUnknown':
       return new ClusterError({
         code: 'RAFT_TRANSFER_TARGET_UNKNOWN',
         fault: 'caller',
-        message: `The node that is to lead is not a voter of group ${groupId}.`,
-        advice: 'Name one of the voters that status() lists.',
+        message: `The target of the leadership transfer is not a voter of Raft group ${groupId}.`,
+        advice: 'Choose one of status().voters.',
       });
     case 'underWay':
       return new ClusterError({
         code: 'RAFT_TRANSFER_UNDER_WAY',
         fault: 'caller',
-        message: `The lead of group ${groupId} is being handed over already.`,
-        advice: 'Wait for the outcome of that; it takes no longer than an election timeout.',
+        message: `A leadership transfer is already in progress in Raft group ${groupId}.`,
+        advice: 'Wait until it has finished, which takes at most an election timeout.',
         retry: 'safe',
       });
     case 'failed':
       return new ClusterError({
         code: 'RAFT_TRANSFER_FAILED',
         fault: 'environment',
-        message: `The node that was to lead group ${groupId} did not come to lead it in time.`,
-        advice: 'Check that it runs, keeps up with the log and reaches a majority, then try again.',
+        message: `The leadership transfer in Raft group ${groupId} failed: the target was not elected in time.`,
+        advice: 'Check that the target is running, has caught up and can reach a majority, then retry.',
         retry: 'safe',
       });
   }

@@ -28,7 +28,7 @@ import { answerError, changeError, transferError } from './call-errors.ts';
 import * as errors from './errors.ts';
 import type { RaftMetrics } from './metrics.ts';
 
-/** The place of a command in the log, and its result from the state machine. */
+/** The index and term of a command, and its result from the state machine. */
 export interface ProposalResult {
   readonly index: number;
   readonly term: number;

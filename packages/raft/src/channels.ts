@@ -13,15 +13,15 @@ import { guardedSend } from './guarded-ports.ts';
 import type { RaftChannel } from './ports.ts';
 import { decodeTogether, encodeTogether, groupOf, isHeartbeat } from './wire.ts';
 
-/** What the groups of a process share. */
+/** Options of {@link groupChannels}. */
 export interface GroupChannelsOptions {
   readonly clock: Clock;
   /**
-   * How long a heartbeat waits for others, in ms. Keep it well below the heartbeat interval, or followers may time out.
-   * Default: 20.
+   * How long a heartbeat waits to be coalesced with others, in ms. Keep it well below the heartbeat interval. Default:
+   * 20.
    */
   readonly lingerMs?: number | undefined;
-  /** Gets messages for groups without a channel, and bytes that are no valid message. */
+  /** Receives messages for unknown groups, and invalid messages. */
   readonly onUnknown?: ((from: string, bytes: Uint8Array) => void) | undefined;
   /** Receives the errors of `onUnknown` and of the channel's `send`. */
   readonly logger?: Logger | undefined;
@@ -37,7 +37,11 @@ interface Held {
 // Waiting messages are sent at once when they exceed this size.
 const heldBytesMax = 64 * 1024;
 
-/** @returns a function that gives the channel of each group. Call it for all groups before the first message arrives. */
+/**
+ * Multiplexes several Raft groups over one channel, and coalesces their heartbeats.
+ *
+ * @returns a function that gives the channel of a group. Call it for all groups before the first message arrives.
+ */
 export function groupChannels(
   channel: RaftChannel,
   options: GroupChannelsOptions,

@@ -17,60 +17,57 @@ export const nodeIdSchema = z
 /** The log is in memory, too, and a start reads it, which takes about a second for so many entries. */
 export const defaultSnapshotEntriesMax = 200_000;
 
-/** The settings of a replica, as a schema of zod. */
+/** The zod schema of a replica's settings. */
 export const raftConfigSchema = z
   .strictObject({
-    nodeId: nodeIdSchema.describe('Name of this node.'),
+    nodeId: nodeIdSchema.describe('The ID of this node.'),
     groupId: z
       .int()
       .min(0)
       .max(0xffff_ffff)
       .default(0)
-      .describe('Which log of several; the same on all its voters.'),
+      .describe('The ID of the Raft group, the same on all its members.'),
     voters: z
       .array(nodeIdSchema)
       .max(31)
       .describe(
-        'The nodes that vote when the group begins, this one included; the same list on each of them. Empty on a node that is added later. Once the members have changed, the log says who votes.',
+        'The voters that bootstrap the group, including this node. Use the same list on each of them, and an empty list on a node that is added later. After bootstrap, the stored configuration takes precedence.',
       ),
     priorities: z
       .record(nodeIdSchema, z.int().min(-100).max(100))
       .default({})
       .describe(
-        'Order in which voters stand for election when the leader is lost, by node: the highest first. Default: 0; equal ones go by name. The same on every node. A working leader keeps the lead, whatever its priority: transferLeadership moves it.',
+        'Election priority by node: when the leader fails, the highest campaigns first. Default: 0, with ties broken by name. Use the same values on every node. A healthy leader is never preempted; use transferLeadership.',
       ),
     heartbeatMs: milliseconds
       .default(50)
-      .describe('Time between two heartbeats of the leader.')
-      .meta({ unit: 'ms', advice: 'Several times the round trip between nodes.' }),
-    electionTimeoutMinMs: milliseconds
-      .default(250)
-      .describe('Shortest time without a leader before a voter stands for election.')
-      .meta({
-        unit: 'ms',
-        advice: 'At least three heartbeats; longer where nodes pause or the network stalls.',
-      }),
+      .describe('The heartbeat interval of the leader.')
+      .meta({ unit: 'ms', advice: 'Several times the round-trip time between nodes.' }),
+    electionTimeoutMinMs: milliseconds.default(250).describe('The minimum election timeout.').meta({
+      unit: 'ms',
+      advice: 'At least three heartbeats; longer where nodes pause or the network stalls.',
+    }),
     electionTimeoutMaxMs: milliseconds
       .default(500)
-      .describe('Longest time without a leader before a voter stands for election.')
-      .meta({ unit: 'ms', advice: 'Far enough above the minimum that two nodes rarely stand at once.' }),
+      .describe('The maximum election timeout.')
+      .meta({ unit: 'ms', advice: 'Far enough above the minimum to make split votes rare.' }),
     preVote: z
       .boolean()
       .default(true)
       .describe(
-        'Asks for support before an election, so that a node that was cut off replaces no working leader.',
+        'Runs a pre-vote before each election, so that a partitioned node cannot depose a healthy leader.',
       ),
     checkQuorum: z
       .boolean()
       .default(true)
       .describe(
-        'A leader that reaches no majority steps down, and voters that hear from a leader refuse to vote.',
+        'A leader that cannot reach a majority steps down, and voters that hear from a leader reject candidates.',
       ),
     rests: z
       .boolean()
       .optional()
       .describe(
-        'Sends a heartbeat a second instead of 20 while nothing happens. A leader that is cut off then believes for up to a second longer that it leads, and is replaced up to a second later if nobody needs it. In a manager: until the program asks who leads, or listens to events.',
+        'Quiesces an idle group to one heartbeat per second. A partitioned leader then steps down up to a second later, and is replaced up to a second later unless a write or read needs it. In a manager, quiescence ends when the program reads the leadership or listens to events.',
       ),
     applyEveryMs: z
       .number()
@@ -78,14 +75,14 @@ export const raftConfigSchema = z
       .max(1000)
       .optional()
       .describe(
-        'While writes keep coming, a follower at which nobody waits applies them only this often, in larger batches. Left out: at once; in a manager, 10.',
+        'Under sustained writes, a follower without local callers applies entries only at this interval, in larger batches. Default: immediately; in a manager, 10.',
       )
       .meta({ unit: 'ms', advice: 'For a state machine that commits each batch to a database.' }),
     leaseReads: z
       .boolean()
       .default(false)
       .describe(
-        "Lets leaders answer `read({ consistency: 'lease' })` without asking others. It relies on clocks. Set it on all nodes before the first lease read, with the same election timeouts. A dead leader is then replaced no sooner than after an election timeout.",
+        "Lets the leader serve `read({ consistency: 'lease' })` without a round of messages. Relies on bounded clock drift. Set it on all nodes, with the same election timeouts, before the first lease read. Failover then takes at least one election timeout.",
       ),
     leaseShare: z
       .number()
@@ -93,20 +90,22 @@ export const raftConfigSchema = z
       .max(0.8)
       .default(0.7)
       .describe(
-        'Length of a lease, as a share of electionTimeoutMinMs. The rest is a margin for clocks that run at different speeds.',
+        'The lease duration, as a fraction of electionTimeoutMinMs. The remainder is the margin for clock drift.',
       ),
     commandBytesMax: bytes
       .default(mebi)
-      .describe('Largest command.')
-      .meta({ unit: 'bytes', advice: 'Put larger values elsewhere, and their name here.' }),
+      .describe('The maximum size of a command.')
+      .meta({ unit: 'bytes', advice: 'Store larger values elsewhere, and replicate a reference.' }),
     appendBytesMax: bytes
       .default(256 * kibi)
-      .describe('Most bytes of entries in one message. A single larger command still gets through.')
+      .describe(
+        'The maximum size of the entries in one append message. A single larger command is still sent.',
+      )
       .meta({ unit: 'bytes' }),
     messageBytesMax: bytes
       .default(16 * mebi)
       .describe(
-        'Largest message between nodes. Larger ones are refused, so results of the state machine must fit as well.',
+        'The maximum size of a Raft message. Larger ones are rejected, so results of the state machine must fit too.',
       )
       .meta({ unit: 'bytes' }),
     inflightMessagesMax: z
@@ -114,60 +113,63 @@ export const raftConfigSchema = z
       .min(1)
       .max(65_536)
       .default(64)
-      .describe('Appends to one follower that are not answered yet.'),
+      .describe('The maximum number of unacknowledged append messages per follower.'),
     inflightBytesMax: bytes
       .default(4 * mebi)
-      .describe('Bytes sent to one follower that are not answered yet.')
-      .meta({ unit: 'bytes', advice: 'At least bandwidth times round trip, or the link idles.' }),
+      .describe('The maximum number of unacknowledged bytes per follower.')
+      .meta({ unit: 'bytes', advice: 'At least the bandwidth-delay product, or the link idles.' }),
     catchUpMs: milliseconds
       .default(5000)
       .describe(
-        'A follower that is far behind catches up over a few of these periods, so that writes keep their speed. When nobody writes, it gets everything at once.',
+        'Throttles a lagging follower to catch up over a few of these periods, so that write throughput holds. Without writes, it catches up at full speed.',
       )
-      .meta({ unit: 'ms', advice: 'A longer time leaves more of the machines to the writes.' }),
+      .meta({ unit: 'ms', advice: 'A longer period leaves more capacity for writes.' }),
     uncommittedBytesMax: bytes.default(64 * mebi).meta({
       unit: 'bytes',
-      advice:
-        'Commands that the leader takes before a majority has them. Beyond it, proposals get RAFT_BUSY.',
+      advice: 'The limit on uncommitted entries at the leader. Beyond it, proposals fail with RAFT_BUSY.',
     }),
     pendingProposalsMax: z
       .int()
       .min(1)
       .max(1_000_000)
       .default(8192)
-      .describe('Proposals of this node that may be unanswered. Beyond it, they get RAFT_BUSY.'),
-    proposalTimeoutMs: milliseconds.default(5000).describe('Deadline of a proposal that names none.').meta({
-      unit: 'ms',
-      advice: 'Longer than an election takes, so that callers do not notice a change of leader.',
-    }),
+      .describe(
+        'The maximum number of proposals and reads in flight on this node. Beyond it, they fail with RAFT_BUSY.',
+      ),
+    proposalTimeoutMs: milliseconds
+      .default(5000)
+      .describe('The default timeout of a proposal or read.')
+      .meta({
+        unit: 'ms',
+        advice: 'Longer than an election takes, so that callers do not notice a leader change.',
+      }),
     applyBytesMax: bytes.default(mebi).meta({
       unit: 'bytes',
-      advice: 'Commands that the state machine gets at once. A single larger one still gets through.',
+      advice: 'The maximum size of a batch for the state machine. A single larger command is still applied.',
     }),
     snapshotEntries: z.int().min(1).max(100_000_000).default(50_000).meta({
       unit: 'entries',
       advice:
-        'A snapshot is taken after so many entries. A start applies about as many at most. Left out: a large state waits for up to 200,000, until they have four times its size.',
+        'A snapshot is taken after this many entries, which also bounds the replay at startup. If unset, a large state waits until the new entries have four times its size, or number 200,000.',
     }),
     snapshotBytes: bytes.default(64 * mebi).meta({
       unit: 'bytes',
       advice:
-        'As snapshotEntries, by size. Keep it near the size of the state or above. Otherwise the disk writes snapshots all the time.',
+        'Like snapshotEntries, by size. Keep it at or above the size of the state, or snapshots dominate disk writes.',
     }),
     logTailEntries: z.int().min(0).max(100_000_000).default(10_000).meta({
       unit: 'entries',
-      advice:
-        'Entries that stay in the log although a snapshot covers them, for followers that are a little behind.',
+      advice: 'Entries that log compaction retains for lagging followers.',
     }),
-    logTailBytes: bytes.default(16 * mebi).meta({ unit: 'bytes', advice: 'As logTailEntries, by size.' }),
+    logTailBytes: bytes.default(16 * mebi).meta({ unit: 'bytes', advice: 'Like logTailEntries, by size.' }),
     logBytesMax: bytes.default(256 * mebi).meta({
       unit: 'bytes',
       advice:
-        'Up to this size, the log keeps what a follower needs that catches up by a snapshot. Beyond it, the follower gets another snapshot.',
+        'Up to this size, the log retains the entries that a follower needs after installing a snapshot. Beyond it, the follower gets a new snapshot.',
     }),
     snapshotPieceBytes: bytes.default(256 * kibi).meta({
       unit: 'bytes',
-      advice: 'Size of one message of a snapshot. The next follows when it is answered.',
+      advice: 'The size of a snapshot chunk. The next chunk is sent when this one is acknowledged.',
     }),
     snapshotBytesPerSecondMax: z
       .int()
@@ -176,25 +178,29 @@ export const raftConfigSchema = z
       .default(64 * mebi)
       .meta({
         unit: 'bytes/s',
-        advice: 'Rate at which one follower gets a snapshot. On a slow path it gets less.',
+        advice: 'The rate limit for sending a snapshot to one follower.',
       }),
     sessionsMax: z
       .int()
       .min(1)
       .max(1_000_000)
       .default(4096)
-      .describe('Open client sessions. One more closes the least recently used. The same on every node.'),
+      .describe(
+        'The maximum number of client sessions. Opening another closes the least recently used. Use the same value on every node.',
+      ),
     sessionResultsMax: z
       .int()
       .min(1)
       .max(65_536)
       .default(256)
-      .describe('Results kept per session, by highest sequence. The same on every node.'),
+      .describe(
+        'The number of results that each session keeps for deduplication. Use the same value on every node.',
+      ),
     readmit: z
       .boolean()
       .optional()
       .describe(
-        'A voter that comes back with an empty storage or an older copy is readmitted: it has no vote until it has got everything. False: it waits until somebody changes the members. Default: true.',
+        'Automatically readmits a voter whose data directory was wiped or rolled back, once it has caught up. If false, it has no vote until you change the membership. Default: true.',
       ),
   })
   .superRefine((config, context) => {
@@ -205,14 +211,14 @@ export const raftConfigSchema = z
     rule(
       voters.length === 0 || voters.includes(nodeId),
       'voters',
-      `must contain this node, ${nodeId}, or nobody`,
+      `must contain this node (${nodeId}), or be empty`,
     );
-    rule(new Set(voters).size === voters.length, 'voters', 'must not name a node twice');
-    rule(!config.leaseReads || config.checkQuorum, 'leaseReads', 'needs checkQuorum');
+    rule(new Set(voters).size === voters.length, 'voters', 'must not contain duplicates');
+    rule(!config.leaseReads || config.checkQuorum, 'leaseReads', 'requires checkQuorum');
     rule(
       !config.leaseReads || electionTimeoutMinMs * config.leaseShare > heartbeatMs,
       'leaseShare',
-      'must leave a lease longer than a heartbeat, or it is never in force',
+      'must make the lease longer than a heartbeat interval',
     );
     rule(electionTimeoutMinMs >= 2 * heartbeatMs, 'electionTimeoutMinMs', 'must be at least two heartbeats');
     rule(
@@ -230,16 +236,20 @@ export const raftConfigSchema = z
     rule(
       config.commandBytesMax <= maxFrameBytes / 2,
       'commandBytesMax',
-      'must fit the log several times over',
+      'must not exceed half of the maximum WAL frame size',
     );
   });
 
 /** The settings of a replica, with every default filled in. */
 export type RaftConfig = z.output<typeof raftConfigSchema>;
 
-/** The settings of the write-ahead log, as a schema of zod. */
+/** The zod schema of the write-ahead log's settings. */
 export const walConfigSchema = z.strictObject({
-  directory: z.string().min(1).default('wal').describe("The log's folder on its disk."),
+  directory: z
+    .string()
+    .min(1)
+    .default('wal')
+    .describe('The directory of the write-ahead log, relative to the data directory.'),
   segmentBytes: z
     .int()
     .min(4 * kibi)
@@ -247,7 +257,8 @@ export const walConfigSchema = z.strictObject({
     .default(16 * mebi)
     .meta({
       unit: 'bytes',
-      advice: 'Size of one file of the log. Smaller files are dropped sooner, larger ones made more rarely.',
+      advice:
+        'The size of a WAL segment. Smaller segments are removed sooner, larger ones are created less often.',
     }),
   growthBytes: z
     .int()
@@ -256,7 +267,7 @@ export const walConfigSchema = z.strictObject({
     .default(4 * mebi)
     .meta({
       unit: 'bytes',
-      advice: 'Files of the log are preallocated in steps of this size.',
+      advice: 'WAL segments are preallocated in steps of this size.',
     }),
   groupBytesMax: z
     .int()
@@ -265,7 +276,7 @@ export const walConfigSchema = z.strictObject({
     .default(4 * mebi)
     .meta({
       unit: 'bytes',
-      advice: 'Writes that may share one flush. A single larger one is still written.',
+      advice: 'The maximum size of a group commit. A single larger write is still accepted.',
     }),
 });
 

@@ -3,15 +3,15 @@ import { ClusterError, describeError } from '@cluster/core';
 
 /** The way back for a node whose data is of no use any more. */
 const startEmpty =
-  'If a majority runs without this node, start it with an empty data folder and an empty database: the others send it everything.';
+  'If a majority is running without this node, start it with an empty data directory and an empty database. The leader restores it.';
 
 /** The log is damaged. The message names the file and the offset, so that a person can look there. */
 export function logDamaged(path: string, offset: number, problem: string): ClusterError {
   return new ClusterError({
     code: 'RAFT_LOG_DAMAGED',
     fault: 'environment',
-    message: `The log is damaged in ${path} at offset ${offset}: ${problem}.`,
-    advice: `Entries this node has acknowledged may be gone, so it does not start. Restore the file from a sound copy. ${startEmpty} Otherwise \`cluster wal <dataDir>\`, or inspectLog, shows what is sound; with --cut, or cutLog, that alone is kept.`,
+    message: `The Raft log is corrupt in ${path} at offset ${offset}: ${problem}.`,
+    advice: `The node does not start, because it may have lost acknowledged entries. ${startEmpty} Otherwise restore the file from an exact copy. \`cluster wal <dataDir>\` or inspectLog() shows the intact part, and --cut or cutLog() truncates the rest.`,
     retry: 'useless',
   });
 }
@@ -21,8 +21,8 @@ export const snapshotDamaged = (what: string, problem: string): ClusterError =>
   new ClusterError({
     code: 'RAFT_SNAPSHOT_DAMAGED',
     fault: 'environment',
-    message: `The snapshot ${what} is damaged: ${problem}.`,
-    advice: `The log before it is gone, so this node cannot start from it. Restore the file from a sound copy. ${startEmpty}`,
+    message: `The snapshot ${what} is corrupt: ${problem}.`,
+    advice: `The node cannot start, because the log before this snapshot has been compacted. ${startEmpty} Otherwise restore the file from an exact copy.`,
     retry: 'useless',
   });
 
@@ -33,7 +33,7 @@ export const isSnapshotDamaged = (error: unknown): boolean =>
 export function snapshotError(groupId: number, error: unknown): ClusterError {
   if (ClusterError.is(error) && error.code === 'RAFT_SNAPSHOT_DAMAGED') return error;
   const isDisk = ClusterError.is(error) && error.code.startsWith('DISK_');
-  return isDisk ? storageFailed('The snapshot cannot be read', error) : stateMachineFailed(groupId, error);
+  return isDisk ? storageFailed('Cannot read the snapshot', error) : stateMachineFailed(groupId, error);
 }
 
 /** @param reason why no snapshot was taken. */
@@ -41,8 +41,8 @@ export const snapshotNotTaken = (groupId: number, reason: string): ClusterError 
   new ClusterError({
     code: 'RAFT_SNAPSHOT_FAILED',
     fault: 'environment',
-    message: `No snapshot of group ${groupId} was taken: ${reason}`,
-    advice: 'The log goes on, and grows until one succeeds; mend the cause, then ask again.',
+    message: `Cannot take a snapshot of Raft group ${groupId}: ${reason}`,
+    advice: 'The Raft log grows until a snapshot succeeds. Fix the cause and retry.',
     retry: 'safe',
   });
 
@@ -51,16 +51,16 @@ export const snapshotsNotSupported = (): ClusterError =>
     code: 'RAFT_SNAPSHOTS_NOT_SUPPORTED',
     fault: 'caller',
     message:
-      'This replica takes no snapshots: its state machine gives no images, or there is no place for them.',
-    advice: 'Give the state machine `images`, and the replica `snapshots`.',
+      'Snapshots are not supported: the state machine has no `images`, or the replica has no snapshot storage.',
+    advice: 'Implement `images` in the state machine, and pass the port `snapshots`.',
   });
 
 export const snapshotMissing = (groupId: number, index: number, appliedIndex: number): ClusterError =>
   new ClusterError({
     code: 'RAFT_SNAPSHOT_MISSING',
     fault: 'environment',
-    message: `The log of group ${groupId} begins behind index ${index}, and no snapshot covers what was before; the state machine has applied ${appliedIndex}.`,
-    advice: `Log, snapshots and state machine are not of the same age. ${startEmpty} Otherwise restore them from one backup.`,
+    message: `The log of Raft group ${groupId} is compacted up to index ${index}, but no snapshot covers that index. The state machine has applied ${appliedIndex}.`,
+    advice: `The log, the snapshots and the state machine are from different points in time. ${startEmpty} Otherwise restore them from one backup.`,
     retry: 'useless',
   });
 
@@ -68,8 +68,8 @@ export const storageForeign = (groupId: number, owner: string, nodeId: string): 
   new ClusterError({
     code: 'RAFT_STORAGE_FOREIGN',
     fault: 'caller',
-    message: `The storage of group ${groupId} belongs to ${owner}, and this is ${nodeId}.`,
-    advice: `Give ${nodeId} a data folder of its own; an empty one is enough, for the others send it everything. Two nodes on one history would vote twice.`,
+    message: `The data directory of Raft group ${groupId} belongs to node ${owner}, but this node is ${nodeId}.`,
+    advice: `Give ${nodeId} its own data directory. An empty one is enough: the leader restores it. Two nodes with the same data could vote twice.`,
   });
 
 export const votersDiffer = (
@@ -82,10 +82,10 @@ export const votersDiffer = (
     fault: 'caller',
     message:
       members.length === 0
-        ? `This storage of group ${groupId} waits to be added to a log, and \`voters\` would begin one.`
-        : `The log of group ${groupId} in this storage has the members ${members.join(', ')}, and \`voters\` names ${voters.join(', ')}: it is another log than theirs.`,
+        ? `This node is waiting to be added to Raft group ${groupId}, but \`voters\` would bootstrap a new group.`
+        : `The stored Raft group ${groupId} has the members ${members.join(', ')}, but \`voters\` lists ${voters.join(', ')}. The data directory belongs to a different cluster.`,
     advice:
-      'If the others have the log that counts, or none has one yet, start this node with an empty data folder. If this one counts, start it with `voters: []` and add the others to it.',
+      "To join the listed voters, start this node with an empty data directory. To keep this node's data, start it with `voters: []` and add the other nodes to it.",
   });
 
 export function storageFailed(what: string, cause: unknown): ClusterError {
@@ -93,7 +93,7 @@ export function storageFailed(what: string, cause: unknown): ClusterError {
     code: 'RAFT_STORAGE_FAILED',
     fault: 'environment',
     message: `${what}: ${describeError(cause)}`,
-    advice: 'This replica has stopped and acknowledges nothing; mend the disk, then restart it from its log.',
+    advice: 'The replica has stopped. Fix the disk, then restart the replica.',
     stateChanged: true,
     retry: 'unsafe',
     cause,
@@ -103,12 +103,12 @@ export function storageFailed(what: string, cause: unknown): ClusterError {
 /** This replica could not get the data folder for itself. */
 export function dataNotTaken(cause: unknown): ClusterError {
   if (!ClusterError.is(cause) || cause.code !== 'DISK_LOCKED')
-    return storageFailed('The data folder cannot be used', cause);
+    return storageFailed('Cannot use the data directory', cause);
   return new ClusterError({
     code: 'RAFT_DATA_LOCKED',
     fault: 'environment',
     message: cause.message,
-    advice: 'Stop the process that holds it, or give this replica a dataDir of its own.',
+    advice: 'Stop the process that holds the lock, or give this replica its own dataDir.',
     retry: 'safe',
     cause,
   });
@@ -128,16 +128,16 @@ export const storageClosed = (): ClusterError =>
   new ClusterError({
     code: 'RAFT_STORAGE_CLOSED',
     fault: 'caller',
-    message: 'The log has been closed.',
-    advice: 'Stop the replicas before their log, and open it again to go on.',
+    message: 'The Raft log is closed.',
+    advice: 'Stop the replicas before you close their log. Reopen it to continue.',
   });
 
 export const groupInUse = (groupId: number): ClusterError =>
   new ClusterError({
     code: 'RAFT_GROUP_IN_USE',
     fault: 'caller',
-    message: `Group ${groupId} of this log has been recovered already.`,
-    advice: 'Run one replica per group and log; open the log again to start one anew.',
+    message: `Raft group ${groupId} has already been opened on this log storage.`,
+    advice: 'Run one replica per group. To restart a replica, reopen the log storage.',
   });
 
 /** @param call what the state machine was asked to do. */
@@ -147,9 +147,9 @@ export const stateMachineFailed = (groupId: number, cause: unknown, call?: strin
     : new ClusterError({
         code: 'RAFT_STATE_MACHINE_FAILED',
         fault: 'environment',
-        message: `The state machine of group ${groupId} failed${call === undefined ? '' : ` in ${call}`}: ${describeError(cause).replace(/[^.]$/, '$&.')}`,
+        message: `The state machine of Raft group ${groupId} failed${call === undefined ? '' : ` in ${call}`}: ${describeError(cause).replace(/[^.]$/, '$&.')}`,
         advice:
-          'This replica has stopped; mend the cause, then restart it: it goes on from what the state machine has kept.',
+          'The replica has stopped. Fix the cause and restart it. It resumes from what the state machine has stored.',
         stateChanged: true,
         retry: 'unsafe',
         cause,
@@ -166,8 +166,8 @@ export const logBehindStateMachine = (
   new ClusterError({
     code: 'RAFT_LOG_BEHIND_STATE_MACHINE',
     fault: 'environment',
-    message: `The state machine of group ${groupId} has applied index ${appliedIndex}, but the log ends at ${lastIndex}.`,
-    advice: `The log and the state machine are not of the same age. ${startEmpty} Otherwise restore both from one backup.`,
+    message: `The state machine of Raft group ${groupId} has applied index ${appliedIndex}, but the log ends at ${lastIndex}.`,
+    advice: `The log and the state machine are from different points in time. ${startEmpty} Otherwise restore both from one backup.`,
     retry: 'useless',
   });
 
@@ -175,8 +175,8 @@ export const notRunning = (groupId: number, cause?: ClusterError | null): Cluste
   new ClusterError({
     code: 'RAFT_STOPPED',
     fault: cause ? 'environment' : 'caller',
-    message: `This replica of group ${groupId} ${cause ? `has stopped: ${cause.message}` : 'is not running.'}`,
-    advice: cause ? cause.advice : 'Start it, or send the request to a node that runs.',
+    message: `This replica of Raft group ${groupId} ${cause ? `has stopped: ${cause.message}` : 'is not running.'}`,
+    advice: cause ? cause.advice : 'Start it, or send the request to a running node.',
     retry: 'safe',
     cause: cause ?? undefined,
   });
@@ -190,7 +190,7 @@ export const stoppedMeanwhile = (
   new ClusterError({
     code: 'RAFT_STOPPED',
     fault: 'environment',
-    message: `The replica of group ${groupId} stopped before the answer came${cause ? `: ${cause.message}` : '.'}`,
+    message: `The replica of Raft group ${groupId} stopped while the call was in flight${cause ? `: ${cause.message}` : '.'}`,
     advice: adviceFor(retry),
     stateChanged: retry === 'unsafe',
     retry,
@@ -201,9 +201,9 @@ export const changesGone = (groupId: number, fromIndex: number, firstIndex: numb
   new ClusterError({
     code: 'RAFT_CHANGES_GONE',
     fault: 'environment',
-    message: `The log of group ${groupId} begins at ${firstIndex} here: what was applied at ${fromIndex} is in a snapshot.`,
+    message: `Index ${fromIndex} of Raft group ${groupId} has been compacted: this node's log starts at ${firstIndex}.`,
     advice:
-      'Copy the state as it is, and go on behind the index it was read at; raise logTailEntries to come back later.',
+      'Copy the current state, and resume after the index of that copy. Raise logTailEntries to retain more entries.',
     retry: 'useless',
   });
 
@@ -211,7 +211,7 @@ export const commandTooLarge = (bytes: number, max: number): ClusterError =>
   new ClusterError({
     code: 'RAFT_COMMAND_TOO_LARGE',
     fault: 'caller',
-    message: `The command has ${bytes} bytes; at most ${max} are allowed.`,
+    message: `The command of ${bytes} bytes exceeds the limit of ${max} bytes.`,
     advice: 'Split it, or raise commandBytesMax on every node.',
   });
 
@@ -219,50 +219,50 @@ export const sessionInvalid = (): ClusterError =>
   new ClusterError({
     code: 'RAFT_SESSION_INVALID',
     fault: 'caller',
-    message: 'A session needs the client id that openSession gave, and a positive integer as its sequence.',
-    advice: 'Count a sequence up by one for each new command, and keep it when a command is repeated.',
+    message: 'A session requires the clientId from openSession(), and a positive integer as its sequence.',
+    advice: 'Increment the sequence for each new command, and reuse it for a retry.',
   });
 
 export const tooMuchUncommitted = (groupId: number): ClusterError =>
   new ClusterError({
     code: 'RAFT_BUSY',
     fault: 'environment',
-    message: `More is proposed to group ${groupId} than gets committed: what its leader may take before a majority has it (uncommittedBytesMax) is used up, and the proposal was not taken.`,
-    advice:
-      'Try again after a pause; a majority of the voters must keep up, or uncommittedBytesMax be raised.',
+    message: `The leader of Raft group ${groupId} rejected the proposal: its uncommitted entries have reached uncommittedBytesMax.`,
+    advice: 'Retry with backoff. Check that a majority of the voters keeps up, or raise uncommittedBytesMax.',
   });
 
 export const tooManyPending = (groupId: number): ClusterError =>
   new ClusterError({
     code: 'RAFT_BUSY',
     fault: 'environment',
-    message: `As many proposals and reads of this node wait for an answer of group ${groupId} as may (pendingProposalsMax): this one was not taken.`,
-    advice: 'Try again when some have been answered, keep fewer under way, or raise pendingProposalsMax.',
+    message: `Too many proposals and reads of Raft group ${groupId} are in flight on this node (pendingProposalsMax).`,
+    advice: 'Retry with backoff, reduce concurrency, or raise pendingProposalsMax.',
   });
 
 export const sessionExpired = (groupId: number): ClusterError =>
   new ClusterError({
     code: 'RAFT_SESSION_EXPIRED',
     fault: 'caller',
-    message: `The client session is not open (any more) in group ${groupId}; the command was not applied.`,
+    message: `The client session has expired or does not exist in Raft group ${groupId}. This attempt was not applied.`,
     advice:
-      'Open a new session. Whether an earlier attempt of this command was applied is not known any more.',
+      'Open a new session. It is no longer known whether an earlier attempt of this command was applied.',
   });
 
 export const sequenceTooOld = (groupId: number): ClusterError =>
   new ClusterError({
     code: 'RAFT_SEQUENCE_TOO_OLD',
     fault: 'caller',
-    message: `The sequence lies behind the results that its session in group ${groupId} remembers; the command was not applied.`,
-    advice: 'Keep fewer commands of a session under way at once than sessionResultsMax.',
+    message: `The client session in Raft group ${groupId} has no result for this sequence any more. This attempt was not applied, but an earlier one may have been.`,
+    advice:
+      'Keep fewer than sessionResultsMax commands of a session in flight. A durable state machine must store their results.',
   });
 
 export const noLeader = (groupId: number): ClusterError =>
   new ClusterError({
     code: 'RAFT_NO_LEADER',
     fault: 'environment',
-    message: `No leader of group ${groupId} was found in time; the proposal was not made.`,
-    advice: 'Check that a majority of the voters runs and can reach each other, then try again.',
+    message: `Timed out waiting for a leader of Raft group ${groupId}. The command was not proposed.`,
+    advice: 'Check that a majority of the voters is running and connected, then retry.',
     retry: 'safe',
   });
 
@@ -270,7 +270,7 @@ export const timedOut = (groupId: number, retry: 'safe' | 'unsafe'): ClusterErro
   new ClusterError({
     code: 'RAFT_TIMEOUT',
     fault: 'environment',
-    message: `The proposal was made in group ${groupId}, but its outcome is not known in time.`,
+    message: `The proposal to Raft group ${groupId} timed out. Its outcome is unknown.`,
     advice: adviceFor(retry),
     stateChanged: retry === 'unsafe',
     retry,
@@ -280,8 +280,8 @@ export const readTimedOut = (groupId: number): ClusterError =>
   new ClusterError({
     code: 'RAFT_TIMEOUT',
     fault: 'environment',
-    message: `In time, no leader of group ${groupId} with a majority behind it said how far the log is, or it was not applied here.`,
-    advice: 'Check that a majority of the voters runs and can reach each other, then try again.',
+    message: `The read timed out: the leader of Raft group ${groupId} did not confirm its commit index, or this node did not apply it in time.`,
+    advice: 'Check that a majority of the voters is running and connected, then retry.',
     retry: 'safe',
   });
 
@@ -289,7 +289,7 @@ export const aborted = (groupId: number, retry: 'safe' | 'unsafe'): ClusterError
   new ClusterError({
     code: 'RAFT_ABORTED',
     fault: 'caller',
-    message: `The call on group ${groupId} was aborted${retry === 'safe' ? '' : ' after the proposal had been made'}.`,
+    message: `The call on Raft group ${groupId} was aborted${retry === 'safe' ? '' : ' after the command was proposed'}.`,
     advice: adviceFor(retry),
     stateChanged: retry === 'unsafe',
     retry,
@@ -299,7 +299,7 @@ export const outcomeUnknown = (groupId: number, retry: 'safe' | 'unsafe'): Clust
   new ClusterError({
     code: 'RAFT_OUTCOME_UNKNOWN',
     fault: 'environment',
-    message: `The leader of group ${groupId} changed while the proposal was with it: it may be applied, now or later, or never.`,
+    message: `The leader of Raft group ${groupId} changed while the proposal was in flight. The command may or may not be applied.`,
     advice: adviceFor(retry),
     stateChanged: retry === 'unsafe',
     retry,
@@ -307,19 +307,21 @@ export const outcomeUnknown = (groupId: number, retry: 'safe' | 'unsafe'): Clust
 
 const adviceFor = (retry: 'safe' | 'unsafe'): string =>
   retry === 'safe'
-    ? 'It can be repeated (with the same session and sequence, where it had them).'
-    : 'It may have been applied or may still be: look before repeating it, or use a session, which makes repeating safe.';
+    ? 'It is safe to retry (with the same session and sequence, if it had them).'
+    : 'The command may have been applied, or may still be. Check before you retry, or use a session, which makes retries safe.';
 
 /** Wraps an error from below the log, unless it is an error of this package already. */
 export const logFailed = (cause: unknown): ClusterError =>
-  ClusterError.is(cause) && cause.code.startsWith('RAFT_') ? cause : storageFailed('The log failed', cause);
+  ClusterError.is(cause) && cause.code.startsWith('RAFT_')
+    ? cause
+    : storageFailed('The Raft log storage failed', cause);
 
 export function bugFound(groupId: number, error: unknown): ClusterError {
   if (ClusterError.is(error)) return error;
   return new ClusterError({
     code: 'RAFT_BUG',
     fault: 'bug',
-    message: `The replica of group ${groupId} failed: ${describeError(error)}.`,
+    message: `The replica of Raft group ${groupId} failed: ${describeError(error)}.`,
     advice: 'This is a bug: please report it with the trace.',
     cause: error,
   });

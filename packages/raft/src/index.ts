@@ -1,4 +1,7 @@
-/** @packageDocumentation What nodes agree on: elections and a replicated, durable log. Runs anywhere; `./node` binds it to Node. */
+/**
+ * @packageDocumentation Raft consensus: leader election and a replicated, durable log. Portable; `./node` binds it to
+ * Node.
+ */
 export { ClusterError, type RaftErrorCode, raftErrors } from './error-codes.ts';
 export type {
   ChangeOptions,

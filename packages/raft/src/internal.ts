@@ -1,4 +1,4 @@
-/** @packageDocumentation What this package is made of, for tests and tools. It may change with every release. */
+/** @packageDocumentation Internals for tests and tools. They may change with every release. */
 export {
   type Changed,
   type ChangeProblem,

@@ -41,44 +41,47 @@ export function raftMetrics(metrics: Metrics = silentMetrics, groupId = 0): Raft
   const gauge = (name: string, help: string): Gauge => metrics.gauge(name, { help, labels });
   const histogram = (name: string, help: string): Histogram => metrics.histogram(name, { help, labels });
   return {
-    elections: counter('raft_elections', 'Elections this node has stood in.'),
-    term: gauge('raft_term', 'The term this node is in.'),
-    isLeader: gauge('raft_is_leader', '1 while this node leads its group.'),
+    elections: counter('raft_elections', 'Elections that this node has started.'),
+    term: gauge('raft_term', 'The current Raft term of this node.'),
+    isLeader: gauge('raft_is_leader', '1 while this node is the leader of its Raft group.'),
     commitIndex: gauge('raft_commit_index', 'Last index known to be committed.'),
-    appliedIndex: gauge('raft_applied_index', 'Last index that is in the state machine.'),
-    lastIndex: gauge('raft_last_index', 'Last index of the log.'),
-    pendingProposals: gauge('raft_pending_proposals', 'Proposals of this node that are not answered yet.'),
+    appliedIndex: gauge('raft_applied_index', 'Last index applied to the state machine.'),
+    lastIndex: gauge('raft_last_index', 'Last index in the Raft log.'),
+    pendingProposals: gauge('raft_pending_proposals', 'Proposals and reads in flight on this node.'),
     openSessions: gauge('raft_open_sessions', 'Open client sessions.'),
-    proposals: counter('raft_proposals', 'Proposals made at this node.'),
-    proposalsFailed: counter(
-      'raft_proposals_failed',
-      'Proposals made at this node that ended without a result.',
-    ),
-    reads: counter('raft_reads', 'Linearizable reads made at this node.'),
-    leaseReads: counter('raft_lease_reads', 'Reads that this node answered from its lease.'),
-    readsFailed: counter('raft_reads_failed', 'Linearizable reads made at this node that got no index.'),
-    messagesSent: counter('raft_messages_sent', 'Messages handed to the channel.'),
-    messagesReceived: counter('raft_messages_received', 'Messages from the channel, bad ones included.'),
+    proposals: counter('raft_proposals', 'Proposals submitted on this node.'),
+    proposalsFailed: counter('raft_proposals_failed', 'Proposals submitted on this node that failed.'),
+    reads: counter('raft_reads', 'Linearizable reads started on this node.'),
+    leaseReads: counter('raft_lease_reads', 'Reads served from the leader lease.'),
+    readsFailed: counter('raft_reads_failed', 'Linearizable reads started on this node that failed.'),
+    messagesSent: counter('raft_messages_sent', 'Raft messages sent.'),
+    messagesReceived: counter('raft_messages_received', 'Raft messages received, including invalid ones.'),
     messagesRejected: (reason) =>
-      metrics.counter('raft_messages_rejected', { help: 'Messages refused.', labels: { ...labels, reason } }),
+      metrics.counter('raft_messages_rejected', {
+        help: 'Raft messages rejected.',
+        labels: { ...labels, reason },
+      }),
     leftOutTold: counter(
       'raft_left_out_told',
-      'Candidates that were told that the members agreed on leave them out.',
+      'Notices sent to candidates that are not in the committed configuration.',
     ),
-    entriesAppended: counter('raft_entries_appended', 'Entries written to the log.'),
-    bytesAppended: counter('raft_bytes_appended', 'Bytes of commands written to the log.'),
-    proposalMs: histogram('raft_proposal_duration_ms', 'From a proposal at this node to its result.'),
+    entriesAppended: counter('raft_entries_appended', 'Entries appended to the Raft log.'),
+    bytesAppended: counter('raft_bytes_appended', 'Command bytes appended to the Raft log.'),
+    proposalMs: histogram(
+      'raft_proposal_duration_ms',
+      'Proposal latency on this node, from submission to result.',
+    ),
     readMs: histogram(
       'raft_read_duration_ms',
-      'From a linearizable read at this node to its index being applied.',
+      'Latency of linearizable reads on this node, until the read index is applied.',
     ),
     appendMs: histogram(
       'raft_append_duration_ms',
-      'From an append at the leader to its commit (one at a time is measured).',
+      'Commit latency on the leader (sampled, one append at a time).',
     ),
     flushMs: histogram(
       'raft_flush_duration_ms',
-      'From a write of the log to its durability, time in the queue included.',
+      'Latency of Raft log writes until they are durable, including queueing.',
     ),
   };
 }

@@ -1,4 +1,4 @@
-/** @packageDocumentation Raft on Node: a durable log in a folder, the system's clock. */
+/** @packageDocumentation Raft on Node: a durable log in a data directory, and the system clock. */
 import {
   type Disk,
   type Logger,
@@ -55,12 +55,12 @@ export interface ReplicaOptions extends RaftConfigInput, TraceOptions {
 
 /** The settings of a replica, and its data directory. */
 export interface StartRaftConfig extends ReplicaOptions {
-  /** The folder of the log. It belongs to one process at a time. A lock enforces this, and ends with the process. */
+  /** The directory of the Raft log and snapshots. It is locked until the replica stops or the process exits. */
   readonly dataDir: string;
   readonly wal?: WalConfigInput;
 }
 
-/** What a replica on Node needs from outside. */
+/** The ports of a replica on Node. */
 export interface StartRaftPorts {
   readonly channel: RaftChannel;
   readonly stateMachine: StateMachine;
@@ -78,14 +78,13 @@ export interface StartRaftOptions extends StartRaftConfig, Pick<StartRaftPorts, 
 
 type AnyPorts = StartRaftPorts | WithSimpleStateMachine<StartRaftPorts>;
 
-/** Shows which parts of the log in a data folder are sound, and where it is damaged. The replica must not run. */
+/** Reports which parts of the write-ahead log in a data directory are intact or corrupt. The replica must be stopped. */
 export const inspectLog = (dataDir: string, directory = 'wal'): Promise<WalReport> =>
   alone(dataDir, (disk) => inspectWal(disk, directory));
 
 /**
- * Cuts off a damaged log where the damage begins, and keeps the removed part beside it. The node may have voted or
- * acknowledged entries that are lost now. It must not vote again under its name while others rely on them. See {@link
- * inspectLog} first.
+ * Truncates a write-ahead log at the first corrupt frame, and saves the rest in separate files. This can lose votes and
+ * acknowledged entries, so the node must not rejoin its group as a voter. Run {@link inspectLog} first.
  */
 export const cutLog = (dataDir: string, directory = 'wal'): Promise<WalReport> =>
   alone(dataDir, (disk) => cutWal(disk, directory));
@@ -95,7 +94,7 @@ async function alone<T>(dataDir: string, work: (disk: Disk) => Task<T>): Promise
   const disk = fileDisk(dataDir);
   // Taking the lock would create the folder.
   await toPromise((done) => disk.list('', done));
-  const lock = await lockFolder(dataDir, { name: 'raft', owner: 'a look into its log' }).catch(
+  const lock = await lockFolder(dataDir, { name: 'raft', owner: 'inspectLog() or cutLog()' }).catch(
     (error: unknown) => {
       throw dataNotTaken(error);
     },
@@ -175,13 +174,13 @@ function startReplica(
   );
 }
 
-/** The folder to open, and its node. */
+/** The data directory to open, and its node. */
 export interface GroupStoreOptions {
-  /** The folder belongs to one process at a time, as that of `startRaft`. */
+  /** The directory is locked while the store is open. */
   readonly dataDir: string;
   readonly nodeId: string;
   readonly wal?: WalConfigInput | undefined;
-  /** Metrics of the log. Each group has metrics of its own. */
+  /** Metrics of the write-ahead log. Each group has its own metrics too. */
   readonly metrics?: Metrics | undefined;
 }
 
@@ -193,15 +192,15 @@ export interface GroupStore extends AsyncDisposable {
    */
   start(config: ReplicaOptions, ports: WithSimpleStateMachine<StartRaftPorts>): Promise<Raft>;
   start(config: ReplicaOptions, ports: StartRaftPorts): Promise<Raft>;
-  /** Stops all replicas that were started on this store, and releases the folder. */
+  /** Stops all replicas that were started on this store, and releases the data directory. */
   stop(): Promise<void>;
   /** @deprecated Use `stop`, which does the same. */
   close(): Promise<void>;
 }
 
 /**
- * Opens a folder for several groups. Everything that they write in one turn of the event loop needs one flush. Their
- * messages share a connection if their channels come from {@link groupChannels}.
+ * Opens a data directory for several Raft groups. Their writes in one event loop turn share a flush. Their messages
+ * share a connection if their channels come from {@link groupChannels}.
  *
  * @throws ClusterError `RAFT_DATA_LOCKED`
  */
@@ -230,7 +229,7 @@ export async function openGroupStore(options: GroupStoreOptions): Promise<GroupS
   };
 }
 
-/** An open folder: what the replicas of one or several groups need of this machine. */
+/** An open data directory, with the Node ports for the replicas of one or several groups. */
 export interface LogFolder {
   readonly ports: Required<
     Pick<
@@ -238,12 +237,13 @@ export interface LogFolder {
       'afterPoll' | 'afterTurn' | 'clock' | 'markShared' | 'snapshots' | 'storage' | 'wallClock'
     >
   >;
-  /** Closes the files, and releases the folder. The replicas must have stopped. */
+  /** Closes the files, and releases the data directory. The replicas must have stopped. */
   readonly close: () => Promise<void>;
 }
 
 /**
- * Opens a folder for replicas that are started with `Raft.start`. `startRaft` and {@link openGroupStore} do both.
+ * Opens a data directory for replicas that are started with `Raft.start`. `startRaft` and {@link openGroupStore} do
+ * both.
  *
  * @throws ClusterError `RAFT_DATA_LOCKED`
  */

@@ -13,8 +13,8 @@ import type {
 import type { StorageRecord } from './core/storages.ts';
 
 /**
- * Carries messages between the replicas of a group. It may lose, delay, duplicate and reorder them, but it has to name
- * the true sender. Bytes given to `send` do not change afterwards. `receive` copies what it keeps of its bytes before
+ * Carries messages between the replicas of a group. It may lose, delay, duplicate and reorder them, but it must
+ * authenticate the sender. Bytes passed to `send` are never modified afterwards. `receive` copies what it keeps before
  * it returns.
  */
 export interface RaftChannel {
@@ -22,9 +22,8 @@ export interface RaftChannel {
   /** Called once, before anything is sent. */
   onMessage(receive: (from: string, bytes: Uint8Array) => void): void;
   /**
-   * Registers a listener for broken connections, if the channel can notice them. The death of a leader's process is
-   * then noticed at once, and not only after an election timeout. A false report does no harm: it costs one request to
-   * the other voters.
+   * Registers a listener for lost connections, if the channel detects them. A crashed leader is then replaced without
+   * waiting for an election timeout. A false report only costs a pre-vote.
    */
   onPeerLost?(lost: (peer: string) => void): void;
 }
@@ -41,19 +40,21 @@ export interface ApplyBatch {
 }
 
 /**
- * The state that the log drives. It has to be deterministic: the same entries in the same order give the same state and
- * results everywhere. All of a batch, `lastIndex` included, becomes durable together or not at all.
+ * The replicated state machine, with batches and callbacks. It must be deterministic: the same entries in the same
+ * order give the same state and results on every replica. If it is durable, it stores each batch atomically, including
+ * `lastIndex` and the sessions. {@link SimpleStateMachine} is easier to implement.
  */
 export interface StateMachine {
   /**
-   * Reports what the state machine holds. For each open session these are the results of at least its highest 256
-   * sequences, and `lastIndex`: the index of its latest entry, or of its opening if it has none.
+   * Reports the stored state at startup. For each open session, report the results of at least its 256 highest
+   * sequences, and `lastIndex`: the index of its latest command, or of the entry that opened it. The replica rebuilds
+   * missing sessions from the log, but not their results.
    */
   restore(done: Done<{ readonly appliedIndex: number; readonly sessions: readonly SessionRecord[] }>): void;
   /**
-   * Applies a batch, and returns one result per entry. Only one batch is applied at a time, and it never holds a
-   * duplicate of a session's command. Each command has its own `ArrayBuffer`, unless `sharedCommands` is set.
-   * A command that the application refuses also has a result: an error here stops the replica.
+   * Applies a batch, and returns one result per entry. Only one batch is in flight, and retries of a session's commands
+   * are already filtered out. Each command has its own `ArrayBuffer`, unless `sharedCommands` is set. An error stops
+   * the replica, so reject a command by returning a result.
    */
   apply(batch: ApplyBatch, done: Done<readonly Uint8Array[]>): void;
   /**
@@ -61,7 +62,7 @@ export interface StateMachine {
    * `byteOffset`, and must not modify, transfer or retain a command. Default: false.
    */
   readonly sharedCommands?: boolean | undefined;
-  /** Without images there are no snapshots, and the log is never shortened. */
+  /** Takes and installs snapshots. Without it, the log is never compacted. */
   readonly images?: StateImages | undefined;
 }
 
@@ -81,26 +82,24 @@ export interface SimpleStateMachine {
   restore(bytes: Uint8Array): unknown;
 }
 
-/** Bytes in order, one piece at a time. */
+/** A stream of bytes, read one chunk at a time. */
 export interface ByteSource {
-  /** Returns the next piece, of any length; null at the end. After an error, the earlier pieces are worthless. */
+  /** Returns the next chunk, of any length; null at the end. After an error, discard the earlier chunks. */
   next(done: Done<Uint8Array | null>): void;
-  /** The reader needs no more. Called once, also after the end and after an error. */
+  /** Releases the stream. Called once, also after the end and after an error. */
   close(): void;
 }
 
-/** Reads the whole state at one index out of a state machine, and puts it into another. */
+/** Takes snapshots ("images") of a state machine, and installs them. */
 export interface StateImages {
   /**
-   * Makes an image of the state after the last batch. Call `done` as soon as a further batch cannot change the image
-   * any more. No batch is applied before that. The bytes may be read much later. An error only means that there is no
-   * snapshot this time.
+   * Captures the state after the last batch. Call `done` as soon as further batches cannot change the snapshot; none is
+   * applied until then. The bytes may be read much later. An error only skips this snapshot.
    */
   take(done: Done<ByteSource>): void;
   /**
-   * Replaces the whole state by an image. `meta.index` is the applied index afterwards, and `meta.sessions` are the
-   * open sessions. The new state becomes durable whole or not at all, as a batch does. An error, also one of the
-   * source, stops the replica.
+   * Atomically replaces the whole state with a snapshot. Afterwards the applied index is `meta.index`, and the open
+   * sessions are `meta.sessions`. An error, including one from the source, stops the replica.
    */
   install(meta: SnapshotMeta, image: ByteSource, done: Done<void>): void;
 }
@@ -109,21 +108,20 @@ export interface StateImages {
 export interface RecoveredLog {
   /** `{ term: 0, vote: null }` for a new group. */
   readonly hardState: HardState;
-  /** The last entry before the log begins; `{ index: 0, term: 0 }` for a log that was never shortened. */
+  /** The last compacted entry; `{ index: 0, term: 0 }` if the log was never compacted. */
   readonly base: LogBase;
   /** All entries after the base, without a gap. */
   readonly entries: readonly Entry[];
   /**
-   * The latest record of the storage itself; null for a new storage or one of an older release. A storage that keeps no
-   * such record leaves this out. It is then identified by its log alone, and nobody notices if it is replaced by an
-   * older copy.
+   * The latest storage identity record; null for a new storage, or one from a release without it. A storage that does
+   * not persist the record omits this field. A rollback to an older copy is then not detected.
    */
   readonly storage?: StorageRecord | null;
 }
 
 /**
- * One atomic write to a log. Its steps are made in this order: set term and vote, drop what a snapshot covers, cut off
- * the entries after `truncateAfter`, append.
+ * One atomic write to a log, in this order: set term and vote, compact up to `base`, truncate after `truncateAfter`,
+ * append.
  */
 export interface LogWrite {
   readonly hardState: HardState | null;
@@ -134,7 +132,7 @@ export interface LogWrite {
   readonly base: LogBase | null;
   readonly truncateAfter: number | null;
   readonly entries: readonly Entry[];
-  /** Replaces the storage's record of itself. Present only together with `hardState`. */
+  /** Replaces the storage identity record. Present only together with `hardState`. */
   readonly storage?: StorageRecord;
 }
 
@@ -143,8 +141,8 @@ export interface LogStorage {
   /** Returns what a group's log holds. Called once for each group, before its first write. */
   recover(groupId: number, done: Done<RecoveredLog>): void;
   /**
-   * Completes when this write, and all writes before it, will survive a loss of power. Writes complete in the order in
-   * which they were made. After an error nothing is written any more, and every later write fails.
+   * Completes when this write and all earlier ones are durable. Writes complete in order. After an error, every later
+   * write must fail.
    */
   write(groupId: number, write: LogWrite, done: Done<void>): void;
 }
@@ -156,8 +154,8 @@ export interface StoredSnapshot {
 }
 
 /**
- * Stores the snapshots of one or several groups. For each group there is at most one `save` and one `receive` at a
- * time. Pieces of any snapshot may be read meanwhile.
+ * Stores the snapshots of one or several groups. Each group has at most one `save` and one `receive` in flight. Chunks
+ * of any snapshot may be read concurrently.
  */
 export interface SnapshotStorage {
   /**
@@ -165,23 +163,17 @@ export interface SnapshotStorage {
    * group, before anything else.
    */
   recover(groupId: number, done: Done<StoredSnapshot | null>): void;
-  /** Completes when the snapshot will survive a loss of power. The image is closed in any case. */
+  /** Completes when the snapshot is durable. `image` is always closed. */
   save(groupId: number, meta: SnapshotMeta, image: ByteSource, done: Done<StoredSnapshot>): void;
   /** Reads bytes of a stored snapshot, to be sent. */
   read(groupId: number, id: SnapshotId, offset: number, length: number, done: Done<Uint8Array>): void;
-  /** Opens the image within a snapshot. It is checked while it is read: a wrong checksum gives an error instead of the end. */
+  /** Streams the state machine's data from a snapshot. If the checksum is wrong, the stream ends with an error. */
   open(groupId: number, id: SnapshotId, done: Done<ByteSource>): void;
-  /** Stores bytes of a snapshot that another node sends, in order. Offset 0 begins a new one. */
+  /** Stores the next chunk of a snapshot from the leader. Offset 0 starts a new one. */
   receive(groupId: number, id: SnapshotId, offset: number, bytes: Uint8Array, done: Done<void>): void;
-  /**
-   * Called when all bytes have been received. Checks them, and completes when the snapshot will survive a loss of
-   * power. If the check fails, the snapshot is removed.
-   */
+  /** Verifies a completely received snapshot, and completes when it is durable. A corrupt one is removed. */
   accept(groupId: number, id: SnapshotId, done: Done<StoredSnapshot>): void;
-  /**
-   * Removes all other snapshots of the group, except newer ones. A newer one has arrived since the call was decided,
-   * and the replica will learn of it.
-   */
+  /** Removes the group's other snapshots, except newer ones, which the replica has not learned of yet. */
   keepOnly(groupId: number, ids: readonly SnapshotId[], done: Done<void>): void;
 }
 
@@ -191,25 +183,26 @@ export interface RaftPorts {
   readonly channel: RaftChannel;
   readonly storage: LogStorage;
   readonly stateMachine: StateMachine;
-  /** Stores snapshots. Without it, or without the state machine's `images`, the log is never shortened. */
+  /** Stores snapshots. Without it, or without the state machine's `images`, the log is never compacted. */
   readonly snapshots?: SnapshotStorage | undefined;
   /** Seed of the random election timeouts. It has to differ between nodes. */
   readonly seed: number;
   /**
-   * Runs a function after the present turn of the event loop, e.g. `queueMicrotask`. All proposals of one turn then
-   * share one round of messages and one flush, and all its reads share one round. Without it the first proposal of a
-   * turn goes alone, and the others wait for it.
+   * Defers a function to the end of the current event loop turn, e.g. `queueMicrotask`. The proposals of a turn then
+   * share one round of messages and one flush, and its reads share one round.
    */
   readonly afterTurn?: ((run: () => void) => void) | undefined;
   /**
-   * Runs a function after everything that has arrived by now has been received; on Node: `setImmediate` within
-   * `setImmediate`. If several proposals are made in one turn, they wait for those that arrive meanwhile.
-   * Without it they do not wait.
+   * Defers a function until pending network input has been read; on Node, `setImmediate` within `setImmediate`. Several
+   * proposals of one turn then wait for those that are arriving.
    */
   readonly afterPoll?: ((run: () => void) => void) | undefined;
-  /** Keeps the state machine from transferring the log's memory to a thread; on Node: `markShared` of `@cluster/core/node`. */
+  /**
+   * Keeps a state machine with `sharedCommands` from transferring the log's memory to a thread; on Node, `markShared`
+   * of `@cluster/core/node`.
+   */
   readonly markShared?: MarkShared | undefined;
-  /** Shows when the monotonic clock stood still. Without it there are no lease reads. */
+  /** Detects that the process was suspended. Lease reads and stale reads need it. */
   readonly wallClock?: WallClock | undefined;
   readonly logger?: Logger | undefined;
   readonly metrics?: Metrics | undefined;

@@ -23,7 +23,7 @@ import { RaftReplica } from './replica.ts';
 
 const noOptions = {};
 
-/** How long a call may take, and a signal that ends it earlier. */
+/** The timeout and the abort signal of a call. */
 export interface WaitOptions {
   /** Default: `proposalTimeoutMs`. */
   readonly timeoutMs?: number | undefined;
@@ -31,8 +31,8 @@ export interface WaitOptions {
 }
 
 /**
- * A replica of a group. Every call checks its arguments first. If one is wrong, the call fails with
- * `RAFT_ARGUMENT_INVALID`, and nothing has changed.
+ * A replica of a Raft group. Every call validates its arguments first, and fails with `RAFT_ARGUMENT_INVALID` before
+ * anything has changed.
  */
 export class Raft {
   readonly #replica: RaftReplica;
@@ -79,17 +79,16 @@ export class Raft {
     return raft;
   }
 
-  /** The replica with callbacks, for inspection. */
+  /** The callback-based replica, for inspection. */
   get replica(): RaftReplica {
     return this.#replica;
   }
 
   /**
-   * Appends a command to the log, and resolves to its result once it is applied. The log keeps the bytes of the command
-   * without a copy, so you must not change them afterwards.
+   * Appends a command to the Raft log, and resolves to its result once the leader has applied it. The log keeps the
+   * bytes without copying them, so do not modify them afterwards.
    *
-   * The `retry` of an error says whether you may repeat the command: it is `unsafe` if the command may have been
-   * applied. With a session you always may.
+   * An error's `retry` is `unsafe` if the command may have been applied. With a session, a retry is always safe.
    *
    * @throws ClusterError `RAFT_NO_LEADER`, `RAFT_TIMEOUT`, `RAFT_ABORTED`, `RAFT_OUTCOME_UNKNOWN`, `RAFT_BUSY`,
    * `RAFT_COMMAND_TOO_LARGE`, `RAFT_SESSION_EXPIRED`, `RAFT_SEQUENCE_TOO_OLD`, `RAFT_SESSION_INVALID`, `RAFT_STOPPED`
@@ -121,20 +120,20 @@ export class Raft {
   }
 
   /**
-   * The owner of a session, '' if it has none. Undefined means that its opening is not applied here yet. Once index
-   * `clientId` is applied, it means that the session is closed.
+   * The owner of a session, or '' if it has none. Undefined if the session is closed, or if this node has not applied
+   * index `clientId` yet.
    */
   sessionOwner(clientId: number): string | undefined {
     return this.#replica.core.sessionOwner(clientId);
   }
 
   /**
-   * Resolves when you may read the state machine here, and see everything acknowledged before the call. It is cheaper
-   * than {@link Raft.barrier}: nothing is written, and many reads share one round of messages, or need none with
+   * Resolves when the local state machine reflects every write acknowledged before the call (ReadIndex). It is cheaper
+   * than {@link Raft.barrier}: nothing is written, and concurrent reads share one round of messages, or need none with
    * `consistency: 'lease'`.
    *
-   * @returns an index that is applied here. No write acknowledged before the call comes after it.
-   * @throws ClusterError `RAFT_TIMEOUT`, `RAFT_ABORTED`, `RAFT_BUSY`, `RAFT_STOPPED`; repeating is always safe.
+   * @returns the read index, which this node has applied.
+   * @throws ClusterError `RAFT_TIMEOUT`, `RAFT_ABORTED`, `RAFT_BUSY`, `RAFT_STOPPED`. A retry is always safe.
    */
   read(options: ReadOptions & WaitOptions = {}): Promise<number> {
     return this.#call(calls.mistake('read', {}, options), options, (done) =>
@@ -143,8 +142,8 @@ export class Raft {
   }
 
   /**
-   * Hands the leadership to another voter (thesis 3.10), for example before this node stops. Resolves when that voter
-   * leads. Proposals wait meanwhile. Aborting ends the waiting, not the transfer.
+   * Transfers leadership to another voter (thesis 3.10), for example before this node stops. Resolves when that voter
+   * is the leader. Proposals wait meanwhile. Aborting does not cancel the transfer.
    *
    * @throws ClusterError `RAFT_NOT_LEADER`, `RAFT_TRANSFER_TARGET_UNKNOWN`, `RAFT_TRANSFER_UNDER_WAY`,
    * `RAFT_TRANSFER_FAILED`, `RAFT_ABORTED`, `RAFT_STOPPED`
@@ -156,9 +155,9 @@ export class Raft {
   }
 
   /**
-   * Takes a snapshot of this node now, and shortens its log. Aborting ends the waiting.
+   * Takes a snapshot on this node, and compacts its log. Aborting does not cancel the snapshot.
    *
-   * @returns the index it covers.
+   * @returns the last index that it covers.
    * @throws ClusterError `RAFT_SNAPSHOTS_NOT_SUPPORTED`, `RAFT_SNAPSHOT_FAILED`, `RAFT_ABORTED`, `RAFT_STOPPED`
    */
   snapshot(options: Pick<WaitOptions, 'signal'> = {}): Promise<number> {
@@ -168,12 +167,11 @@ export class Raft {
   }
 
   /**
-   * Makes a consistent copy of everything that is applied here, while the replica goes on. `restoreBackup` of
-   * `@cluster/raft/node` begins a new log from it. Read the backup to its end, or leave the loop, because it holds a
-   * file open.
+   * Takes a consistent online backup of everything that this node has applied. `restoreBackup` of `@cluster/raft/node`
+   * bootstraps a new group from it. The backup holds a file open, so iterate it to the end or break out of the loop.
    *
-   * @param options `folder`: where the log lies within the node's folder, for callers that put several backups into one
-   * file. Default `.`
+   * @param options `folder`: the group's subdirectory in the data directory, for several backups in one file. Default:
+   * `.`
    * @throws ClusterError `RAFT_SNAPSHOT_FAILED`, `RAFT_ABORTED`, `RAFT_STOPPED`
    */
   async backup(options: Pick<WaitOptions, 'signal'> & { readonly folder?: string } = {}): Promise<Backup> {
@@ -184,16 +182,14 @@ export class Raft {
   }
 
   /**
-   * Changes the members (thesis 4), and resolves when the change is committed. Say what each node becomes: `voter`,
-   * `learner` (gets the log and has no vote), `staged` (a learner that becomes a voter by itself once it has nearly
-   * caught up: the way to add a voter; a voter stays one) or `removed`. A change that alters nothing is harmless.
-   * Aborting ends the waiting only.
+   * Changes the membership (thesis 4), and resolves when the change is committed. Each node becomes a `voter`, a
+   * `learner` (a non-voting replica), `staged` (a learner that is promoted once it has nearly caught up; use it to add
+   * a voter) or `removed`. Changes are idempotent. Aborting does not cancel the change.
    *
-   * Start a node that is to be added with an empty `voters` list. A leader that is removed leads until the change is
-   * committed, and then steps down.
+   * Start a new node with an empty `voters` list. A leader that is removed steps down when the change is committed.
    *
    * @throws ClusterError `RAFT_NOT_LEADER`, `RAFT_CHANGE_UNDER_WAY`, `RAFT_CHANGE_NOT_READY`, `RAFT_CHANGE_INVALID`,
-   * `RAFT_CHANGE_UNFINISHED`, `RAFT_ABORTED`, `RAFT_STOPPED`; repeating is always safe.
+   * `RAFT_CHANGE_UNFINISHED`, `RAFT_ABORTED`, `RAFT_STOPPED`. A retry is always safe.
    */
   changeMembers(changes: readonly MemberChange[], options: ChangeOptions & WaitOptions = {}): Promise<void> {
     return this.#call(calls.mistake('changeMembers', { changes }, options), options, (done) =>
@@ -202,10 +198,10 @@ export class Raft {
   }
 
   /**
-   * The commands that were applied here from this index on. Continue at `nextIndex`. The log holds a command until a
-   * snapshot covers it together with `logTailEntries` later entries.
+   * Returns a page of the commands that this node has applied, from this index on. Continue at `nextIndex`. Compaction
+   * retains the last `logTailEntries` entries before a snapshot.
    *
-   * @param options `bytesMax` limits all commands together, default 1 MiB. A larger command is returned alone.
+   * @param options `bytesMax` limits the page size; default 1 MiB. A larger command is returned alone.
    * @throws ClusterError `RAFT_CHANGES_GONE`, `RAFT_ARGUMENT_INVALID`
    */
   applied(fromIndex: number, options: { readonly bytesMax?: number } = {}): AppliedCommands {
@@ -217,15 +213,12 @@ export class Raft {
     return this.#replica.status();
   }
 
-  /**
-   * Iterates over all events from now on. A reader that is too slow gets one `Overflow` in place of the events that it
-   * missed.
-   */
+  /** Iterates over all events from now on. A slow consumer gets one `Overflow` in place of the dropped events. */
   events(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterableIterator<RaftEvent> {
     return this.#hub.subscribe(options);
   }
 
-  /** Calls the listener with each event from now on. @returns a function that removes the listener. */
+  /** Calls the listener with each event from now on. Its errors are logged. @returns a function that removes it. */
   onEvent(listener: (event: RaftEvent) => void): () => void {
     return this.#hub.listen(listener);
   }

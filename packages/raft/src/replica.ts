@@ -445,7 +445,7 @@ export class RaftReplica {
     const prng = Prng.fromSeed(seed, `${nodeId} ${groupId} ${clock.nowMs()} ${wallClock?.nowMs() ?? ''}`);
     const { own, ignoredVoters } = openStorage(log, snapshot, this.config, prng);
     if (ignoredVoters !== null)
-      this.#log('warn', 'The log has other members than `voters` names, and they count.', {
+      this.#log('warn', 'ignoring `voters`: the stored Raft configuration takes precedence', {
         members: ignoredVoters,
         voters,
       });
@@ -522,26 +522,26 @@ export class RaftReplica {
       case 'membersChanged':
         return this.#publish(eventBodyOf(effect));
       case 'snapshotFailed':
-        this.#log('warn', 'A snapshot failed.', { reason: effect.reason });
+        this.#log('warn', 'Raft snapshot failed', { reason: effect.reason });
         return this.#publish(eventBodyOf(effect));
       case 'leftOut':
-        this.#log('warn', 'The members agreed on leave this node out.', { index: effect.index });
+        this.#log('warn', 'this node is not in the committed Raft configuration', { index: effect.index });
         return this.#publish(eventBodyOf(effect));
       case 'strangerHeard':
-        this.#log('warn', 'A member speaks of another log, and is not believed.', {
+        this.#log('warn', 'ignoring Raft message: log ID mismatch', {
           peer: effect.from,
           log: logName(effect.log),
         });
         return this.#publish(eventBodyOf(effect));
       case 'storageReplaced': {
         const { nodeId } = effect;
-        this.#log('warn', 'A member came back with another storage, and has no vote now.', {
+        this.#log('warn', 'Raft member cannot vote: its data directory was wiped or replaced', {
           member: nodeId,
         });
         return this.#publish(eventBodyOf(effect, this.config.readmit !== false));
       }
       case 'storageTakenIn':
-        this.#log('info', 'A member has its vote again.', { member: effect.nodeId });
+        this.#log('info', 'Raft member readmitted as a voter', { member: effect.nodeId });
         return this.#publish(eventBodyOf(effect));
       case 'roleChanged':
       case 'leaderChanged':
@@ -550,7 +550,7 @@ export class RaftReplica {
         return this.#publish(eventBodyOf(effect));
       case 'rejected':
         this.#metrics.messagesRejected(effect.reason).add();
-        return this.#log('debug', 'A message was refused.', { from: effect.from, reason: effect.reason });
+        return this.#log('debug', 'rejected Raft message', { from: effect.from, reason: effect.reason });
       case 'stopped': {
         const cause = this.#cause ?? effect.reason;
         return this.#stopWith(

@@ -143,7 +143,7 @@ export class StateMachineCaller implements StateMachine {
     };
     const fail = (error: unknown): void => {
       if (isAnswered)
-        return this.#options.log('error', 'The state machine failed after its answer.', {
+        return this.#options.log('error', 'state machine threw after calling back', {
           call: nameOf(call),
           error: describeError(error),
         });
@@ -171,7 +171,7 @@ export class StateMachineCaller implements StateMachine {
       else
         this.#options.log(
           'warn',
-          `The state machine has not answered for ${longMs / 1000} s. Until it calls \`done\`, nothing more is applied.`,
+          `state machine call has not completed after ${longMs / 1000} s: no further entries are applied until it does`,
           { call: nameOf(watched.call) },
         );
     });
@@ -191,28 +191,28 @@ const copied = ({ entries, sessions, lastIndex }: ApplyBatch): ApplyBatch => ({
   lastIndex,
 });
 
-/** For an error: `apply() of the entries 5 to 9`. */
+/** For an error: `apply() of entries ${first} to ${last}`. */
 function nameOf(call: string | ApplyBatch): string {
   if (typeof call === 'string') return call;
   const [first, last] = [
     call.entries[0]?.index ?? call.lastIndex,
     call.entries.at(-1)?.index ?? call.lastIndex,
   ];
-  return first === last ? `apply() of entry ${first}` : `apply() of the entries ${first} to ${last}`;
+  return first === last ? `apply() of entry ${first}` : `apply() of entries ${first} to ${last}`;
 }
 
 function mistakeInState(state: unknown): string | null {
   const { appliedIndex, sessions } = (state ?? {}) as Partial<AppliedState>;
   const isState = rules.whole(0).accepts(appliedIndex) && Array.isArray(sessions);
-  return isState ? null : 'its answer is not { appliedIndex, sessions }';
+  return isState ? null : 'its result is not { appliedIndex, sessions }';
 }
 
 /** A missing result counts as an empty one. */
 function mistakeInResults(results: unknown, { entries }: ApplyBatch): string | null {
-  if (!Array.isArray(results)) return 'its results are no array';
+  if (!Array.isArray(results)) return 'its results are not an array';
   if (results.length !== entries.length)
-    return `it gave ${results.length} results for ${entries.length} entries`;
+    return `it returned ${results.length} results for ${entries.length} entries`;
   const wrong = results.findIndex((result) => result != null && !rules.bytes.accepts(result));
   if (wrong === -1) return null;
-  return `its result of entry ${entries[wrong]?.index} is a ${typeof results[wrong]}, not a Uint8Array`;
+  return `its result for entry ${entries[wrong]?.index} is a ${typeof results[wrong]}, not a Uint8Array`;
 }

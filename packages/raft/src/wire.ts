@@ -73,16 +73,16 @@ const restLayout = `raft/${labelledVersion}
 
 const hashOf = (text: string): string => crc32c(new TextEncoder().encode(text)).toString(16).padStart(8, '0');
 
-/** Identifies the message format of this version. Whoever carries the messages compares it in the handshake. */
+/** Identifies the Raft wire format. A transport compares it in its handshake. */
 export const raftCodecHash: string = hashOf(layout);
 
 /**
- * Identifies the format of messages with labels. It is a codec of its own, so that an older release without it can
- * still use the other one.
+ * Identifies the wire format of messages with a log ID. It is a separate codec, so that older releases can still
+ * connect.
  */
 export const raftLabelCodecHash: string = hashOf(labelledLayout);
 
-/** Identifies the format of messages about rest, which releases before it ignore. */
+/** Identifies the wire format of the quiescence messages, which older releases ignore. */
 export const raftRestCodecHash: string = hashOf(restLayout);
 
 const types = [

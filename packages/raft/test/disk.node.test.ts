@@ -355,7 +355,7 @@ describe('a group on real disks whose log is short', () => {
 describe('what opens a folder', () => {
   const ports = { channel: new Wire().channel('a'), stateMachine: new Ledger() };
   it.each<[string, () => Promise<unknown>]>([
-    ['startRaft(dataDir) must be a string', () => startRaft({ nodeId: 'a' } as never, ports)],
+    ['startRaft(dataDir) must be a non-empty string', () => startRaft({ nodeId: 'a' } as never, ports)],
     [
       'startRaft(channel) must be an object with send(), onMessage()',
       () => startRaft({ nodeId: 'a', voters: ['a'], dataDir: join(folder, 'a') }, {} as never),

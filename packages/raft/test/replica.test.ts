@@ -567,16 +567,16 @@ describe('a replica', () => {
   it('refuses a configuration that cannot work, naming the key', () => {
     const group = new TestGroup(['a']);
     const bad: readonly [Record<string, unknown>, RegExp][] = [
-      [{ voters: ['b'] }, /voters: must contain this node, a/],
-      [{ voters: ['a', 'a'] }, /voters: must not name a node twice/],
+      [{ voters: ['b'] }, /voters: must contain this node \(a\)/],
+      [{ voters: ['a', 'a'] }, /voters: must not contain duplicates/],
       [{ nodeId: 'no spaces' }, /nodeId/],
       [{ heartbeatMs: 200 }, /electionTimeoutMinMs: must be at least two heartbeats/],
       [{ electionTimeoutMaxMs: 250 }, /electionTimeoutMaxMs/],
       [{ messageBytesMax: 2000 }, /messageBytesMax/],
-      [{ leaseReads: true, checkQuorum: false }, /leaseReads: needs checkQuorum/],
+      [{ leaseReads: true, checkQuorum: false }, /leaseReads: requires checkQuorum/],
       [{ priorities: { a: 101 } }, /priorities\.a: /],
       [{ priorities: { 'a b': 1 } }, /priorities\.a b: /],
-      [{ leaseReads: true, heartbeatMs: 100, leaseShare: 0.4 }, /leaseShare: must leave/],
+      [{ leaseReads: true, heartbeatMs: 100, leaseShare: 0.4 }, /leaseShare: must make the lease longer/],
     ];
     const { clock, network } = group;
     const ports = {

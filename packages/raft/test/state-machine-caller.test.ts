@@ -29,13 +29,13 @@ describe('a state machine', () => {
     [
       'gives no results',
       (_, done) => done({ ok: true, value: undefined as never }),
-      'its results are no array',
+      'its results are not an array',
     ],
-    ['gives too few', (_, done) => done({ ok: true, value: [] }), 'it gave 0 results for 1 entries'],
+    ['gives too few', (_, done) => done({ ok: true, value: [] }), 'it returned 0 results for 1 entries'],
     [
       'gives texts',
       (_, done) => done({ ok: true, value: ['ok'] as never }),
-      'its result of entry 2 is a string, not a Uint8Array',
+      'its result for entry 2 is a string, not a Uint8Array',
     ],
     ['calls done as Node does', (_, done) => done(null as never), 'without { ok, value }'],
   ])('that %s stops its replica, and is named', async (_name, apply, expected) => {
@@ -60,7 +60,7 @@ describe('a state machine', () => {
     ledger.apply = fail;
     ledger.release();
     expect(events.at(-1)).toMatchObject({
-      error: { message: expect.stringContaining('apply() of the entries 3 to 4') },
+      error: { message: expect.stringContaining('apply() of entries 3 to 4') },
     });
   });
 
@@ -99,7 +99,7 @@ describe('a state machine', () => {
     group.propose('a', 'x');
     group.clock.advance(10_000);
     expect(lines).toHaveLength(1);
-    expect(lines[0]).toContain('"warn","The state machine has not answered for 2 s.');
+    expect(lines[0]).toContain('"warn","state machine call has not completed after 2 s');
     expect(lines[0]).toContain('apply() of entry 52');
     group.crash('a');
     expect(group.clock.pending).toBe(0);

@@ -66,7 +66,7 @@ describe('a log that is looked into', () => {
   it('shows that its beginning is missing', async () => {
     const disk = await filled();
     await toPromise<void>((done) => disk.remove(nameOf(1), done));
-    expect((await run(inspectWal(disk, 'wal'))).problem).toContain('is the first one there');
+    expect((await run(inspectWal(disk, 'wal'))).problem).toContain('the first stored entry of group 0 is 11');
   });
 });
 

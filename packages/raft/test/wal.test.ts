@@ -166,7 +166,7 @@ describe('damage', () => {
       const error = recoveryError(openWal(disk.port()));
       expect([at, error.code]).toEqual([at, 'RAFT_LOG_DAMAGED']);
       expect(error.message).toContain(`${first} at offset ${start}`);
-      expect(error.advice).toContain('Restore');
+      expect(error.advice).toContain('restore the file');
     }
   });
 
@@ -203,7 +203,7 @@ describe('damage', () => {
     };
     const missing = make();
     missing.names.delete(second);
-    expect(recoveryError(openWal(missing.port())).message).toContain('the segment before it is missing');
+    expect(recoveryError(openWal(missing.port())).message).toContain('the previous segment is missing');
     const cut = make();
     const { current } = cut.file(first);
     const end = endOf(current);
@@ -218,7 +218,9 @@ describe('damage', () => {
       .find((at) => at % 8 === 0 && String(frames.subarray(at, at + 4)) === '82,70,82,77');
     expect(start).toBeGreaterThan(lastFrame - end);
     frames.fill(0, start);
-    expect(recoveryError(openWal(short.port())).message).toContain('does not continue the segment before it');
+    expect(recoveryError(openWal(short.port())).message).toContain(
+      'the previous segment lacks its last entries',
+    );
   });
 });
 

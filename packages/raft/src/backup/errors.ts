@@ -4,7 +4,7 @@ export const backupDamaged = (path: string, problem: string): ClusterError =>
   new ClusterError({
     code: 'RAFT_BACKUP_DAMAGED',
     fault: 'caller',
-    message: `${path} is no whole backup: ${problem}.`,
+    message: `${path} is not a valid backup: ${problem}.`,
     advice: 'Use another copy of it, or an earlier backup. Nothing was written.',
     retry: 'useless',
   });
@@ -13,14 +13,14 @@ export const targetInUse = (dataDir: string): ClusterError =>
   new ClusterError({
     code: 'RAFT_FOLDER_NOT_EMPTY',
     fault: 'caller',
-    message: `${dataDir} is there already and is not empty.`,
-    advice: 'Name a folder that does not exist yet. Nothing was written.',
+    message: `${dataDir} already exists and is not empty.`,
+    advice: 'Choose a new or empty directory. Nothing was written.',
   });
 
 export const nothingToRecover = (dataDirs: readonly string[], groupId: number): ClusterError =>
   new ClusterError({
     code: 'RAFT_NOTHING_TO_RECOVER',
     fault: 'caller',
-    message: `There is no log of group ${groupId} in ${dataDirs.join(', ')}.`,
-    advice: 'Name the data folders of nodes that had a vote. Nothing was written.',
+    message: `No log of Raft group ${groupId} was found in ${dataDirs.join(', ')}.`,
+    advice: 'Pass the data directories of former voters. Nothing was written.',
   });

@@ -8,10 +8,7 @@
  */
 import { type Configuration, isJoint } from './configuration.ts';
 
-/**
- * What a node can become. `staged`: a learner that becomes a voter by itself once it has nearly caught up. A voter stays
- * one.
- */
+/** A member's target role. `staged`: a learner that is promoted once it has nearly caught up. A voter stays one. */
 export type MemberKind = 'voter' | 'learner' | 'staged' | 'removed';
 
 /** What one node is to become. A change that alters nothing is allowed, and has no effect. */

@@ -18,7 +18,7 @@ export type ConfigurationEvent =
   /** The joint configuration is to end, and this node leads. */
   | { readonly type: 'LEAVE_ASKED' };
 
-/** Whether the members are committed, or being changed. */
+/** Whether the configuration is committed, or a membership change is in progress. */
 export const configurationMachine = setup({
   types: { events: {} as ConfigurationEvent },
   actions: {
@@ -31,7 +31,7 @@ export const configurationMachine = setup({
   initial: 'simple',
   states: {
     simple: {
-      description: 'One set of voters decides (thesis 4.1).',
+      description: 'A quorum is a majority of one set of voters (thesis 4.1).',
       initial: 'uncommitted',
       on: {
         SIMPLE_IN_EFFECT: { target: 'simple', reenter: true },
@@ -51,7 +51,8 @@ export const configurationMachine = setup({
       },
     },
     joint: {
-      description: 'Old and new voters both have to agree, on votes and on entries (thesis 4.3).',
+      description:
+        'Joint consensus: elections and commits need a majority of both the old and the new voters (thesis 4.3).',
       initial: 'uncommitted',
       on: {
         SIMPLE_IN_EFFECT: 'simple',
@@ -60,12 +61,12 @@ export const configurationMachine = setup({
       states: {
         uncommitted: {
           description:
-            'Until the joint configuration is committed, the old voters alone may still decide otherwise (thesis 4.3).',
+            'Until the joint configuration is committed, the old voters alone can still elect a leader that discards it (thesis 4.3).',
           on: { COMMITTED: 'committed' },
         },
         committed: {
           description:
-            'The leader can end the joint configuration now: by itself if the change was begun that way, otherwise on request (thesis 4.3).',
+            'The leader can leave the joint configuration: automatically, or on request for an explicit transition (thesis 4.3).',
           entry: 'tellMembers',
           on: { LEAVE_ASKED: { actions: 'appendLeave' } },
         },

@@ -4,7 +4,7 @@
  */
 import type { JointVoters } from './quorum.ts';
 
-/** Which nodes vote, and which nodes only get the log. */
+/** The membership of a Raft group: its voters and learners. */
 export interface Configuration {
   /**
    * The voters whose majority decides. In a joint configuration the majority of `outgoing` has to agree as well (thesis
@@ -13,7 +13,7 @@ export interface Configuration {
   readonly voters: readonly string[];
   /** In a joint configuration: the voters before the change. Empty otherwise. */
   readonly outgoing: readonly string[];
-  /** Nodes that get the log, and count for no majority (thesis 4.2.1). */
+  /** Non-voting replicas, which count towards no quorum (thesis 4.2.1). */
   readonly learners: readonly string[];
   /** Outgoing voters that become learners when the joint configuration ends. */
   readonly learnersNext: readonly string[];

@@ -15,7 +15,7 @@ export type ProgressEvent =
   /** The follower has everything up to the beginning of the leader's log. */
   | { readonly type: 'JOINED_LOG' };
 
-/** How the leader brings a follower up to date. */
+/** How the leader replicates to one follower: probe, replicate or snapshot. */
 export const progressMachine = setup({
   types: { events: {} as ProgressEvent },
   actions: {
@@ -30,19 +30,19 @@ export const progressMachine = setup({
   states: {
     probe: {
       description:
-        'The leader does not know up to where the logs agree. It sends one message at a time to find out, and goes back a term at a time (thesis 3.5). A further REJECTED only changes where it looks.',
+        'The match index is unknown. The leader sends one append at a time, and backtracks by whole terms (thesis 3.5). A further REJECTED only changes the probed index.',
       entry: 'sendOneAtATime',
       on: { ACKED: 'replicate', BEHIND_LOG: 'snapshot' },
     },
     replicate: {
       description:
-        'The logs agree. The leader sends entries without waiting for answers, within a limited window (thesis 10.2.1). A further ACKED only moves the window.',
+        'The logs match. The leader pipelines appends within the in-flight window (thesis 10.2.1). A further ACKED only advances the window.',
       entry: 'pipeline',
       on: { REJECTED: 'probe', BEHIND_LOG: 'snapshot' },
     },
     snapshot: {
       description:
-        'Only a snapshot holds what the follower lacks. The leader sends the snapshot, and no entries meanwhile (thesis 5.1).',
+        'The follower needs compacted entries. The leader sends a snapshot, and no entries meanwhile (thesis 5.1).',
       entry: 'sendSnapshot',
       exit: 'endSnapshot',
       on: { JOINED_LOG: 'probe' },

@@ -88,7 +88,7 @@ const patienceMs = (context: RoleContext, rank: number | null): number => {
 
 const backToFollower = { target: 'follower', actions: 'drawElectionTimeout' } as const;
 
-/** What a replica does in its group: follow, stand for election, lead, or learn. */
+/** The role of a replica: follower, learner, pre-candidate, candidate or leader. */
 export const roleMachine = setup({
   types: { context: {} as RoleContext, events: {} as RoleEvent, input: {} as RoleInput },
   actions: {
@@ -136,7 +136,7 @@ export const roleMachine = setup({
   states: {
     follower: {
       description:
-        'Answers leaders and candidates, and waits for its election timeout (thesis 3.3). It adopts higher terms without a change of state, so HIGHER_TERM and LEADER_HEARD are ignored.',
+        'Responds to leaders and candidates, and waits for its election timeout (thesis 3.3). It adopts a higher term without a state change, so HIGHER_TERM and LEADER_HEARD are ignored.',
       entry: 'follow',
       after: { electionTimeout: { actions: 'measureSilence' } },
       on: {
@@ -159,13 +159,13 @@ export const roleMachine = setup({
     },
     learner: {
       description:
-        'Gets the log and has no vote, as far as it knows: a learner, a node that waits to be added, or one that was removed. It stands in no election, even if the leader asks it to. It votes if a candidate asks, because the candidate may know of members that this node has not heard of (thesis 4.2.1).',
+        'A non-voting replica, a node that waits to be added, or a removed node. It never campaigns. It still responds to vote requests, because the candidate may have a newer configuration (thesis 4.2.1).',
       entry: 'learn',
       on: { BECAME_VOTER: backToFollower },
     },
     preCandidate: {
       description:
-        'Asks whether a majority would vote for it, without raising its term, so that a node that was cut off does not depose a working leader (thesis 9.6).',
+        'Runs a pre-vote without incrementing its term, so that a partitioned node cannot depose a healthy leader (thesis 9.6).',
       entry: ['drawElectionTimeout', 'askForPreVotes'],
       after: { electionTimeout: { target: 'preCandidate', reenter: true } },
       on: {
@@ -178,7 +178,7 @@ export const roleMachine = setup({
     },
     candidate: {
       description:
-        'Stands for election in a new term. It has voted for itself, and asks the others for votes once its own vote is on its disk (thesis 3.4, 3.8).',
+        'Campaigns in a new term. It requests votes once its own vote is durable (thesis 3.4, 3.8).',
       entry: ['drawElectionTimeout', 'callElection'],
       after: {
         electionTimeout: [
@@ -206,7 +206,7 @@ export const roleMachine = setup({
       states: {
         steady: {
           description:
-            'Takes proposals, and steps down when a majority has been silent for an election timeout (thesis 6.2).',
+            'Accepts proposals, and steps down when it has not heard from a majority for an election timeout (thesis 6.2).',
           after: { quorumCheck: { actions: 'countContacts' } },
           on: {
             QUORUM_COUNTED: { guard: 'quorumIsInContact', target: 'steady', reenter: true },
@@ -216,12 +216,12 @@ export const roleMachine = setup({
         },
         resting: {
           description:
-            'Has no work, and sends no heartbeats. It need not count its contacts (thesis 6.2), because the rest goes on only while all members answer.',
+            'The group has quiesced (see raft.quiescence). The quorum check (thesis 6.2) is skipped, because quiescence lasts only while all members acknowledge it.',
           on: { REST_ENDED: 'steady', TRANSFER_ASKED: 'transferring' },
         },
         transferring: {
           description:
-            'Brings the next leader up to date, asks it to stand, and takes no proposals meanwhile. If this takes longer than an election timeout, this node goes on leading (thesis 3.10).',
+            'Transfers leadership: replicates its log to the target, sends it TimeoutNow, and holds proposals back. After an election timeout it resumes as leader (thesis 3.10).',
           entry: 'holdProposals',
           exit: 'releaseProposals',
           after: { transferTimeout: { target: 'steady', actions: 'giveUpTransfer' } },
@@ -230,7 +230,7 @@ export const roleMachine = setup({
     },
     failed: {
       description:
-        'The disk or the state machine failed. The node sends nothing any more, because it could be untrue after a restart (thesis 3.8).',
+        'The disk or the state machine failed. The node sends nothing more, because it could not honour its messages after a restart (thesis 3.8).',
       entry: 'stopServing',
     },
   },

@@ -36,7 +36,7 @@ export type SendingEvent =
   /** The follower found that the checksum is wrong. */
   | { readonly type: 'REFUSED' };
 
-/** One snapshot on its way to a follower. */
+/** The transfer of one snapshot to a follower. */
 export const sendingMachine = setup({
   types: { context: {} as SendingContext, events: {} as SendingEvent, input: {} as SendingInput },
   actions: {
@@ -61,12 +61,12 @@ export const sendingMachine = setup({
   initial: 'lacking',
   states: {
     lacking: {
-      description: 'There is no snapshot that the log continues, so one has to be taken first (thesis 5.1).',
+      description: 'No usable snapshot exists, so one must be taken first (thesis 5.1).',
       entry: 'wantSnapshot',
       on: { SNAPSHOT_THERE: 'reading' },
     },
     reading: {
-      description: 'The next piece is read from the disk and sent (thesis 5.1, figure 5.3).',
+      description: 'The next chunk is read from disk and sent (thesis 5.1, figure 5.3).',
       entry: 'readPiece',
       on: {
         SENT: 'awaitingAnswer',
@@ -75,7 +75,7 @@ export const sendingMachine = setup({
     },
     awaitingAnswer: {
       description:
-        'The follower writes the piece. If it does not answer, or its answers show that the piece has not arrived, the piece is sent again (thesis 5.1).',
+        'The follower writes the chunk. The chunk is resent after a timeout, or if the responses show that it was lost (thesis 5.1).',
       after: { answer: 'reading' },
       on: {
         MISSED: 'reading',
@@ -86,13 +86,12 @@ export const sendingMachine = setup({
       },
     },
     pausing: {
-      description:
-        'The next piece waits, so that the snapshot stays within its share of network and disk (thesis 5.1.2).',
+      description: 'The next chunk is delayed by the rate limit (thesis 5.1.2).',
       after: { pause: 'reading' },
     },
     awaitingInstall: {
       description:
-        'The follower has received the whole snapshot, and checks and installs it. Heartbeats ask for the result (thesis 5.1).',
+        'The follower has all chunks, and verifies and installs the snapshot. Heartbeats poll for the result (thesis 5.1).',
       on: {
         MOVED: { target: 'pausing', actions: 'noteHowLongItTook' },
         OUTGROWN: 'lacking',

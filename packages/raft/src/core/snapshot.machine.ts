@@ -70,22 +70,21 @@ export const snapshotMachine = setup({
     },
     taking: {
       description:
-        'The state machine makes an image of its state, and no entry is applied meanwhile (thesis 5.1.2). A snapshot from the leader has to wait, so OFFERED is ignored.',
+        'The state machine captures its state, and no entry is applied meanwhile (thesis 5.1.2). A snapshot from the leader must wait, so OFFERED is ignored.',
       entry: 'takeImage',
       exit: 'resumeApplying',
       on: { IMAGE_TAKEN: 'saving', FAILED: { target: 'idle', actions: 'reportFailure' } },
     },
     saving: {
       description:
-        'The image is written to the disk while entries are applied again. The log is shortened only after the whole image is on the disk (thesis 5.1.3).',
+        'The snapshot is written to disk while applying resumes. The log is compacted only when the snapshot is durable (thesis 5.1.3).',
       on: {
         SAVED: { target: 'idle', actions: 'keep' },
         FAILED: { target: 'idle', actions: 'reportFailure' },
       },
     },
     receiving: {
-      description:
-        'The leader sends a snapshot that this node needs, piece by piece, each from where the one before ended (thesis 5.1, figure 5.3).',
+      description: 'The leader sends a snapshot in consecutive chunks (thesis 5.1, figure 5.3).',
       after: { silence: 'idle' },
       on: {
         PIECE_WRITTEN: { target: 'receiving', reenter: true },
@@ -96,7 +95,7 @@ export const snapshotMachine = setup({
     },
     checking: {
       description:
-        'All bytes have been received. They are synced and checked against their checksum before anything relies on them (thesis 3.8, 5.1).',
+        'All chunks have arrived. The file is flushed and its checksum verified before it is used (thesis 3.8, 5.1).',
       entry: 'check',
       on: {
         ACCEPTED: 'waiting',
@@ -115,13 +114,13 @@ export const snapshotMachine = setup({
     },
     beginningLog: {
       description:
-        'The log is changed to begin after the snapshot, on the disk too. Later entries stay if they match (thesis 5.1, figure 5.3).',
+        'The log is durably compacted up to the snapshot. Later entries are kept if they match (thesis 5.1, figure 5.3).',
       entry: 'beginLog',
       on: { LOG_BEGUN: 'installing' },
     },
     installing: {
       description:
-        'The state machine replaces its state by the image. If the process ends before that, the image is installed at the next start (thesis 5.1).',
+        'The state machine restores the snapshot. After a crash, it is restored at the next start (thesis 5.1).',
       entry: 'install',
       exit: 'resumeApplying',
       on: { INSTALLED: { target: 'idle', actions: 'finish' } },

@@ -11,7 +11,7 @@ import type { Storages } from './storages.ts';
  */
 export type EntryKind = 'noop' | 'command' | 'openSession' | 'barrier' | 'configuration';
 
-/** Identifies one command of a client session (thesis 6.3). The command is applied once, however often it is proposed. */
+/** Identifies one command of a client session (thesis 6.3). It is applied exactly once, however often it is retried. */
 export interface SessionKey {
   readonly clientId: number;
   readonly sequence: number;
@@ -35,10 +35,7 @@ export interface HardState {
   readonly vote: string | null;
 }
 
-/**
- * The last entry before the log begins. A snapshot covers the log up to this entry. It is `{ index: 0, term: 0 }` for a
- * log that begins at index 1.
- */
+/** The last compacted entry, which a snapshot covers. It is `{ index: 0, term: 0 }` if the log was never compacted. */
 export interface LogBase {
   readonly index: number;
   readonly term: number;
@@ -101,12 +98,12 @@ export interface SnapshotId {
   readonly crc: number;
 }
 
-/** What a snapshot holds besides the image of the state machine (thesis 5.1, 6.3). */
+/** The metadata of a snapshot (thesis 5.1, 6.3). */
 export interface SnapshotMeta extends LogBase {
   /** The members at the last entry that the snapshot covers. */
   readonly configuration: Configuration;
   readonly sessions: readonly SessionRecord[];
-  /** The log's number and its members' storages at that entry. Absent while the log has no number. */
+  /** The log ID and the members' storage identities at that entry. Absent while there is no log ID. */
   readonly storages?: Storages;
 }
 

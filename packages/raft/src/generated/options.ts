@@ -5,83 +5,83 @@ import type { raftConfigSchema, walConfigSchema } from '../config.ts';
 type RaftConfigInputValues = z.input<typeof raftConfigSchema>;
 
 export type RaftConfigInput = {
-  /** Name of this node. */
+  /** The ID of this node. */
   nodeId: RaftConfigInputValues['nodeId'];
-  /** Which log of several; the same on all its voters. Default `0`, 0 to 4294967295. */
+  /** The ID of the Raft group, the same on all its members. Default `0`, 0 to 4294967295. */
   groupId?: RaftConfigInputValues['groupId'];
-  /** The nodes that vote when the group begins, this one included; the same list on each of them. Empty on a node that is added later. Once the members have changed, the log says who votes. */
+  /** The voters that bootstrap the group, including this node. Use the same list on each of them, and an empty list on a node that is added later. After bootstrap, the stored configuration takes precedence. */
   voters: RaftConfigInputValues['voters'];
-  /** Order in which voters stand for election when the leader is lost, by node: the highest first. Default: 0; equal ones go by name. The same on every node. A working leader keeps the lead, whatever its priority: transferLeadership moves it. Default `{}`. */
+  /** Election priority by node: when the leader fails, the highest campaigns first. Default: 0, with ties broken by name. Use the same values on every node. A healthy leader is never preempted; use transferLeadership. Default `{}`. */
   priorities?: RaftConfigInputValues['priorities'];
-  /** Time between two heartbeats of the leader. Several times the round trip between nodes. Default `50` ms, 1 to 3600000. */
+  /** The heartbeat interval of the leader. Several times the round-trip time between nodes. Default `50` ms, 1 to 3600000. */
   heartbeatMs?: RaftConfigInputValues['heartbeatMs'];
-  /** Shortest time without a leader before a voter stands for election. At least three heartbeats; longer where nodes pause or the network stalls. Default `250` ms, 1 to 3600000. */
+  /** The minimum election timeout. At least three heartbeats; longer where nodes pause or the network stalls. Default `250` ms, 1 to 3600000. */
   electionTimeoutMinMs?: RaftConfigInputValues['electionTimeoutMinMs'];
-  /** Longest time without a leader before a voter stands for election. Far enough above the minimum that two nodes rarely stand at once. Default `500` ms, 1 to 3600000. */
+  /** The maximum election timeout. Far enough above the minimum to make split votes rare. Default `500` ms, 1 to 3600000. */
   electionTimeoutMaxMs?: RaftConfigInputValues['electionTimeoutMaxMs'];
-  /** Asks for support before an election, so that a node that was cut off replaces no working leader. Default `true`. */
+  /** Runs a pre-vote before each election, so that a partitioned node cannot depose a healthy leader. Default `true`. */
   preVote?: RaftConfigInputValues['preVote'];
-  /** A leader that reaches no majority steps down, and voters that hear from a leader refuse to vote. Default `true`. */
+  /** A leader that cannot reach a majority steps down, and voters that hear from a leader reject candidates. Default `true`. */
   checkQuorum?: RaftConfigInputValues['checkQuorum'];
-  /** Sends a heartbeat a second instead of 20 while nothing happens. A leader that is cut off then believes for up to a second longer that it leads, and is replaced up to a second later if nobody needs it. In a manager: until the program asks who leads, or listens to events. */
+  /** Quiesces an idle group to one heartbeat per second. A partitioned leader then steps down up to a second later, and is replaced up to a second later unless a write or read needs it. In a manager, quiescence ends when the program reads the leadership or listens to events. */
   rests?: RaftConfigInputValues['rests'];
-  /** While writes keep coming, a follower at which nobody waits applies them only this often, in larger batches. Left out: at once; in a manager, 10. For a state machine that commits each batch to a database. 0 to 1000 ms. */
+  /** Under sustained writes, a follower without local callers applies entries only at this interval, in larger batches. Default: immediately; in a manager, 10. For a state machine that commits each batch to a database. 0 to 1000 ms. */
   applyEveryMs?: RaftConfigInputValues['applyEveryMs'];
-  /** Lets leaders answer `read({ consistency: 'lease' })` without asking others. It relies on clocks. Set it on all nodes before the first lease read, with the same election timeouts. A dead leader is then replaced no sooner than after an election timeout. Default `false`. */
+  /** Lets the leader serve `read({ consistency: 'lease' })` without a round of messages. Relies on bounded clock drift. Set it on all nodes, with the same election timeouts, before the first lease read. Failover then takes at least one election timeout. Default `false`. */
   leaseReads?: RaftConfigInputValues['leaseReads'];
-  /** Length of a lease, as a share of electionTimeoutMinMs. The rest is a margin for clocks that run at different speeds. Default `0.7`, 0.1 to 0.8. */
+  /** The lease duration, as a fraction of electionTimeoutMinMs. The remainder is the margin for clock drift. Default `0.7`, 0.1 to 0.8. */
   leaseShare?: RaftConfigInputValues['leaseShare'];
-  /** Largest command. Put larger values elsewhere, and their name here. Default `1048576` bytes, 1024 to 268435456. */
+  /** The maximum size of a command. Store larger values elsewhere, and replicate a reference. Default `1048576` bytes, 1024 to 268435456. */
   commandBytesMax?: RaftConfigInputValues['commandBytesMax'];
-  /** Most bytes of entries in one message. A single larger command still gets through. Default `262144` bytes, 1024 to 268435456. */
+  /** The maximum size of the entries in one append message. A single larger command is still sent. Default `262144` bytes, 1024 to 268435456. */
   appendBytesMax?: RaftConfigInputValues['appendBytesMax'];
-  /** Largest message between nodes. Larger ones are refused, so results of the state machine must fit as well. Default `16777216` bytes, 1024 to 268435456. */
+  /** The maximum size of a Raft message. Larger ones are rejected, so results of the state machine must fit too. Default `16777216` bytes, 1024 to 268435456. */
   messageBytesMax?: RaftConfigInputValues['messageBytesMax'];
-  /** Appends to one follower that are not answered yet. Default `64`, 1 to 65536. */
+  /** The maximum number of unacknowledged append messages per follower. Default `64`, 1 to 65536. */
   inflightMessagesMax?: RaftConfigInputValues['inflightMessagesMax'];
-  /** Bytes sent to one follower that are not answered yet. At least bandwidth times round trip, or the link idles. Default `4194304` bytes, 1024 to 268435456. */
+  /** The maximum number of unacknowledged bytes per follower. At least the bandwidth-delay product, or the link idles. Default `4194304` bytes, 1024 to 268435456. */
   inflightBytesMax?: RaftConfigInputValues['inflightBytesMax'];
-  /** A follower that is far behind catches up over a few of these periods, so that writes keep their speed. When nobody writes, it gets everything at once. A longer time leaves more of the machines to the writes. Default `5000` ms, 1 to 3600000. */
+  /** Throttles a lagging follower to catch up over a few of these periods, so that write throughput holds. Without writes, it catches up at full speed. A longer period leaves more capacity for writes. Default `5000` ms, 1 to 3600000. */
   catchUpMs?: RaftConfigInputValues['catchUpMs'];
-  /** Commands that the leader takes before a majority has them. Beyond it, proposals get RAFT_BUSY. Default `67108864` bytes, 1024 to 268435456. */
+  /** The limit on uncommitted entries at the leader. Beyond it, proposals fail with RAFT_BUSY. Default `67108864` bytes, 1024 to 268435456. */
   uncommittedBytesMax?: RaftConfigInputValues['uncommittedBytesMax'];
-  /** Proposals of this node that may be unanswered. Beyond it, they get RAFT_BUSY. Default `8192`, 1 to 1000000. */
+  /** The maximum number of proposals and reads in flight on this node. Beyond it, they fail with RAFT_BUSY. Default `8192`, 1 to 1000000. */
   pendingProposalsMax?: RaftConfigInputValues['pendingProposalsMax'];
-  /** Deadline of a proposal that names none. Longer than an election takes, so that callers do not notice a change of leader. Default `5000` ms, 1 to 3600000. */
+  /** The default timeout of a proposal or read. Longer than an election takes, so that callers do not notice a leader change. Default `5000` ms, 1 to 3600000. */
   proposalTimeoutMs?: RaftConfigInputValues['proposalTimeoutMs'];
-  /** Commands that the state machine gets at once. A single larger one still gets through. Default `1048576` bytes, 1024 to 268435456. */
+  /** The maximum size of a batch for the state machine. A single larger command is still applied. Default `1048576` bytes, 1024 to 268435456. */
   applyBytesMax?: RaftConfigInputValues['applyBytesMax'];
-  /** A snapshot is taken after so many entries. A start applies about as many at most. Left out: a large state waits for up to 200,000, until they have four times its size. Default `50000` entries, 1 to 100000000. */
+  /** A snapshot is taken after this many entries, which also bounds the replay at startup. If unset, a large state waits until the new entries have four times its size, or number 200,000. Default `50000` entries, 1 to 100000000. */
   snapshotEntries?: RaftConfigInputValues['snapshotEntries'];
-  /** As snapshotEntries, by size. Keep it near the size of the state or above. Otherwise the disk writes snapshots all the time. Default `67108864` bytes, 1024 to 268435456. */
+  /** Like snapshotEntries, by size. Keep it at or above the size of the state, or snapshots dominate disk writes. Default `67108864` bytes, 1024 to 268435456. */
   snapshotBytes?: RaftConfigInputValues['snapshotBytes'];
-  /** Entries that stay in the log although a snapshot covers them, for followers that are a little behind. Default `10000` entries, 0 to 100000000. */
+  /** Entries that log compaction retains for lagging followers. Default `10000` entries, 0 to 100000000. */
   logTailEntries?: RaftConfigInputValues['logTailEntries'];
-  /** As logTailEntries, by size. Default `16777216` bytes, 1024 to 268435456. */
+  /** Like logTailEntries, by size. Default `16777216` bytes, 1024 to 268435456. */
   logTailBytes?: RaftConfigInputValues['logTailBytes'];
-  /** Up to this size, the log keeps what a follower needs that catches up by a snapshot. Beyond it, the follower gets another snapshot. Default `268435456` bytes, 1024 to 268435456. */
+  /** Up to this size, the log retains the entries that a follower needs after installing a snapshot. Beyond it, the follower gets a new snapshot. Default `268435456` bytes, 1024 to 268435456. */
   logBytesMax?: RaftConfigInputValues['logBytesMax'];
-  /** Size of one message of a snapshot. The next follows when it is answered. Default `262144` bytes, 1024 to 268435456. */
+  /** The size of a snapshot chunk. The next chunk is sent when this one is acknowledged. Default `262144` bytes, 1024 to 268435456. */
   snapshotPieceBytes?: RaftConfigInputValues['snapshotPieceBytes'];
-  /** Rate at which one follower gets a snapshot. On a slow path it gets less. Default `67108864` bytes/s, 1024 to 17179869184. */
+  /** The rate limit for sending a snapshot to one follower. Default `67108864` bytes/s, 1024 to 17179869184. */
   snapshotBytesPerSecondMax?: RaftConfigInputValues['snapshotBytesPerSecondMax'];
-  /** Open client sessions. One more closes the least recently used. The same on every node. Default `4096`, 1 to 1000000. */
+  /** The maximum number of client sessions. Opening another closes the least recently used. Use the same value on every node. Default `4096`, 1 to 1000000. */
   sessionsMax?: RaftConfigInputValues['sessionsMax'];
-  /** Results kept per session, by highest sequence. The same on every node. Default `256`, 1 to 65536. */
+  /** The number of results that each session keeps for deduplication. Use the same value on every node. Default `256`, 1 to 65536. */
   sessionResultsMax?: RaftConfigInputValues['sessionResultsMax'];
-  /** A voter that comes back with an empty storage or an older copy is readmitted: it has no vote until it has got everything. False: it waits until somebody changes the members. Default: true. */
+  /** Automatically readmits a voter whose data directory was wiped or rolled back, once it has caught up. If false, it has no vote until you change the membership. Default: true. */
   readmit?: RaftConfigInputValues['readmit'];
 };
 
 type WalConfigInputValues = z.input<typeof walConfigSchema>;
 
 export type WalConfigInput = {
-  /** The log's folder on its disk. Default `"wal"`. */
+  /** The directory of the write-ahead log, relative to the data directory. Default `"wal"`. */
   directory?: WalConfigInputValues['directory'];
-  /** Size of one file of the log. Smaller files are dropped sooner, larger ones made more rarely. Default `16777216` bytes, 4096 to 1073741824. */
+  /** The size of a WAL segment. Smaller segments are removed sooner, larger ones are created less often. Default `16777216` bytes, 4096 to 1073741824. */
   segmentBytes?: WalConfigInputValues['segmentBytes'];
-  /** Files of the log are preallocated in steps of this size. Default `4194304` bytes, 4096 to 1073741824. */
+  /** WAL segments are preallocated in steps of this size. Default `4194304` bytes, 4096 to 1073741824. */
   growthBytes?: WalConfigInputValues['growthBytes'];
-  /** Writes that may share one flush. A single larger one is still written. Default `4194304` bytes, 4096 to 536870912. */
+  /** The maximum size of a group commit. A single larger write is still accepted. Default `4194304` bytes, 4096 to 536870912. */
   groupBytesMax?: WalConfigInputValues['groupBytesMax'];
 };

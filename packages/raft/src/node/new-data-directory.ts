@@ -12,13 +12,13 @@ import type { ByteSource, LogWrite, StoredSnapshot } from '../ports.ts';
 import { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 import { WriteAheadLog } from '../wal/write-ahead-log.ts';
 
-/** The node that the new folder is for. */
+/** The node that the new data directory is for. */
 export interface NewLogOwner {
-  /** The folder to write. It must not exist, or be empty. */
+  /** The directory to write. It must be empty or not exist. */
   readonly dataDir: string;
-  /** The node that will start on this folder. */
+  /** The node that will start on this directory. */
   readonly nodeId: string;
-  /** The voters of the new log. Each of them starts on a folder made from the same source, or is added later. */
+  /** The voters of the new group. Each starts on a directory restored from the same source, or is added later. */
   readonly voters: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** Recovery after a majority of the voters was lost: makes a new log from the most complete folder that is left. */
+/** Recovery from quorum loss: bootstraps a new group from the most up-to-date surviving data directory. */
 import { join } from 'node:path';
 import { toPromise } from '@cluster/core';
 import { fileDisk, lockFolder } from '@cluster/core/node';
@@ -12,32 +12,32 @@ import { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 import { WriteAheadLog } from '../wal/write-ahead-log.ts';
 import { NewLog, type NewLogOwner, writeNewFolder } from './new-data-directory.ts';
 
-/** What one of the folders holds. */
+/** The log in one surviving data directory. */
 export interface SurvivingLog {
   readonly dataDir: string;
-  /** The node that the folder belongs to; null in a folder of an older release. */
+  /** The node that owns the directory; null if an older release wrote it. */
   readonly nodeId: string | null;
   readonly lastIndex: number;
   readonly lastTerm: number;
 }
 
-/** Identifies one of the logs in a node's data folder. */
+/** Identifies one Raft group in a node's data directory. */
 export interface LogPlace {
   readonly groupId: number;
-  /** The log's folder within the data folder; `.` for the data folder itself. */
+  /** The group's subdirectory; `.` for the data directory itself. */
   readonly folder: string;
 }
 
 /** The logs that were found, and the one that was used. */
 export interface RecoveredPlace extends LogPlace {
-  /** The folder that the new log was made from. */
+  /** The source of the new log. */
   readonly best: SurvivingLog;
   readonly found: readonly SurvivingLog[];
 }
 
-/** The new folder, its node, and which logs to recover. */
+/** The new data directory, its node, and the groups to recover. */
 export interface RecoverOptions extends NewLogOwner {
-  /** Default: group 0 in the folder itself. */
+  /** Default: group 0 in the data directory itself. */
   readonly logs?: readonly LogPlace[];
 }
 
@@ -52,11 +52,10 @@ interface OpenLog {
 }
 
 /**
- * Makes a new log from the most complete one in these data folders. Their nodes must not run, and the folders stay as
- * they are. The new log holds everything that the most complete one did. Writes that only lost nodes had are gone, even
- * if they were acknowledged.
+ * Bootstraps a new group from the most up-to-date log in these data directories. Their nodes must be stopped. Writes
+ * that only the lost nodes had are lost, even if they were acknowledged.
  *
- * @returns what was found, for each log.
+ * @returns what was found, for each group.
  * @throws ClusterError `RAFT_NOTHING_TO_RECOVER`, `RAFT_FOLDER_NOT_EMPTY`, `RAFT_DATA_LOCKED`, `RAFT_LOG_DAMAGED`
  */
 export async function recoverLogs(
@@ -97,7 +96,7 @@ const mostCompleteFirst = (a: OpenLog, b: OpenLog): number =>
 
 async function openLog(dataDir: string, folder: string, groupId: number): Promise<OpenLog> {
   const path = join(dataDir, folder);
-  const lock = await lockFolder(path, { name: 'raft', owner: 'a recovery' }).catch((error: unknown) => {
+  const lock = await lockFolder(path, { name: 'raft', owner: 'recoverLogs()' }).catch((error: unknown) => {
     throw dataNotTaken(error);
   });
   const disk = fileDisk(path);

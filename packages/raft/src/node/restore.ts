@@ -1,4 +1,4 @@
-/** Restores a backup to the data folder of a node in a new cluster. */
+/** Restores a backup to the data directory of a node in a new cluster. */
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type ClusterError, toPromise } from '@cluster/core';
@@ -26,12 +26,11 @@ export interface RestoredLog {
 }
 
 /**
- * Writes the data folder of a voter of a new cluster from a backup. Do this for each voter, with the same file and the
- * same `voters`. Or do it for a single voter, and add the other nodes once it runs. The database starts empty, and the
- * log fills it.
+ * Writes the data directory of a voter of a new cluster from a backup. Run it for each voter, with the same file and
+ * the same `voters`; or for a single voter, and add the other nodes later. The state machine must start empty.
  *
- * @throws ClusterError `RAFT_BACKUP_DAMAGED`, `RAFT_FOLDER_NOT_EMPTY`, `RAFT_STORAGE_FAILED`. Nothing is left of the
- * folder then.
+ * @throws ClusterError `RAFT_BACKUP_DAMAGED`, `RAFT_FOLDER_NOT_EMPTY`, `RAFT_STORAGE_FAILED`. No partial directory is
+ * left.
  */
 export async function restoreBackup(file: string, owner: NewLogOwner): Promise<readonly RestoredLog[]> {
   const { dataDir, nodeId, voters } = owner ?? {};
@@ -69,7 +68,7 @@ async function copyEntries(source: BackupFile, { index }: BackupHead, log: NewLo
   let last = 0;
   for await (const piece of source.pieces()) {
     const entries = decodeEntries(piece, last);
-    if (entries === null) throw source.damaged(`what follows entry ${last} makes no sense`);
+    if (entries === null) throw source.damaged(`the data after entry ${last} is invalid`);
     await log.append(entries);
     last += entries.length;
   }
@@ -117,17 +116,16 @@ class BackupFile {
   async head(): Promise<BackupHead> {
     this.#crc = 0;
     const length = headLength(await this.#take(preambleBytes));
-    if (length === null)
-      throw this.damaged(`at ${this.#at} no backup of a version that is known here begins`);
+    if (length === null) throw this.damaged(`no supported backup header was found before offset ${this.#at}`);
     const head = decodeBackupHead(await this.#take(length));
-    if (head === null) throw this.damaged('its head makes no sense');
+    if (head === null) throw this.damaged('its header is invalid');
     return head;
   }
 
   async *pieces(): AsyncGenerator<Uint8Array> {
     for (;;) {
       const length = new ByteReader(await this.#take(4)).u32();
-      if (length > pieceBytesMax) throw this.damaged(`at ${this.#at} a length makes no sense`);
+      if (length > pieceBytesMax) throw this.damaged(`the length before offset ${this.#at} is invalid`);
       if (length === 0) break;
       yield await this.#take(length);
     }
@@ -140,7 +138,7 @@ class BackupFile {
     let filled = 0;
     while (filled < length) {
       const { bytesRead } = await this.#file.read(bytes, filled, length - filled, this.#at + filled);
-      if (bytesRead === 0) throw this.damaged('it is cut short');
+      if (bytesRead === 0) throw this.damaged('it is truncated');
       filled += bytesRead;
     }
     this.#at += length;

@@ -20,7 +20,7 @@ export function* inspect(file: DiskFile, groupId: number): Task<StoredSnapshot> 
   const trailer = yield* wait<Uint8Array>((done) => file.read(bytes - trailerBytes, trailerBytes, done));
   const crc = decodeTrailer(trailer);
   if (crc === null || bytes < head.length + trailerBytes)
-    throw snapshotDamaged(file.path, 'its end is missing');
+    throw snapshotDamaged(file.path, 'its trailer is missing');
   return { id: { index: meta.index, term: meta.term, bytes, crc }, meta };
 }
 
@@ -28,7 +28,7 @@ export function* inspect(file: DiskFile, groupId: number): Task<StoredSnapshot> 
 export function* checkWhole(file: DiskFile, groupId: number, id: SnapshotId): Task<StoredSnapshot> {
   const { meta } = yield* readHead(file, groupId);
   if (meta.index !== id.index || meta.term !== id.term)
-    throw snapshotDamaged(file.path, `it is of index ${meta.index}, not ${id.index}`);
+    throw snapshotDamaged(file.path, `it has index ${meta.index} instead of ${id.index}`);
   const image = imageOf(file, groupId, id, () => undefined);
   while ((yield* wait<Uint8Array | null>((done) => image.next(done))) !== null);
   return { id, meta };
@@ -41,7 +41,7 @@ function* readHead(file: DiskFile, groupId: number): Task<Head> {
   const isThere = length !== null && length <= size;
   const bytes = isThere ? yield* wait<Uint8Array>((done) => file.read(0, length, done)) : null;
   const meta = bytes === null ? null : decodeHead(groupId, bytes);
-  if (bytes === null || meta === null) throw snapshotDamaged(file.path, 'its beginning is not readable');
+  if (bytes === null || meta === null) throw snapshotDamaged(file.path, 'its header is invalid');
   return { meta, bytes };
 }
 
@@ -68,7 +68,7 @@ export function imageOf(
       const from = at;
       const length = Math.min(pieceBytes, imageEnd - from);
       const piece = yield* wait<Uint8Array>((done) => file.read(from, length, done));
-      if (piece.length < length) throw snapshotDamaged(file.path, 'it is cut short');
+      if (piece.length < length) throw snapshotDamaged(file.path, 'it is truncated');
       crc = crc32c(piece, crc);
       at += length;
       return piece;

@@ -260,7 +260,7 @@ export class SnapshotFiles implements SnapshotStorage {
   #incomingOf(groupId: number, id: SnapshotId): Incoming {
     const incoming = this.#incoming.get(groupId);
     if (incoming?.id.crc === id.crc && incoming.id.index === id.index) return incoming;
-    throw snapshotDamaged(`of index ${id.index}`, 'its beginning has not been received');
+    throw snapshotDamaged(`of index ${id.index}`, 'its first chunk has not been received');
   }
 
   #incomingPath(groupId: number): string {

@@ -35,7 +35,7 @@ export class Groups implements RecordVisitor {
 
   hardState(groupId: number, hardState: HardState): void {
     const group = this.#group(groupId);
-    if (hardState.term < group.hardState.term) this.#noteProblem(`the term of group ${groupId} goes back`);
+    if (hardState.term < group.hardState.term) this.#noteProblem(`the term of group ${groupId} decreases`);
     group.hardState = hardState;
   }
 
@@ -48,7 +48,8 @@ export class Groups implements RecordVisitor {
 
   base(groupId: number, base: LogBase): void {
     const group = this.#group(groupId);
-    if (base.index < group.base.index) this.#noteProblem(`the base of group ${groupId} goes back`);
+    if (base.index < group.base.index)
+      this.#noteProblem(`the compaction index of group ${groupId} decreases`);
     const first = group.entries[0]?.index ?? base.index + 1;
     // If the base is before the first entry, there is nothing to drop: the base was written again, or the segment with
     // the entries before it has been removed.
@@ -64,7 +65,7 @@ export class Groups implements RecordVisitor {
     // The beginning of the log may have been in a segment that was removed.
     if (first === undefined) return;
     const kept = Math.max(0, after - first.index + 1);
-    if (kept > entries.length) this.#noteProblem(`group ${groupId} is cut off behind its end`);
+    if (kept > entries.length) this.#noteProblem(`group ${groupId} is truncated beyond its last entry`);
     else entries.length = kept;
   }
 
@@ -81,7 +82,7 @@ export class Groups implements RecordVisitor {
     for (const [groupId, { base, entries }] of this.#groups) {
       const [first] = entries;
       if (first !== undefined && first.index !== base.index + 1) {
-        return `entry ${first.index} of group ${groupId} is the first one there, and its log begins behind ${base.index}`;
+        return `the first stored entry of group ${groupId} is ${first.index}, but its log is only compacted up to ${base.index}`;
       }
     }
     return null;

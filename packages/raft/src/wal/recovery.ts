@@ -121,7 +121,7 @@ function* listSegments(disk: Disk, directory: string): Task<readonly Segment[]> 
     const path = `${directory}/${name}`;
     const before = segments.at(-1);
     if (before !== undefined && number !== before.number + 1) {
-      throw logDamaged(path, 0, `the segment before it is missing; ${before.path} is the last one there`);
+      throw logDamaged(path, 0, `the previous segment is missing; the last one found is ${before.path}`);
     }
     segments.push({ number, path, highest: new Map() });
   }

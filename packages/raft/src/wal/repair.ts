@@ -11,25 +11,25 @@ import { frameOverheadBytes, readRecords, segmentHeaderBytes, segmentNumber } fr
 import { Groups } from './groups.ts';
 import { type ScannedSegment, scanSegment } from './segment-scan.ts';
 
-/** What one file of a log holds. */
+/** The state of one WAL segment. */
 export interface WalSegmentReport {
   readonly path: string;
-  /** Number of sound frames from the beginning. */
+  /** The number of valid frames from the start of the segment. */
   readonly frames: number;
-  /** Where the last sound frame ends. */
+  /** The offset after the last valid frame. */
   readonly soundBytes: number;
   readonly bytes: number;
-  /** What is wrong after the sound frames; null if the segment is sound, or only torn at the end of the log. */
+  /** The corruption after the valid frames; null if there is none, or only a torn tail. */
   readonly damage: string | null;
 }
 
-/** What a log's folder holds, and where it is damaged. */
+/** The state of a write-ahead log, and where it is corrupt. */
 export interface WalReport {
-  /** Oldest first, up to the first damaged one. The segments after it cannot be checked. */
+  /** Oldest first, up to the first corrupt segment. Later ones cannot be verified. */
   readonly segments: readonly WalSegmentReport[];
-  /** Paths of the segments after the damaged one. */
+  /** The paths of the segments after the corrupt one. */
   readonly behindDamage: readonly string[];
-  /** What does not fit together although each segment is sound, e.g. because the first one is missing. */
+  /** An inconsistency between valid segments, e.g. a missing first segment. */
   readonly problem: string | null;
 }
 

@@ -65,8 +65,7 @@ export function* scanSegment(options: ScanOptions): Task<ScannedSegment | null> 
   const header = readSegmentHeader(yield* reader.read(0, segmentHeaderBytes));
   if (header === undefined) {
     const sound = yield* findSoundFrame(reader, 0, options.chain?.sequence ?? 0);
-    if (!isLast || sound !== null)
-      throw logDamaged(file.path, 0, 'the header of the segment is not readable');
+    if (!isLast || sound !== null) throw logDamaged(file.path, 0, 'the segment header is invalid');
     if (reader.size > 0 && reader.size < segmentHeaderBytes) options.onTruncated?.();
     return null;
   }
@@ -74,11 +73,7 @@ export function* scanSegment(options: ScanOptions): Task<ScannedSegment | null> 
     throw logDamaged(file.path, 0, `it is segment ${header.number}, not ${number}`);
   let chain = options.chain ?? header.chain;
   if (chain.crc !== header.chain.crc || chain.sequence !== header.chain.sequence) {
-    throw logDamaged(
-      file.path,
-      0,
-      'it does not continue the segment before it, whose last entries are missing',
-    );
+    throw logDamaged(file.path, 0, 'the previous segment lacks its last entries');
   }
   let offset = segmentHeaderBytes;
   let lastFrameAt: number | null = null;

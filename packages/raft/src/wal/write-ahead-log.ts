@@ -64,7 +64,7 @@ const keptBufferBytes = 8 * 1024 * 1024;
 // A file always extends beyond its last frame, so that recovery notices a file that was cut between two frames.
 const trailingZeroBytes = 8;
 
-/** The durable log: segments on a disk, with a checksum for each commit. */
+/** The durable Raft log: a segmented write-ahead log with group commit and a checksum per frame. */
 export class WriteAheadLog implements LogStorage {
   readonly #disk: Disk;
   readonly #config: WalConfig;
@@ -97,9 +97,11 @@ export class WriteAheadLog implements LogStorage {
     this.#afterTurn = afterTurn ?? ((run) => run());
     this.#config = parseConfig(walConfigSchema, config, 'RAFT_CONFIG_INVALID');
     this.#bytesWritten = metrics?.counter('raft_wal_bytes_written', {
-      help: 'Bytes of frames written to the log.',
+      help: 'Bytes written to the write-ahead log.',
     });
-    this.#flushes = metrics?.counter('raft_wal_flushes', { help: 'Flushes of the log and its folder.' });
+    this.#flushes = metrics?.counter('raft_wal_flushes', {
+      help: 'Flushes (fsync) of the write-ahead log and its directory.',
+    });
     this.#flush = (purpose, path) => {
       this.#flushes?.add();
       onFlush?.(purpose, path);
@@ -151,7 +153,7 @@ export class WriteAheadLog implements LogStorage {
     }
     this.#opening = [done];
     runTask(this.#open(), (outcome) => {
-      if (!outcome.ok) this.#failure = asStorageError('The log cannot be opened', outcome.error);
+      if (!outcome.ok) this.#failure = asStorageError('Cannot open the Raft log', outcome.error);
       const result = this.#failure === null ? outcome : { ok: false as const, error: this.#failure };
       const waiting = this.#opening ?? [];
       this.#opening = null;
@@ -283,7 +285,7 @@ export class WriteAheadLog implements LogStorage {
   }
 
   #fail(error: ClusterError): void {
-    this.#failure = asStorageError('The log cannot be written', error);
+    this.#failure = asStorageError('Cannot write the Raft log', error);
     const queue = this.#queue;
     this.#queue = [];
     for (const { done } of queue) done({ ok: false, error: this.#failure });

@@ -313,7 +313,7 @@ export const damageConformance: readonly StorageCase<DiskHarness>[] = [
       await expect(recovered(await harness.reopen())).rejects.toMatchObject({
         code: 'RAFT_LOG_DAMAGED',
         message: expect.stringMatching(
-          new RegExp(`${third.path} at offset 0: the segment before it is missing`),
+          new RegExp(`${third.path} at offset 0: the previous segment is missing`),
         ),
       });
     },
