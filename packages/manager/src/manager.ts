@@ -39,6 +39,7 @@ import { openEnvelope } from './messaging/query-envelope.ts';
 import type { ProposeOptions, ProposeResult, ReadOptions, RouteOptions } from './queries/options.ts';
 import type { Route } from './queries/ports.ts';
 import type { QueryOptions } from './queries/query-service.ts';
+import type { SqlStreams } from './queries/sql-streams.ts';
 import type { RowsOptions } from './queries/row-streams.ts';
 import type { QuorumView } from './quorum/ports.ts';
 import { backupOf } from './replication/backup.ts';
@@ -245,6 +246,11 @@ export class PortableManager implements AsyncDisposable {
   /** The client permissions passed to `create()`; undefined if clients are unrestricted. */
   get clients(): Clients | undefined {
     return this.#environment.config.clients;
+  }
+
+  /** The channel between the servers of `serveSql()` on different nodes. Applications do not need it. */
+  get sqlStreams(): SqlStreams {
+    return this.#runtime.sqlStreams;
   }
 
   /**
