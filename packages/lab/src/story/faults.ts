@@ -36,6 +36,7 @@ export function faultsOf(steps: readonly TraceStep[]): readonly StoryLine[] {
     const { type, ...details } = input as Fields;
     const name = String(type).replace(/^FAULT_/, '');
     if (name === type || unlisted.has(name)) return [];
+    if (restoresDefault(details)) return [];
     const { from, to, sides } = details;
     const heals = ({ input: later }: TraceStep): boolean =>
       ['FAULT_heal', 'FAULT_calm'].includes(later.type) ||
@@ -50,9 +51,13 @@ export function faultsOf(steps: readonly TraceStep[]): readonly StoryLine[] {
   });
 }
 
+/** Clock drift, slowness, starvation and link faults end with the same fault at its neutral value. */
+const restoresDefault = ({ rate, meanMs, stallMs, options }: Fields): boolean =>
+  rate === 1 || meanMs === 0 || stallMs === 0 || (options !== undefined && describe(options) === '');
+
 const describe = (value: unknown): string =>
   typeof value === 'object' && value !== null
     ? Object.entries(value)
         .map(([key, inner]) => `${key} ${describe(inner)}`)
-        .join(', ') || 'default'
+        .join(', ')
     : String(typeof value === 'number' ? Number(value.toPrecision(3)) : value);

@@ -21,7 +21,7 @@ export function triggerOf({ input }: TraceStep): string {
   const { from, message, messages, timer } = input as Fields;
   if (input.type === 'TIMER')
     return `timer ${/xstate\.after\.([^.]+)/.exec(String(timer))?.[1] ?? String(timer)}`;
-  const types = [message, messages].flat().flatMap((one) => (one as Fields | undefined)?.['type'] ?? []);
+  const types = [message, messages].flat().map((one) => (one as Fields | undefined)?.['type']).filter((type) => typeof type === 'string');
   return `${[...new Set(types)].join(', ') || input.type}${typeof from === 'string' ? ` from ${from}` : ''}`;
 }
 
@@ -45,5 +45,6 @@ export function stepLine(
       : to === ''
         ? `removes ${what}`
         : `moves ${what} from ${from} to ${to}`;
-  return { seq, text: `${node} ${from === to ? `keeps ${what} ${to}` : change} on ${trigger}.` };
+  const [guard = ''] = / \[.+\]$/.exec(machine.taken[0] ?? '') ?? [];
+  return { seq, text: `${node} ${from === to ? `keeps ${what} ${to}` : change} on ${trigger}${guard}.` };
 }

@@ -91,9 +91,10 @@ export function explainMember(
   const shown = updates.slice(updates.at(-1)?.seq === seq ? -2 : -1);
   const raises = steps.filter(({ node, view }) => node === name && view?.['incarnation'] !== undefined);
   const refutation = raises.findLast((step) => step.seq > (shown[0]?.seq ?? 0));
-  const ignored = steps.findLast(
-    (step) => step.node === observer && mentions(step) && step.seq > (shown.at(-1)?.seq ?? 0),
-  );
+  const claims = steps.filter((step) => step.node === observer && mentions(step) && step.seq > (shown.at(-1)?.seq ?? 0));
+  const ignored = claims.at(-1)?.seq === seq ? claims.at(-1) : undefined;
+  // For example, a claim that restarts the suspicion timer.
+  const reentry = movesOf(name, claims).findLast(({ machine }) => machine.taken.length > 0);
   const line = (step: TraceStep | undefined, action: (step: TraceStep) => string): StoryLine | undefined =>
     step && { seq: step.seq, text: `${step.node} ${action(step)} on ${triggerOf(step)}.` };
   const record = (step: TraceStep): string => {
@@ -106,7 +107,8 @@ export function explainMember(
     deciding: [
       ...shown.map((step) => line(step, record)),
       line(refutation, ({ view }) => `raises its incarnation to ${String(view?.['incarnation'])}`),
-      line(ignored, () => `leaves its record of ${name} unchanged`),
+      lineOf(reentry),
+      line(ignored ?? (reentry ? undefined : claims.at(-1)), () => `leaves its record of ${name} unchanged`),
     ],
     related: [...steps.filter((step) => stateIn(step) !== undefined), ...raises].map((step) => step.seq),
   };

@@ -122,6 +122,12 @@ function followEntry(index: number, changes: readonly Change[]): readonly EntryC
 const differ = (a: number | null, b: number | null): boolean =>
   (a === null) !== (b === null) || (a !== b && !Number.isNaN(a) && !Number.isNaN(b));
 
+const acknowledges = ({ effects }: TraceStep, index: number, term: number): boolean =>
+  effects.some((effect) => {
+    const message = ((effect as Fields)['message'] ?? {}) as Fields;
+    return message['term'] === term && Number(message['match']) >= index;
+  });
+
 /** The first commit of an entry, and what contradicts it. If nothing does, how the entry came to be committed or written. */
 export function explainLogIndex(index: number, broke: TraceBreak, history: History): Findings {
   const changes = followEntry(index, changesOf(broke, history));
@@ -135,6 +141,7 @@ export function explainLogIndex(index: number, broke: TraceBreak, history: Histo
   const writeLine = (write: EntryChange | undefined): StoryLine | undefined => {
     if (write === undefined) return undefined;
     const { had, has, step } = write;
+    if (step.input.type === 'START') return lineOf(write, `recovers ${entry(has)} from its disk`);
     const action =
       had === null
         ? `appends ${entry(has)}`
@@ -182,12 +189,8 @@ export function explainLogIndex(index: number, broke: TraceBreak, history: Histo
       related,
     };
   if (loss !== undefined) return { deciding: [commitLine(first), writeLine(loss)], related };
-  const ack = changes.find(({ step }) => step.seq === first.step.cause && step.node !== first.step.node);
-  const ackLine =
-    ack &&
-    lineOf(
-      ack,
-      `sends the ${triggerOf(first.step).split(' from ')[0]} that leads to the commit; its log ends at index ${ack.after.last} and is durable up to ${ack.after.durable}`,
-    );
+  const acks = changes.filter(({ step }) => step.seq < first.step.seq && acknowledges(step, index, first.after.term));
+  const ack = acks.find(({ after }) => (after.durable ?? 0) < index) ?? acks.find(({ step }) => step.seq === first.step.cause);
+  const ackLine = ack && lineOf(ack, `acknowledges ${entry(ack.has)}; its log is durable up to index ${ack.after.durable}`);
   return { deciding: [writeLine(lastWrite(first.step.node)), ackLine, commitLine(first)], related };
 }
