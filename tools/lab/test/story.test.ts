@@ -14,7 +14,10 @@ function storyOfFirstFailure(world: string, mutant: string, kind: string): Story
     };
     if (runToEnd(false).failure?.subject?.kind !== kind) continue;
     const { failure, records } = runToEnd(true);
-    return explainViolation(failure as TraceBreak, records.toSorted((a, b) => a.seq - b.seq));
+    return explainViolation(
+      failure as TraceBreak,
+      records.toSorted((a, b) => a.seq - b.seq),
+    );
   }
   throw new Error(`No seed of ${mutant} violates an invariant about a ${kind}.`);
 }
@@ -25,12 +28,15 @@ test.each([
   ['swim', 'refutationsIgnored', 'member', /^n\d leaves its record of n\d unchanged on .*alive/],
   ['manager', 'votedTooEarly', 'transaction', /^n\d moves participation \S+ from working to prepared/],
   ['manager', 'lapseIgnored', 'lock', /^n\d moves claim \d+ from waiting to held/],
-])('in the story of %s with the bug %s, about a %s, the faulty step is among the first three', (world, mutant, kind, faulty) => {
-  const { steps, related } = storyOfFirstFailure(world, mutant, kind);
-  expect(steps.slice(0, 3).map(({ text }) => text)).toContainEqual(expect.stringMatching(faulty));
-  expect(steps.length).toBeLessThanOrEqual(4);
-  expect(related).toEqual(expect.arrayContaining(steps.map(({ seq }) => seq)));
-});
+])(
+  'in the story of %s with the bug %s, about a %s, the faulty step is among the first three',
+  (world, mutant, kind, faulty) => {
+    const { steps, related } = storyOfFirstFailure(world, mutant, kind);
+    expect(steps.slice(0, 3).map(({ text }) => text)).toContainEqual(expect.stringMatching(faulty));
+    expect(steps.length).toBeLessThanOrEqual(4);
+    expect(related).toEqual(expect.arrayContaining(steps.map(({ seq }) => seq)));
+  },
+);
 
 test('the faults are those that took effect, whether a script or the world caused them', () => {
   const world = new World({ seed: 1, trace: true });

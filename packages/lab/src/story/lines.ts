@@ -21,7 +21,10 @@ export function triggerOf({ input }: TraceStep): string {
   const { from, message, messages, timer } = input as Fields;
   if (input.type === 'TIMER')
     return `timer ${/xstate\.after\.([^.]+)/.exec(String(timer))?.[1] ?? String(timer)}`;
-  const types = [message, messages].flat().map((one) => (one as Fields | undefined)?.['type']).filter((type) => typeof type === 'string');
+  const types = [message, messages]
+    .flat()
+    .map((one) => (one as Fields | undefined)?.['type'])
+    .filter((type) => typeof type === 'string');
   return `${[...new Set(types)].join(', ') || input.type}${typeof from === 'string' ? ` from ${from}` : ''}`;
 }
 

@@ -91,7 +91,9 @@ export function explainMember(
   const shown = updates.slice(updates.at(-1)?.seq === seq ? -2 : -1);
   const raises = steps.filter(({ node, view }) => node === name && view?.['incarnation'] !== undefined);
   const refutation = raises.findLast((step) => step.seq > (shown[0]?.seq ?? 0));
-  const claims = steps.filter((step) => step.node === observer && mentions(step) && step.seq > (shown.at(-1)?.seq ?? 0));
+  const claims = steps.filter(
+    (step) => step.node === observer && mentions(step) && step.seq > (shown.at(-1)?.seq ?? 0),
+  );
   const ignored = claims.at(-1)?.seq === seq ? claims.at(-1) : undefined;
   // For example, a claim that restarts the suspicion timer.
   const reentry = movesOf(name, claims).findLast(({ machine }) => machine.taken.length > 0);

@@ -189,8 +189,13 @@ export function explainLogIndex(index: number, broke: TraceBreak, history: Histo
       related,
     };
   if (loss !== undefined) return { deciding: [commitLine(first), writeLine(loss)], related };
-  const acks = changes.filter(({ step }) => step.seq < first.step.seq && acknowledges(step, index, first.after.term));
-  const ack = acks.find(({ after }) => (after.durable ?? 0) < index) ?? acks.find(({ step }) => step.seq === first.step.cause);
-  const ackLine = ack && lineOf(ack, `acknowledges ${entry(ack.has)}; its log is durable up to index ${ack.after.durable}`);
+  const acks = changes.filter(
+    ({ step }) => step.seq < first.step.seq && acknowledges(step, index, first.after.term),
+  );
+  const ack =
+    acks.find(({ after }) => (after.durable ?? 0) < index) ??
+    acks.find(({ step }) => step.seq === first.step.cause);
+  const ackLine =
+    ack && lineOf(ack, `acknowledges ${entry(ack.has)}; its log is durable up to index ${ack.after.durable}`);
   return { deciding: [writeLine(lastWrite(first.step.node)), ackLine, commitLine(first)], related };
 }
