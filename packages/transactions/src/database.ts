@@ -4,7 +4,21 @@
  */
 export { turnOf } from './outcome/transaction-id.ts';
 export { partName } from './participant/participation-core.ts';
-export type { Database, DatabaseRules, StateMachine, WriteSharing } from './ports/database.ts';
+export {
+  databaseConformance,
+  type DatabaseConformanceCase,
+  type DatabaseFixture,
+} from './ports/database-conformance.ts';
+export type {
+  Database,
+  DatabaseMonitoring,
+  DatabaseReading,
+  DatabaseStorage,
+  DatabaseWriting,
+  DatabaseRules,
+  StateMachine,
+  WriteSharing,
+} from './ports/database.ts';
 export type { DatabaseTransactions } from './ports/held-data.ts';
 export { mainParticipant } from './ports/participant.ts';
 export { givenName, withNumbers } from './sql/sql-text.ts';
