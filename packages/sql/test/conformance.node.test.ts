@@ -15,4 +15,4 @@ const cases = databaseConformance({
   read: 'SELECT * FROM t',
   invalidWrite: 'INSERT INTO t (token) VALUES (NULL)',
 });
-for (const { name, run } of cases) test(name, () => expect(run()).resolves.toBeUndefined());
+test.each(cases)('$name', ({ run }) => expect(run()).resolves.toBeUndefined());

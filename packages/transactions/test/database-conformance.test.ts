@@ -10,8 +10,7 @@ const fixture: DatabaseFixture = {
 };
 
 describe('an in-memory database', () => {
-  for (const { name, run } of databaseConformance(fixture))
-    test(name, () => expect(run()).resolves.toBeUndefined());
+  test.each(databaseConformance(fixture))('$name', ({ run }) => expect(run()).resolves.toBeUndefined());
 });
 
 const withBug = (plant: (database: KvDatabase, name: string) => unknown): DatabaseFixture => ({
