@@ -37,6 +37,7 @@ export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {
     channel: rules.supplied('send', 'onMessage'),
     transport: rules.supplied('post', 'handle'),
     stateMachine: rules.supplied('restore', 'apply'),
+    'options.stateMachine': rules.supplied('apply', 'snapshot', 'restore'),
     storage: rules.supplied('recover', 'write'),
     clock: rules.supplied('nowMs', 'setTimer'),
     disk: rules.supplied('open', 'list', 'rename', 'remove', 'makeDirectory', 'syncDirectory'),

@@ -133,6 +133,9 @@ export async function startRaft(options: StartRaftConfig, ports?: AnyPorts): Pro
 
 function splitOptions(options: StartRaftOptions): [StartRaftConfig, WithSimpleStateMachine<StartRaftPorts>] {
   calls.check('startRaft', { dataDir: options?.dataDir });
+  // The port has no `snapshot`, and its `apply` takes a callback.
+  if (options.stateMachine?.apply?.length !== 2)
+    calls.check('startRaft', { 'options.stateMachine': options.stateMachine });
   const { channel, stateMachine, logger, metrics, ...config } = options;
   const isAlone = config.voters?.length === 1;
   return [

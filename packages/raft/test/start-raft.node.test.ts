@@ -145,6 +145,11 @@ describe('startRaft', () => {
     });
   });
 
+  it('requires all three methods of the state machine', async () => {
+    const stateMachine = { apply: () => undefined, restore: () => undefined } as never;
+    await expect(start({ stateMachine })).rejects.toThrow('with apply(), snapshot(), restore()');
+  });
+
   it('rejects when its signal is aborted, stops when it aborts later, and releases the directory', async () => {
     const dataDir = directory();
     await expect(start({ dataDir, signal: AbortSignal.abort() })).rejects.toMatchObject({

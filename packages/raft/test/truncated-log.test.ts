@@ -1,7 +1,7 @@
 /** A node whose write-ahead log has lost acknowledged entries at its end. */
-import { type Disk, type DiskFile, type Done, memoryDisk, type Outcome } from '@cluster/core';
+import { type Disk, type DiskFile, type Done, memoryDisk, type Outcome, Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
-import { WriteAheadLog } from '../src/index.ts';
+import { type LogStorage, WriteAheadLog } from '../src/index.ts';
 import { proposeAndWait, TestGroup, valueOf } from './support/group.ts';
 
 const names = ['a', 'b', 'c'];
@@ -83,6 +83,63 @@ it('a node with a cut log does not wait for a voter that was wiped', () => {
   group.replace(behind, logOn(memoryDisk()));
   restart(damaged, leader);
   for (const { ledger } of group.nodes.values()) expect(ledger.lines).toEqual(orders);
+});
+
+describe('a minority of logs cut at a random byte, and restarts in a random order', () => {
+  /** @returns whether every replica ends up with every acknowledged write. */
+  function keepsAllWrites(seed: number, wrap = (log: LogStorage): LogStorage => log): boolean {
+    const prng = Prng.fromSeed(seed, 'truncation');
+    const nodes = seed % 2 === 0 ? names : [...names, 'd', 'e'];
+    const disks = new Map(nodes.map((name) => [name, memoryDisk()]));
+    const open = (name: string): LogStorage => wrap(logOn(disks.get(name) as Disk));
+    const someOf = (all: readonly string[], count: number): string[] =>
+      all
+        .map((name) => ({ name, order: prng.float() }))
+        .toSorted((a, b) => a.order - b.order)
+        .slice(0, count)
+        .map(({ name }) => name);
+    const minority = (nodes.length - 1) / 2;
+    const group = new TestGroup(nodes, { storage: open });
+    const leader = group.electLeader().name;
+    group.clock.advance(100);
+    const lagging = someOf(
+      nodes.filter((name) => name !== leader),
+      minority,
+    );
+    for (const name of lagging) group.crash(name);
+    for (const order of orders) valueOf(proposeAndWait(group, leader, order));
+    for (const name of nodes) group.crash(name);
+    for (const name of someOf(
+      nodes.filter((other) => !lagging.includes(other)),
+      prng.between(1, minority),
+    ))
+      damage(disks.get(name) as Disk, (bytes) =>
+        bytes.subarray(0, prng.between(1, bytes.indexOf('order-19-'))),
+      );
+    for (const name of someOf(nodes, nodes.length)) {
+      group.replace(name, open(name));
+      group.clock.advance(prng.below(3000));
+    }
+    group.clock.advance(8000);
+    return [...group.nodes.values()].every(({ ledger }) => ledger.lines.join() === orders.join());
+  }
+  const seeds = Array.from({ length: 40 }, (_, at) => at + 1);
+
+  it('loses no acknowledged write', () => {
+    expect(seeds.filter((seed) => !keepsAllWrites(seed))).toEqual([]);
+  }, 120_000);
+
+  it('loses some with a planted bug: a storage that does not report the truncation', () => {
+    const hiding = (log: LogStorage): LogStorage => ({
+      write: (groupId, write, done) => log.write(groupId, write, done),
+      recover: (groupId, done) =>
+        log.recover(groupId, (outcome) => {
+          if (outcome.ok) Reflect.deleteProperty(outcome.value.storage ?? {}, 'isTruncated');
+          done(outcome);
+        }),
+    });
+    expect(seeds.some((seed) => !keepsAllWrites(seed, hiding))).toBe(true);
+  }, 120_000);
 });
 
 it('a write that is torn at a sector boundary does not restrict the vote', () => {
