@@ -10,7 +10,7 @@ x-settings: &settings
   CLUSTER_BIND: ':7946'
   CLUSTER_TRANSPORT_BIND: ':7947'
   CLUSTER_JOIN: db-0:7946,db-1:7946,db-2:7946
-  CLUSTER_VOTERS: db-0,db-1,db-2
+  CLUSTER_VOTERS_EXPECT: 3
   CLUSTER_TLS_CA: /certs/authority.crt
   CLUSTER_GOSSIP_KEYS_FILE: /certs/gossip.key
   # `docker compose down` stops all at once: none has to wait for the others.

@@ -3,7 +3,10 @@
 #   kubectl create namespace shop
 #   rm certs/authority.key   # keep it in a safe place
 #   kubectl create secret generic db-certs --namespace shop --from-file=certs
-# A fourth node: its certificate in the Secret, `kubectl scale`, and `kubectl exec db-0 -- cluster add db-3`.
+# Once the pods are ready, rule out a second bootstrap, even by three pods with new volumes:
+#   kubectl set env statefulset/db --namespace shop CLUSTER_BOOTSTRAP=never
+# Further pods are spares, which replace a failed voter: add their certificates to the Secret, and `kubectl scale`.
+# Before scaling down, run `kubectl exec db-0 -- cluster remove db-3` for each pod that goes.
 apiVersion: v1
 kind: Service
 metadata:
@@ -70,7 +73,7 @@ spec:
             - { name: CLUSTER_TRANSPORT_BIND, value: ':7947' }
             - { name: CLUSTER_ADMIN_BIND, value: ':7948' }
             - { name: CLUSTER_JOIN, value: 'db:7946' }
-            - { name: CLUSTER_VOTERS, value: 'db-0,db-1,db-2' }
+            - { name: CLUSTER_VOTERS_EXPECT, value: '3' }
             - { name: CLUSTER_DATA_DIR, value: /data }
             - { name: CLUSTER_TLS_CA, value: /certs/authority.crt }
             - { name: CLUSTER_TLS_CERT, value: '/certs/$(CLUSTER_NODE_ID).crt' }

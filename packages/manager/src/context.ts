@@ -11,7 +11,6 @@ import type {
 } from '@cluster/core';
 import type { AsyncContext } from '@cluster/sessions';
 import type { Database, Participant } from '@cluster/transactions';
-import type { AnyStateMachine } from 'xstate';
 import type { ManagerConfig } from './config.ts';
 import { Deadline } from './deadline.ts';
 
@@ -44,8 +43,6 @@ export interface NodeContext {
   readonly markShared?: MarkShared | undefined;
   /** Resolves the entries of `join` to addresses. Absent: they are addresses already. */
   readonly seedsOf?: (join: readonly string[]) => Promise<readonly string[]>;
-  /** Replacements for the manager's machines. Only simulations with a planted bug have any. */
-  readonly machines?: Partial<Record<'bootstrap' | 'autopilot', AnyStateMachine>> | undefined;
 }
 
 /** The deadline of a call, `queryTimeoutMs` by default. @throws ClusterError if it has expired or was aborted already. */

@@ -35,3 +35,5 @@ export {
   type BootstrapResponse,
 } from './bootstrap/bootstrap-engine.ts';
 export type { BootstrapState, LocalLog, Peer } from './bootstrap/survey.ts';
+export { AutopilotEngine, type AutopilotPorts, type LeaderView } from './voters/autopilot-engine.ts';
+export { type Change, nextChange } from './voters/plan.ts';

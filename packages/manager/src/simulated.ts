@@ -24,7 +24,6 @@ import { checkSections } from './config-sections.ts';
 import { SimulatedStreams } from './messaging/simulated-streams.ts';
 import { checkDatabases, type DatabasesInput } from './replication/databases.ts';
 import { parseManagerConfig } from './config.ts';
-import type { NodeContext } from './context.ts';
 import type { ManagerConfigInput } from './generated/options.ts';
 import { PortableManager } from './manager.ts';
 import type { ReplicaMap } from './types.ts';
@@ -52,8 +51,6 @@ export interface SimulatedOptions extends DatabasesInput {
   readonly stateMachine?: StateMachine;
   /** Maps keys to replicas. */
   readonly replicas?: ReplicaMap;
-  /** @internal Machines with a planted bug. */
-  readonly machines?: NodeContext['machines'];
   /** @deprecated It has no effect: nodes exchange their names on connecting. */
   readonly nodeAt?: (host: string) => string | undefined;
 }
@@ -84,7 +81,6 @@ export function simulatedManager(ports: SimulatedPorts, options: SimulatedOption
   const parts = { nodeId, config, database, shards, participants, stateMachine, replicas };
   return new PortableManager({
     ...composeNode({ ...parts, logger, metrics, tracer }, nodePorts(ports)),
-    machines: options.machines,
     recorder: null,
     versions: {},
     utilization: () => 0,

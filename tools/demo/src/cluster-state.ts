@@ -70,6 +70,16 @@ export class ClusterState {
     return newest?.nodeId ?? null;
   }
 
+  /** The voters according to the leader. */
+  get voters(): readonly string[] {
+    return this.status.get(this.leader ?? '')?.voters ?? [];
+  }
+
+  /** The nodes that have reported since they were last started. */
+  get running(): readonly string[] {
+    return this.nodeIds.filter((id) => this.status.has(id));
+  }
+
   /** True when each of `observers` sees each of `subjects` in one of `states`. */
   agree(observers: readonly string[], subjects: readonly string[], states: readonly string[]): boolean {
     return observers.every((observer) => {

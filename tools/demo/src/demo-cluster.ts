@@ -36,8 +36,8 @@ interface RunningNode {
   addresses: { readonly gossip: Address; readonly transport: Address } | null;
 }
 
-/** What each node has besides the usual. */
-type NodeOptions = Pick<NodeConfig, 'bank' | 'sessions'>;
+/** Settings of every node. By default all nodes are voters. */
+type NodeOptions = Pick<NodeConfig, 'bank' | 'sessions'> & Partial<Pick<NodeConfig, 'voters'>>;
 
 const clusterName = 'demo';
 const bounds = { start: 30_000, rejoin: 30_000, stop: 20_000 };
@@ -84,7 +84,7 @@ export class DemoCluster {
   async assemble(): Promise<void> {
     const { etcdEndpoints, folder, view } = this.#options;
     const { nodeIds } = this;
-    view.act('making an authority, certificates and a gossip key');
+    view.act('creating a CA, node certificates and a gossip key');
     const [programs, authority] = await Promise.all([
       bundlePrograms(join(folder, 'programs')),
       createAuthority({ name: 'demo authority' }),
@@ -92,7 +92,10 @@ export class DemoCluster {
     this.#programs = programs;
     this.#authority = authority;
     const gossipKeys = [randomBytes(32).toString('base64')];
-    view.act(`starting ${nodeIds.length} processes`);
+    const { voters } = this.#nodeOptions;
+    const setting =
+      voters !== undefined && 'expect' in voters ? ` with voters: { expect: ${voters.expect} }` : '';
+    view.act(`starting ${nodeIds.length} processes${setting}`);
     const configs = await Promise.all(
       nodeIds.map(async (nodeId, i): Promise<NodeConfig> => {
         const tls = await issueNodeCertificate(authority, { clusterName, nodeId });
@@ -155,17 +158,20 @@ export class DemoCluster {
     this.state.lose(nodeId);
   }
 
-  /** Starts the node again on its own data; resolves with the time until it is alive for all and caught up. */
+  /** Starts the node again on its own data; resolves to the time until it has rejoined. */
   async restart(victim: string): Promise<number> {
-    const { nodeIds, state } = this;
-    this.#options.view.act(`restarting ${victim} on its own data`);
+    const { state } = this;
+    this.#options.view.act(`restarting ${victim} on its data directory`);
     const restartedMs = wallNowMs();
     const target = Math.max(...[...state.status.values()].map((status) => status.commitIndex));
     await this.#startAgain(victim);
     await this.until(
-      `${victim} is alive for all and has applied index ${target}`,
-      () =>
-        state.agree(nodeIds, nodeIds, ['Alive']) && (state.status.get(victim)?.appliedIndex ?? 0) >= target,
+      `${victim} has rejoined, and is a spare or has applied index ${target}`,
+      () => {
+        const status = state.status.get(victim);
+        if (status === undefined || !state.agree(state.running, state.running, ['Alive'])) return false;
+        return state.voters.includes(victim) ? status.appliedIndex >= target : status.role === 'none';
+      },
       bounds.rejoin,
     );
     return Math.round(wallNowMs() - restartedMs);

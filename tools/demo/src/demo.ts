@@ -25,6 +25,8 @@ export interface DemoOptions {
   readonly rolling?: boolean;
   /** Leave the cluster running until Ctrl-C. */
   readonly keep?: boolean;
+  /** Print every event of every node, and the nodes' status every two seconds. */
+  readonly verbose?: boolean;
   /** One JSON object on standard output at the end; all else goes to standard error. */
   readonly json?: boolean;
   /** The cluster keeps its records in three servers of etcd that are started beside it. */
@@ -45,6 +47,7 @@ export async function runDemo({
   etcd = false,
   bank = false,
   rolling = false,
+  verbose = false,
 }: DemoOptions): Promise<number> {
   if (etcd && !EtcdServers.isInstalled) {
     process.stderr.write(
@@ -55,7 +58,7 @@ export async function runDemo({
   const stream = json ? process.stderr : process.stdout;
   const folder = await mkdtemp(join(tmpdir(), 'cluster-demo-'));
   const fleet = new Fleet();
-  const view = createView(stream);
+  const view = createView(stream, verbose);
   const abort = new AbortController();
   const servers = etcd ? await EtcdServers.start(folder) : null;
   const cleanUp = (): void => {

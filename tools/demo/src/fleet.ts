@@ -66,8 +66,8 @@ export async function until(
       throw new ClusterError({
         code: 'DEMO_TOO_SLOW',
         fault: 'environment',
-        message: `Waited ${Math.round(timeoutMs / 1000)} s for this and it did not happen: ${what}.`,
-        advice: 'See the event feed above; --keep leaves the cluster running to look at it.',
+        message: `Timed out after ${Math.round(timeoutMs / 1000)} s waiting until ${what}.`,
+        advice: 'Run it with --verbose to see every event, and with --keep to inspect the cluster.',
       });
     }
     await new Promise((resolve) => {

@@ -64,18 +64,23 @@ export class Load {
     await this.#cluster.until('the client finishes what it has begun', () => !client.running, bounds.stop);
   }
 
-  /** @returns the number of acknowledged writes that at least one node lacks. */
+  /** @returns the number of acknowledged writes that at least one voter lacks. */
   async countLostWrites(): Promise<number> {
     const { state } = this.#cluster;
     const target = Math.max(...[...state.status.values()].map((status) => status.commitIndex));
     await this.#cluster.until(
-      `every node has applied index ${target}`,
-      () => state.nodeIds.every((id) => (state.status.get(id)?.appliedIndex ?? 0) >= target),
+      `every voter has applied index ${target}`,
+      () =>
+        state.voters.length > 0 &&
+        state.voters.every((id) => (state.status.get(id)?.appliedIndex ?? 0) >= target),
       bounds.applied,
     );
     if (this.#config === null) return state.writes.length;
     return findLostWrites(
-      { ...this.#config, nodes: this.#cluster.addresses() },
+      {
+        ...this.#config,
+        nodes: this.#cluster.addresses().filter(({ nodeId }) => state.voters.includes(nodeId)),
+      },
       state.writes.map((write) => write.id),
     );
   }

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { ClusterError, describeError } from '@cluster/core';
-import type { ClusterEvent, Database } from '@cluster/manager';
+import { type ClusterEvent, type Database, eventText } from '@cluster/manager';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { sqlite } from '@cluster/sql';
 import { branches, shardOf } from './bank/accounts.ts';
@@ -37,7 +37,7 @@ async function main(): Promise<void> {
     datacenter: 'loopback',
     rack: config.rack,
     ...(config.transport === undefined ? {} : { transport: { bind: config.transport } }),
-    // Every node has a life, so that the failover of whoever is killed is seen.
+    // Every node holds a lease, so that the failover of a killed node is reported.
     coordination: {
       lives: 'always',
       ...(config.etcdEndpoints === null ? {} : { etcd: { endpoints: config.etcdEndpoints } }),
@@ -75,6 +75,7 @@ function status(manager: ClusterNetworkManager): NodeStatus {
     role: leadership.role,
     term: leadership.term,
     leaderId: leadership.leaderId,
+    voters: leadership.voters,
     commitIndex: leadership.commitIndex,
     appliedIndex: leadership.appliedIndex,
     queriesServed: manager.getAllMetrics().loadBalancer['queries_served'] ?? 0,
@@ -84,86 +85,17 @@ function status(manager: ClusterNetworkManager): NodeStatus {
 
 async function feed(manager: ClusterNetworkManager): Promise<void> {
   for await (const event of manager.events()) {
-    // A restart moves hundreds of them. How far it has come is told by its progress.
+    // A rolling restart moves hundreds of slots, and reports its own progress.
     if (event.type === 'SlotMoved') continue;
-    const { subject, text } = describe(event);
+    const [subject, text] = [subjectOf(event), eventText(event)];
     tell({ kind: 'event', atMs: wallNowMs(), event: event.type, subject, text });
   }
 }
 
-function describe(event: ClusterEvent): { readonly subject: string; readonly text: string } {
-  if ('node' in event) return { subject: event.node.id, text: `${event.node.id} is ${event.type}` };
-  if ('error' in event) return { subject: '', text: event.error.line };
-  switch (event.type) {
-    case 'LeaderChanged': {
-      const { leaderId, term } = event;
-      const text = leaderId === null ? `term ${term} has no leader yet` : `${leaderId} leads term ${term}`;
-      return { subject: leaderId ?? '', text };
-    }
-    case 'RoleChanged':
-      return { subject: '', text: `is ${event.role} in term ${event.term}` };
-    case 'PeerUp':
-      return { subject: event.nodeId, text: `is connected to ${event.nodeId}` };
-    case 'PeerDown':
-      return { subject: event.nodeId, text: `has lost ${event.nodeId}: ${event.reason}` };
-    case 'LifecycleChanged':
-      return { subject: '', text: `is ${event.state}` };
-    case 'MetadataChanged':
-      return {
-        subject: event.nodeId,
-        text: `${event.nodeId} ${event.value === null ? 'has deleted' : 'says'} ${event.key}`,
-      };
-    case 'RosterChanged':
-      return { subject: '', text: `the voters are ${event.voters.join(', ')}` };
-    case 'StorageReplaced':
-      return { subject: event.nodeId, text: `${event.nodeId} has lost its storage, and has no vote now` };
-    case 'StorageTakenIn':
-      return { subject: event.nodeId, text: `${event.nodeId} has its vote again` };
-    case 'StrangerHeard':
-      return { subject: event.nodeId, text: `${event.nodeId} has another log` };
-    case 'PartitionDetected':
-    case 'PartitionHealed':
-    case 'QuorumLost':
-    case 'QuorumRegained':
-      return { subject: '', text: `${event.type}, without ${event.missing.join(', ') || 'nobody'}` };
-    case 'StoodDown':
-      return { subject: '', text: `stands down: ${event.reason}` };
-    case 'TakenOver':
-      return { subject: '', text: `has taken over from ${event.nodeIds.join(', ')}` };
-    case 'FailoverStarted':
-      return { subject: event.nodeId, text: `the life of ${event.nodeId} has ended: its failover begins` };
-    case 'FailoverStepped':
-      return { subject: event.nodeId, text: `the failover of ${event.nodeId} comes to its ${event.step}` };
-    case 'FailoverCompleted': {
-      const { nodeId, sessions, transactions } = event;
-      const text = `the failover of ${nodeId} is done: ${sessions} slots of sessions, ${transactions} transactions`;
-      return { subject: nodeId, text };
-    }
-    case 'SlotMoved':
-      return {
-        subject: event.to,
-        text: `slot ${event.slot} of the sessions moved from ${event.from} to ${event.to}`,
-      };
-    case 'RestartProgressed':
-      return { subject: event.nodeId ?? '', text: `rolling restart: ${event.step} ${event.nodeId ?? ''}` };
-    case 'TransactionSettled': {
-      const { transactionId, participant, outcome } = event;
-      return { subject: '', text: `has settled ${transactionId}: ${outcome} at ${participant}` };
-    }
-    case 'HotspotDetected':
-      return { subject: event.nodeId, text: `${event.nodeId} is a hot spot` };
-    case 'HotspotCleared':
-      return { subject: event.nodeId, text: `${event.nodeId} is no hot spot any more` };
-    case 'HotKeyRelieved':
-      return { subject: '', text: `relieves the hot key ${event.key} by ${event.by}` };
-    case 'SessionMoved':
-      return {
-        subject: event.to,
-        text: `sends the queries of ${event.sessionId} to ${event.to} from now on`,
-      };
-    case 'Overflow':
-      return { subject: '', text: `${event.dropped} events were missed` };
-  }
+/** The node that an event is about; empty if there is none. */
+function subjectOf(event: ClusterEvent): string {
+  if ('node' in event) return event.node.id;
+  return ('nodeId' in event ? event.nodeId : 'leaderId' in event ? event.leaderId : null) ?? '';
 }
 
 function fail(error: unknown): void {

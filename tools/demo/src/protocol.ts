@@ -1,6 +1,7 @@
 /** What the demo's processes tell each other over their private channel (never over the cluster's network). */
 import type { Address } from '@cluster/core';
 import type { RestartProgress } from '@cluster/manager';
+import type { CreateOptions } from '@cluster/manager/node';
 import type { BankReport } from './bank/bank-node.ts';
 import type { SessionLoadReport } from './rolling/session-load.ts';
 
@@ -16,13 +17,13 @@ export interface NodeConfig {
   readonly clusterName: string;
   readonly bind: Address;
   readonly seeds: readonly string[];
-  readonly voters: readonly string[];
+  readonly voters: NonNullable<CreateOptions['voters']>;
   readonly tls: TlsFiles;
   readonly gossipKeys: readonly string[];
   readonly dataDir: string;
   readonly rack: string;
   readonly sqlWorker: string;
-  /** Where the cluster keeps its records; null: in its own log. */
+  /** The etcd that serves as the control store; null: a Raft group does. */
   readonly etcdEndpoints: readonly string[] | null;
   /** Has the databases of the bank instead of the ledger. */
   readonly bank?: boolean;
@@ -47,6 +48,8 @@ export interface NodeStatus {
   readonly role: string;
   readonly term: number;
   readonly leaderId: string | null;
+  /** Empty on a spare. */
+  readonly voters: readonly string[];
   readonly commitIndex: number;
   readonly appliedIndex: number;
   /** Queries this node has executed or led since it started. */

@@ -1,7 +1,8 @@
 /**
- * The main job, played once: a cluster under load loses its leader and gets it back.
+ * The default demo. Under load, the leader is killed for good and a spare is promoted. Then a second voter is killed, replaced and restarted.
+ * Without a spare, the killed leader is restarted instead.
  *
- * Every act waits for what it wants to see, with a generous bound. The times between are told in the summary and decide nothing.
+ * Every step waits for its result with a generous timeout. The times are reported, but never fail the demo.
  */
 import type { ClusterState } from './cluster-state.ts';
 import { DemoCluster, type DemoClusterOptions } from './demo-cluster.ts';
@@ -16,10 +17,14 @@ export interface StoryOptions extends DemoClusterOptions {
 
 const writesPerSecond = 150;
 const readsPerSecond = 300;
-const bounds = { agree: 30_000, failover: 30_000, write: 20_000 };
+const bounds = { agree: 30_000, failover: 30_000, write: 20_000, promotion: 60_000 };
+/** The default of `replaceAfterMs` is a minute. */
+const voters = { expect: 3, replaceAfterMs: 3000 };
 
 type Times = {
-  -readonly [K in 'firstSuspicionMs' | 'allAgreeMs' | 'firstWriteMs' | 'failoverMs' | 'rejoinMs']: Summary[K];
+  -readonly [
+    K in 'firstSuspicionMs' | 'allAgreeMs' | 'firstWriteMs' | 'failoverMs' | 'replacementMs' | 'rejoinMs'
+  ]: Summary[K];
 };
 
 export class Story {
@@ -29,7 +34,7 @@ export class Story {
 
   constructor(options: StoryOptions) {
     this.#options = options;
-    this.#cluster = new DemoCluster(options);
+    this.#cluster = new DemoCluster(options, { voters });
     this.#load = new Load(this.#cluster, options.folder, { writesPerSecond, readsPerSecond, sessions: null });
   }
 
@@ -44,10 +49,19 @@ export class Story {
 
   async assemble(): Promise<void> {
     await this.#cluster.assemble();
+    await this.#cluster.until(
+      'three voters are bootstrapped',
+      () => this.state.voters.length === voters.expect,
+      bounds.promotion,
+    );
+    const spares = this.#spares();
+    this.#options.view.act(
+      `bootstrapped with the voters ${this.state.voters.join(', ')}${spares.length > 0 ? `; spares: ${spares.join(', ')}` : ''}`,
+    );
     await this.#load.prepare();
   }
 
-  /** Load, kill, recovery, restart, check. Never throws for what did not hold: the summary says it. */
+  /** Never throws for a failed check: the summary reports it. */
   async play(): Promise<Summary> {
     const { view, seconds, fleet } = this.#options;
     const cluster = this.#cluster;
@@ -57,26 +71,42 @@ export class Story {
       allAgreeMs: null,
       firstWriteMs: null,
       failoverMs: null,
+      replacementMs: null,
       rejoinMs: null,
     };
     let lost = 0;
     const elapsed = (): number => performance.now() - began;
     await cluster.attempt(async () => {
       await this.#load.start();
-      view.act('writes and reads are running');
+      view.act(`a client sends ${writesPerSecond} writes and ${readsPerSecond} reads per second`);
       await cluster.pause(Math.max(2000, seconds * 250) - elapsed());
-      const victim = this.state.leader ?? cluster.nodeIds[0] ?? '';
+      const founders = this.state.voters;
+      let victim = this.state.leader ?? cluster.nodeIds[0] ?? '';
       const killedMs = wallNowMs();
       cluster.kill(victim, 'the leader');
       await this.#recover(victim, killedMs, times);
+      times.replacementMs = await this.#replace(victim, killedMs);
+      if (times.replacementMs !== null) {
+        // Without the promoted spare, this would cost the quorum.
+        victim = this.state.voters.find((id) => founders.includes(id)) ?? '';
+        const secondMs = wallNowMs();
+        cluster.kill(victim, 'a second voter,');
+        await cluster.until(
+          'a write is acknowledged after the second kill',
+          () => this.state.firstWriteMs(secondMs) !== undefined,
+          bounds.write,
+        );
+        view.act('writes continue, although two of the three original voters are gone');
+        await this.#replace(victim, secondMs);
+      }
       await cluster.pause(seconds * 650 - elapsed());
       times.rejoinMs = await cluster.restart(victim);
-      view.act(`${victim} is back and has caught up`);
+      view.act(`${victim} has rejoined as a ${this.state.voters.includes(victim) ? 'voter' : 'spare'}`);
       await cluster.pause(seconds * 1000 - elapsed());
     });
     await cluster.attempt(() => this.#load.stop());
     await cluster.attempt(async () => {
-      view.act('reading every acknowledged write back from every node');
+      view.act('reading every acknowledged write back from every voter');
       lost = await this.#load.countLostWrites();
     });
     return judge({
@@ -92,6 +122,21 @@ export class Story {
     });
   }
 
+  #spares(): readonly string[] {
+    return this.state.running.filter((id) => !this.state.voters.includes(id));
+  }
+
+  /** @returns the time from the kill until a spare has taken the victim's place; null if no spare is left. */
+  async #replace(victim: string, killedMs: number): Promise<number | null> {
+    const { state } = this;
+    if (state.running.length < voters.expect) return null;
+    const isReplaced = (): boolean => state.voters.length === voters.expect && !state.voters.includes(victim);
+    await this.#cluster.until(`a spare replaces ${victim}`, isReplaced, bounds.promotion);
+    this.#options.view.act(`a spare was promoted, and has replaced ${victim}`);
+    const removedMs = state.feed.findLast(({ event }) => event === 'RosterChanged')?.atMs ?? wallNowMs();
+    return Math.round(removedMs - killedMs);
+  }
+
   async #recover(victim: string, killedMs: number, times: Times): Promise<void> {
     const cluster = this.#cluster;
     const survivors = cluster.nodeIds.filter((id) => id !== victim);
@@ -100,11 +145,9 @@ export class Story {
     const firstWrite = (): number | undefined => this.state.firstWriteMs(killedMs);
     await cluster.until('a write is accepted after the kill', () => firstWrite() !== undefined, bounds.write);
     times.firstWriteMs = since(firstWrite());
-    this.#options.view.act(
-      `${this.state.leader ?? 'a new leader'} leads; waiting for the survivors to agree that ${victim} is dead`,
-    );
+    this.#options.view.act('writes are acknowledged again');
     const agreed = (): number | undefined => this.state.lastObserverMs(['Dead'], victim, survivors, killedMs);
-    await cluster.until(`all survivors hold ${victim} dead`, () => agreed() !== undefined, bounds.agree);
+    await cluster.until(`all survivors declare ${victim} dead`, () => agreed() !== undefined, bounds.agree);
     times.allAgreeMs = since(agreed());
     times.firstSuspicionMs = since(this.state.firstEventMs(['Suspect', 'Dead'], victim, killedMs));
     const done = (): number | undefined =>

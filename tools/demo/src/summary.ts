@@ -1,4 +1,4 @@
-/** What the demo ends with: times are told, safety and completion decide. */
+/** The result of the demo. Only safety and completion decide whether it passed; times are just reported. */
 
 export interface Summary {
   readonly ok: boolean;
@@ -11,6 +11,8 @@ export interface Summary {
   readonly firstWriteMs: number | null;
   /** From the kill until every survivor saw that what the node owned belongs to others. */
   readonly failoverMs: number | null;
+  /** From the kill until a spare had replaced the node as a voter; null without a spare. */
+  readonly replacementMs: number | null;
   /** From the restart until the node was alive for all and had applied the log up to where the leader was. */
   readonly rejoinMs: number | null;
   readonly writesAcknowledged: number;
@@ -32,7 +34,7 @@ export type Observed = Omit<Summary, 'ok' | 'failures'> & {
 export function judge({ failures, lastError, ...observed }: Observed): Summary {
   const all = [...failures];
   if (observed.acknowledgedWritesLost > 0)
-    all.push(`${observed.acknowledgedWritesLost} acknowledged writes are missing on at least one node`);
+    all.push(`${observed.acknowledgedWritesLost} acknowledged writes are missing on at least one voter`);
   if (observed.queriesFailed > 0)
     all.push(`${observed.queriesFailed} queries failed, the last with: ${lastError ?? 'no error'}`);
   if (observed.writesAcknowledged === 0) all.push('no write was acknowledged');
@@ -43,11 +45,12 @@ const seconds = (ms: number | null): string => (ms === null ? '–' : `${(ms / 1
 
 export function renderSummary(summary: Summary): string {
   const rows: readonly (readonly [string, string])[] = [
-    ['first suspicion after the kill', seconds(summary.firstSuspicionMs)],
-    ['all survivors agree it is dead', seconds(summary.allAgreeMs)],
-    ['first accepted write after the kill', seconds(summary.firstWriteMs)],
-    ['its life ended, failover done', seconds(summary.failoverMs)],
-    ['restarted node alive and caught up', seconds(summary.rejoinMs)],
+    ['leader killed: first suspected after', seconds(summary.firstSuspicionMs)],
+    ['  declared dead by all after', seconds(summary.allAgreeMs)],
+    ['  next write acknowledged after', seconds(summary.firstWriteMs)],
+    ['  failover completed after', seconds(summary.failoverMs)],
+    ['  replaced by a spare after', seconds(summary.replacementMs)],
+    ['restarted node rejoined after', seconds(summary.rejoinMs)],
     ['writes acknowledged', summary.writesAcknowledged.toLocaleString('en')],
     ['acknowledged writes lost', String(summary.acknowledgedWritesLost)],
     ['queries served', summary.queriesServed.toLocaleString('en')],
@@ -57,7 +60,7 @@ export function renderSummary(summary: Summary): string {
   const width = Math.max(...rows.map(([label]) => label.length));
   const lines = rows.map(([label, value]) => `  ${label.padEnd(width)}  ${value}`);
   const verdict = summary.ok
-    ? '  Everything held.'
+    ? '  All checks passed.'
     : ['  FAILED:', ...summary.failures.map((failure) => `    - ${failure}`)].join('\n');
   return ['', ...lines, '', verdict, ''].join('\n');
 }

@@ -1,4 +1,4 @@
-/** Reads every acknowledged write back from every node, each asked for its own copy over the network. */
+/** Reads every acknowledged write back from the local replica of each given node. */
 import { ClusterClient } from '@cluster/manager/node';
 import type { ClientConfig } from './protocol.ts';
 

@@ -21,9 +21,30 @@ const stateColour: Readonly<Record<string, (text: string) => string>> = {
 
 const feedKept = 12;
 
-/** @param write where to: standard output, or standard error when standard output is for the JSON. */
-export function createView(stream: NodeJS.WriteStream): View {
-  return stream.isTTY ? new LiveView(stream) : new PlainView(stream);
+/** The events that tell the story. Every node reports them, and the first report is shown. */
+const notable: ReadonlySet<string> = new Set([
+  'Suspect',
+  'Dead',
+  'LeaderChanged',
+  'RosterChanged',
+  'FailoverCompleted',
+]);
+
+/** @param stream standard output, or standard error if standard output is reserved for JSON. */
+export function createView(stream: NodeJS.WriteStream, isVerbose: boolean): View {
+  return stream.isTTY && !isVerbose ? new LiveView(stream) : new PlainView(stream, isVerbose);
+}
+
+/** Picks the notable events, once each. */
+class Highlights {
+  readonly #shown = new Set<string>();
+
+  includes({ event, subject, text }: FeedLine): boolean {
+    if (!notable.has(event) || (event === 'LeaderChanged' && subject === '') || this.#shown.has(text))
+      return false;
+    this.#shown.add(text);
+    return true;
+  }
 }
 
 const clock = (beganMs: number, atMs: number): string =>
@@ -32,9 +53,12 @@ const clock = (beganMs: number, atMs: number): string =>
 class PlainView implements View {
   readonly #stream: NodeJS.WriteStream;
   readonly #beganMs = performance.timeOrigin + performance.now();
+  /** Null: every event is shown. */
+  readonly #highlights: Highlights | null;
   #drawnMs = 0;
 
-  constructor(stream: NodeJS.WriteStream) {
+  constructor(stream: NodeJS.WriteStream, isVerbose: boolean) {
+    this.#highlights = isVerbose ? null : new Highlights();
     this.#stream = stream;
   }
 
@@ -42,13 +66,14 @@ class PlainView implements View {
     this.#line(performance.timeOrigin + performance.now(), text);
   }
 
-  feed({ atMs, node, text }: FeedLine): void {
-    this.#line(atMs, printable(`  [${node}] ${text}`));
+  feed(line: FeedLine): void {
+    if (this.#highlights?.includes(line) !== false)
+      this.#line(line.atMs, printable(`  [${line.node}] ${line.text}`));
   }
 
   draw(state: ClusterState): void {
     const nowMs = performance.timeOrigin + performance.now();
-    if (nowMs - this.#drawnMs < 2000) return;
+    if (this.#highlights !== null || nowMs - this.#drawnMs < 2000) return;
     this.#drawnMs = nowMs;
     const nodes = state.nodeIds.map((id) => {
       const status = state.status.get(id);
@@ -73,6 +98,9 @@ class LiveView implements View {
   readonly #stream: NodeJS.WriteStream;
   readonly #beganMs = performance.timeOrigin + performance.now();
   readonly #recent: FeedLine[] = [];
+  readonly #highlights = new Highlights();
+  /** Printed at the end, because the alternate screen disappears. */
+  readonly #story: string[] = [];
   #act = '';
   #closed = false;
 
@@ -83,9 +111,12 @@ class LiveView implements View {
 
   act(text: string): void {
     this.#act = text;
+    this.#story.push(`${clock(this.#beganMs, performance.timeOrigin + performance.now())}  ${text}\n`);
   }
 
   feed(line: FeedLine): void {
+    if (!this.#highlights.includes(line)) return;
+    this.#story.push(`${clock(this.#beganMs, line.atMs)}  ${printable(`  [${line.node}] ${line.text}`)}\n`);
     this.#recent.push({ ...line, text: printable(line.text) });
     if (this.#recent.length > feedKept) this.#recent.shift();
   }
@@ -113,7 +144,7 @@ class LiveView implements View {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#stream.write('\x1b[?25h\x1b[?1049l');
+    this.#stream.write(`\x1b[?25h\x1b[?1049l${this.#story.join('')}`);
   }
 }
 
@@ -125,7 +156,7 @@ function table(state: ClusterState): string[] {
       return [pc.red(id), pc.red('down'), '', '', '', '', ...state.nodeIds.map(() => '')];
     return [
       status.role === 'leader' ? pc.bold(pc.green(id)) : id,
-      status.role === 'leader' ? pc.bold(pc.green('leader')) : status.role,
+      status.role === 'leader' ? pc.bold(pc.green('leader')) : status.role === 'none' ? 'spare' : status.role,
       String(status.term),
       String(status.commitIndex),
       String(status.appliedIndex),

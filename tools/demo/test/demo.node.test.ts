@@ -64,13 +64,13 @@ function processesLeft(): number[] {
 }
 
 describe('the demo', () => {
-  it('kills a leader, loses no acknowledged write, says so in JSON, and leaves nothing behind', async () => {
-    const { ended } = startDemo(['--nodes', '3', '--seconds', '10', '--json']);
+  it('replaces two killed voters, loses no acknowledged write, reports that briefly, and leaves nothing behind', async () => {
+    const { ended } = startDemo(['--seconds', '10', '--json']);
     const { code, stdout, stderr } = await ended;
     const summary = JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '') as Record<string, unknown>;
     expect({ ...summary, stderr }).toMatchObject({
       ok: true,
-      nodes: 3,
+      nodes: 5,
       acknowledgedWritesLost: 0,
       queriesFailed: 0,
       failures: [],
@@ -80,6 +80,7 @@ describe('the demo', () => {
       'allAgreeMs',
       'firstWriteMs',
       'failoverMs',
+      'replacementMs',
       'rejoinMs',
       'writesAcknowledged',
       'queriesServed',
@@ -87,10 +88,13 @@ describe('the demo', () => {
       expect({ [key]: Number(summary[key]) > 0 }).toEqual({ [key]: true });
     }
     expect(stderr).toContain('killing the leader');
+    expect(stderr).toContain('killing a second voter');
+    expect(stderr.match(/a spare was promoted/g)).toHaveLength(2);
+    expect(stderr).not.toContain('is connected');
     expect(code).toBe(0);
     expect(runFolders()).toEqual([]);
     expect(processesLeft()).toEqual([]);
-  }, 120_000);
+  }, 240_000);
 
   it('ends at Ctrl-C without leaving a process or a folder', async () => {
     const { child, ended } = startDemo(['--nodes', '3', '--json']);

@@ -7,6 +7,7 @@ const held: Observed = {
   allAgreeMs: 90_000,
   firstWriteMs: 60_000,
   failoverMs: 4000,
+  replacementMs: 9000,
   rejoinMs: null,
   writesAcknowledged: 10,
   acknowledgedWritesLost: 0,
@@ -19,7 +20,7 @@ const held: Observed = {
 
 it('no time and no memory figure makes the demo fail', () => {
   expect(judge(held)).toMatchObject({ ok: true, failures: [] });
-  expect(renderSummary(judge(held))).toContain('Everything held');
+  expect(renderSummary(judge(held))).toContain('All checks passed');
 });
 
 it.each([

@@ -2,6 +2,8 @@
 import { balancerWorldWith, queuesIgnored } from './balancer/balancer-world.ts';
 import * as groups from './groups/mutants.ts';
 import { groupsWorldWith } from './groups/groups-world.ts';
+import * as autopilot from './manager/autopilot-mutants.ts';
+import { autopilotWorldWith } from './manager/autopilot-world.ts';
 import * as bootstrap from './manager/bootstrap-mutants.ts';
 import { bootstrapWorldWith } from './manager/bootstrap-world.ts';
 import { lapseIgnored } from './manager/claims-mutants.ts';
@@ -76,6 +78,7 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
       (mutant) => ({ ...bootstrapWorldWith(mutant), name: 'manager' }),
     ),
   },
+  autopilot: worldsOf({ ...autopilot }, autopilotWorldWith),
   bootstrap: worldsOf({ ...bootstrap }, bootstrapWorldWith),
   balancer: worldsOf({ queuesIgnored }, balancerWorldWith),
 };

@@ -6,8 +6,12 @@ import { planSim, type RunSimOptions, type SimPlan } from './sim-plan.ts';
 import { tellReports, type WorldReport } from './sim-report.ts';
 import { addCounts, type WorldKind } from './world-kind.ts';
 
-/** Every so many seeds of the manager's world, whole nodes run as well. They take a hundred times as long. */
+/** Every so many seeds of these worlds, whole nodes run as well. They take much longer, and the lab does not load them. */
 const wholeNodesEvery = 50;
+const wholeNodesOf: Readonly<Record<string, () => Promise<Parameters<typeof runOwnSeeds>[0]>>> = {
+  manager: async () => (await import('./manager/whole-nodes.ts')).wholeNodes,
+  bootstrap: async () => (await import('./manager/elastic-cluster.ts')).default,
+};
 
 /**
  * @param names worlds to run; none = all.
@@ -28,15 +32,20 @@ export async function runSim(
     const onFailure = (_seed: number, failure: SimulationFailure): void =>
       err(`${failurePrefix}${kind.name}: ${failure.message}; looking for the fewest faults\n`);
     const report = runSeeds(kind, range, { failures, traces, onSeed, onFailure });
-    const isWhole = kind.name === 'manager' && kind.bug === undefined;
-    reports.push({ name: kind.name, report: isWhole ? await withWholeNodes(report, plan) : report });
+    const wholeNodes = kind.bug === undefined ? await wholeNodesOf[kind.name]?.() : undefined;
+    reports.push({
+      name: kind.name,
+      report: wholeNodes ? await withWholeNodes(wholeNodes, report, plan) : report,
+    });
   }
   return tellReports(reports, plan);
 }
 
-async function withWholeNodes(report: SeedsReport, plan: SimPlan): Promise<SeedsReport> {
-  // Only here: the lab needs no more than the other worlds.
-  const { wholeNodes } = await import('./manager/whole-nodes.ts');
+async function withWholeNodes(
+  wholeNodes: Parameters<typeof runOwnSeeds>[0],
+  report: SeedsReport,
+  plan: SimPlan,
+): Promise<SeedsReport> {
   const { steps, coverage, violations } = await runOwnSeeds(wholeNodes, plan, undefined, wholeNodesEvery);
   const all = { ...report.coverage };
   addCounts(all, coverage);

@@ -1,6 +1,7 @@
 /** Every world that `sim` runs when none is named. */
 import { balancerWorld } from './balancer/balancer-world.ts';
 import { groupsWorld } from './groups/groups-world.ts';
+import { autopilotWorld } from './manager/autopilot-world.ts';
 import { bootstrapWorld } from './manager/bootstrap-world.ts';
 import { managerWorld } from './manager/manager-world.ts';
 import { metadataWorld } from './metadata/metadata-world.ts';
@@ -19,5 +20,6 @@ export const worldKinds: readonly WorldKind[] = [
   transportWorld,
   managerWorld,
   bootstrapWorld,
+  autopilotWorld,
   balancerWorld,
 ];

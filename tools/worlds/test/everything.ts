@@ -8,3 +8,6 @@ export * as leasesMutants from '../src/manager/leases-mutants.ts';
 export * as machineMutants from '../src/raft/machine-mutants.ts';
 export * as sessionsMutants from '../src/manager/sessions-mutants.ts';
 export * as transactionsMutants from '../src/manager/transactions-mutants.ts';
+export * as autopilotMutants from '../src/manager/autopilot-mutants.ts';
+export { autopilotInvariants, autopilotWorldWith } from '../src/manager/autopilot-world.ts';
+export { default as elasticCluster } from '../src/manager/elastic-cluster.ts';

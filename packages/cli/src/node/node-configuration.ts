@@ -20,6 +20,8 @@ export interface NodeOptions {
   readonly gossipKey?: string;
   readonly data?: string;
   readonly voters?: string;
+  readonly votersExpect?: string;
+  readonly bootstrap?: string;
   readonly datacenter?: string;
   readonly rack?: string;
   readonly inspect?: boolean;
@@ -46,6 +48,8 @@ export async function sourcesOf(options: NodeOptions) {
       gossipKeys: gossipKey === undefined ? undefined : (await readFile(gossipKey, readTextFile)).trim(),
       dataDir: options.data,
       voters: options.voters,
+      'voters.expect': options.votersExpect,
+      bootstrap: options.bootstrap,
       datacenter: options.datacenter,
       rack: options.rack,
       inspect: options.inspect === true ? 'true' : undefined,

@@ -30,6 +30,10 @@ export const hasJoinedOthers = async (disk: Disk, hasVoterList: boolean): Promis
 /** Whether there are files of a Raft log, which may still be blank. */
 export const holdsLog = async (disk: Disk): Promise<boolean> => (await namesIn(disk, 'wal')).length > 0;
 
+/** Whether the control store has ever been opened here. */
+export const holdsControlStore = async (disk: Disk): Promise<boolean> =>
+  (await namesIn(disk, 'records/wal')).length > 0;
+
 async function withFile<T>(disk: Disk, path: string, use: (file: DiskFile) => Promise<T>): Promise<T> {
   const file = await toPromise<DiskFile>((done) => disk.open(path, { create: true }, done));
   try {

@@ -237,7 +237,6 @@ export class NodeBootstrap {
       replaceLog: (as, term, done) =>
         void complete(() => (this.#replacing = this.#replaceLog(localLogs, as, term)), done),
       onSurveyed: () => this.#surveyed(localLogs),
-      machine: context.machines?.bootstrap as never,
     });
   }
 

@@ -14,8 +14,11 @@ export interface Server {
   readonly health: 'failed' | 'down' | 'up' | 'stable';
   /** It runs with `voters: { expect }`. Other nodes are never promoted, and are removed only when they have failed. */
   readonly isManaged: boolean;
+  /** It is the voter that was promoted last, by the autopilot or by `addNode`. */
+  readonly isNewest?: boolean;
 }
 
+/** One change of the Raft configuration. */
 export interface Change {
   readonly action: 'promote' | 'remove';
   readonly nodeId: string;
@@ -41,11 +44,16 @@ function cheapest(servers: readonly Server[], cost: (server: Server) => number):
   return servers[costs.indexOf(costs.reduce((a, b) => Math.min(a, b), Infinity))];
 }
 
-/** The healthy voter that the others can best do without. The leader stays, which saves an election. */
+/**
+ * The healthy voter that the others can best do without. The leader stays, which saves an election. Among equals, one that was recently down
+ * goes first, and the newest one last.
+ */
 const mostDispensable = (voters: readonly Server[], leaderId: string): Server | undefined =>
   cheapest(
     voters.filter(({ id, isManaged }) => id !== leaderId && isManaged),
-    (voter) => crowding(without(voters, voter)),
+    (voter) =>
+      crowding(without(voters, voter)) +
+      (voter.isNewest === true ? 0.2 : voter.health === 'stable' ? 0.1 : 0),
   );
 
 /** Whether a majority of the voters is up. */
@@ -54,7 +62,10 @@ export function hasQuorum(servers: readonly Server[]): boolean {
   return 2 * voters.filter(isUp).length > voters.length;
 }
 
-/** @param servers ordered by ID, which breaks ties. */
+/**
+ * The change to make now; null if there is none.
+ * @param servers ordered by ID, which breaks ties.
+ */
 export function nextChange(servers: readonly Server[], expect: number, leaderId: string): Change | null {
   const change = (
     action: Change['action'],

@@ -5,7 +5,7 @@ import { integer, type MakeCommand, usageError } from '@cluster/cli/internal';
 export const demoCommand: MakeCommand = ({ out }, done) =>
   new Command('demo')
     .description(
-      'start a cluster of processes on this machine, kill its leader under load, and watch it recover',
+      'start a cluster of processes on this machine, kill two voters under load, and watch spares replace them',
     )
     .option('--nodes <n>', 'number of nodes, 3 to 9 (default: 5; 3 with --bank)', integer(3, 9))
     .option('--seconds <s>', 'length of the load, 10 to 3600', integer(10, 3600), 20)
@@ -20,6 +20,7 @@ export const demoCommand: MakeCommand = ({ out }, done) =>
     )
     .option('--keep', 'keep the cluster running until Ctrl-C, and print how to reach it')
     .option('--etcd', 'keep the records of the cluster in an etcd, which the demo starts')
+    .option('--verbose', 'print every event of every node')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .action(async ({ datacenters, ...options }: DemoOptions & { readonly datacenters?: boolean }) => {
       const { bank, rolling, keep } = options;

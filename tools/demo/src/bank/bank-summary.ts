@@ -52,8 +52,8 @@ export function renderBankSummary(summary: BankSummary): string {
   const rows: readonly (readonly [string, string])[] = [
     ['nodes killed', String(summary.kills)],
     ['transfers', `${summary.transfers.toLocaleString('en')} (${summary.transfersPerSecond.toFixed(0)}/s)`],
-    ['transfers with unknown end', String(summary.transfersUnknown)],
-    ['given up for want of time', String(summary.givenUp)],
+    ['transfers with unknown outcome', String(summary.transfersUnknown)],
+    ['transfers timed out', String(summary.givenUp)],
     ['transfers failed', String(summary.transfersFailed)],
     ['audits while money moved', `${summary.audits}, ${summary.auditsWrong} wrong`],
     ['money before', money(centsBefore)],
@@ -65,7 +65,7 @@ export function renderBankSummary(summary: BankSummary): string {
   const width = Math.max(...rows.map(([label]) => label.length));
   const lines = rows.map(([label, value]) => `  ${label.padEnd(width)}  ${value}`);
   const verdict = summary.ok
-    ? '  Everything held.'
+    ? '  All checks passed.'
     : ['  FAILED:', ...summary.failures.map((failure) => `    - ${failure}`)].join('\n');
   return ['', ...lines, '', verdict, ''].join('\n');
 }

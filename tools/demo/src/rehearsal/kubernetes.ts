@@ -58,11 +58,8 @@ export async function rehearseKubernetes({
     const at = (id: string, ...args: readonly string[]): Promise<string> =>
       command.run([...args, '--data', dataOf(id), '--timeout', '300']);
     await control.kubectl('scale', 'statefulset/db', '--replicas=5');
-    for (const id of added) {
-      await at('db-0', 'add', id);
-      say(`${id} votes`);
-    }
     await updated();
+    say(`${added.join(' and ')} are spares`);
     for (const id of added.toReversed()) await at('db-0', 'remove', id);
     await control.kubectl('scale', 'statefulset/db', '--replicas=3');
     await updated();

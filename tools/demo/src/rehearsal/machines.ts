@@ -74,7 +74,7 @@ export class Machines {
       CLUSTER_TRANSPORT_BIND: `127.0.0.1:${this.#port(1, at)}`,
       CLUSTER_ADMIN_BIND: this.admin[at] as string,
       CLUSTER_JOIN: ids.map((_, other) => `127.0.0.1:${this.#port(0, other)}`).join(),
-      CLUSTER_VOTERS: ids.join(),
+      CLUSTER_VOTERS_EXPECT: String(ids.length),
       CLUSTER_DATA_DIR: `${id}-data`,
       CLUSTER_TLS_CA: 'certs/authority.crt',
       CLUSTER_TLS_CERT: `certs/${id}.crt`,

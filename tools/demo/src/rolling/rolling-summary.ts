@@ -82,16 +82,16 @@ export function renderRollingSummary(summary: RollingSummary): string {
     ['reads', number(summary.reads)],
     ['queries failed', number(summary.queriesFailed)],
     ['longest wait for a query', seconds(summary.longestQueryMs)],
-    ['calls to sessions', `${number(summary.sessionCalls)} to ${number(summary.sessions)}`],
+    ['session calls', `${number(summary.sessionCalls)} to ${number(summary.sessions)}`],
     ['calls failed', number(summary.sessionCallsFailed)],
-    ['wrong answers', number(summary.sessionAnswersWrong)],
+    ['wrong responses', number(summary.sessionAnswersWrong)],
     ['longest wait for a session', seconds(summary.longestSessionCallMs)],
     ['peak memory of all processes', `${summary.peakMemoryMb} MB`],
   ];
   const width = Math.max(...rows.map(([label]) => label.length));
   const lines = rows.map(([label, value]) => `  ${label.padEnd(width)}  ${value}`);
   const verdict = summary.ok
-    ? '  Everything held.'
+    ? '  All checks passed.'
     : ['  FAILED:', ...summary.failures.map((failure) => `    - ${failure}`)].join('\n');
   return ['', ...lines, '', verdict, ''].join('\n');
 }

@@ -16,6 +16,8 @@ const subjects: Readonly<Record<string, string>> = {
   swim: 'who is in the cluster',
   transport: 'messages and streams between nodes',
   manager: 'leases, sessions and transactions together',
+  bootstrap: 'how nodes form one cluster',
+  autopilot: 'automatic voter management',
   balancer: 'which node gets a query',
   transactions: 'databases that change together',
   sessions: 'state that one node serves at a time',

@@ -28,6 +28,7 @@ export const watchedWorlds: readonly string[] = [
   'transport',
   'manager',
   'bootstrap',
+  'autopilot',
   'balancer',
   ...Object.keys(subjects),
 ];

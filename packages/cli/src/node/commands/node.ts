@@ -20,8 +20,8 @@ async function prepare(
 ): Promise<{ readonly settings: CreateOptions; readonly seeds: readonly string[] }> {
   if (hasDatabase) return { settings: await withDatabase(settings), seeds: [] };
   const { join: seeds = [], ...others } = settings;
-  // Without `voters`, the node must find the others before it bootstraps. With them, a failed join ends the command.
-  return settings.voters === undefined ? { settings, seeds: [] } : { settings: others, seeds };
+  // With a list of voters, a failed join ends the command. Otherwise the node retries until it finds the others.
+  return Array.isArray(settings.voters) ? { settings: others, seeds } : { settings, seeds: [] };
 }
 
 /** Runs one node. `defaults.database` applies unless `--database` or `--no-database` is given. */
@@ -68,6 +68,14 @@ export const nodeCommand =
       .option(
         '--voters <ids>',
         'comma-separated IDs of the initial Raft voters, identical on every node; if empty, the node waits to be added',
+      )
+      .option(
+        '--voters-expect <n>',
+        'instead of --voters: bootstrap once this many nodes have met, and keep this many voters',
+      )
+      .option(
+        '--bootstrap <mode>',
+        'whether an empty data directory may start a new cluster: auto (default), never, or alone (do not wait for --voters-expect)',
       )
       .option('--trace <file>', 'write a trace of the latest steps to this file, on exit and on SIGUSR2')
       .option('--inspect', 'stream the steps of the node to the lab on this machine, and print the URL')

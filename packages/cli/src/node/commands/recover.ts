@@ -47,7 +47,7 @@ export const recoverCommand: MakeCommand = ({ out }, done) =>
             );
           }
           out(
-            line`Start ${nodeId} on ${dataDir} with voters ${voters.join(',')}; add the other nodes with empty data directories.`,
+            line`Start ${nodeId} on ${dataDir} with --voters-expect ${Math.max(3, voters.length)} --bootstrap never. Start the other nodes with the same flags and empty data directories: they are promoted automatically.`,
           );
         }
         done(0);

@@ -30,7 +30,7 @@ export const restoreCommand: MakeCommand = ({ out }, done) =>
         for (const { groupId, index, takenAt } of logs)
           out(line`Raft group ${groupId}: restored up to entry ${index}, backed up at ${takenAt}`);
         out(
-          line`Start ${nodeId} on ${dataDir} with voters ${voters.join(',')} and an empty database: it is rebuilt from the Raft log.`,
+          line`Start ${nodeId} on ${dataDir} with --voters ${voters.join(',')} --bootstrap never and an empty database: it is rebuilt from the Raft log.`,
         );
       }
       done(0);
