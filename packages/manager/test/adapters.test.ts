@@ -221,7 +221,7 @@ describe('a message of a node to itself', () => {
     await clock.advance(700);
     expect(await late).toMatchObject({
       code: 'TRANSPORT_TIMEOUT',
-      message: 'No answer from this node within 700 ms.',
+      message: 'The handler on this node did not respond within 700 ms.',
     });
   });
 

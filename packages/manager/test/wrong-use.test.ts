@@ -123,7 +123,7 @@ const always: Uses<ClusterNetworkManager> = {
 
 /** These change the state. See `manager.test.ts`, and the second test here. */
 const changesState = ['start', 'leave', 'stop', String(Symbol.asyncDispose)];
-const internal = ['assertOpen', 'leadership.publish', 'leadership.close'];
+const internal = ['sqlStreams', 'assertOpen', 'leadership.publish', 'leadership.close'];
 
 /** The names of everything that a caller can use, those of its parts included. */
 function namesOf(target: object): string[] {

@@ -1,4 +1,4 @@
-/** What each node of the cluster says about itself, gathered by the one that is asked. */
+/** Collects the self-reported health of every node for `status()`. */
 import { type CallOptions, decodeJson, encodeJson } from '@cluster/core';
 import * as z from 'zod';
 import type { MessengerComponent } from '../messaging/ports.ts';
@@ -14,7 +14,7 @@ const index = z.number().int().min(0);
 const nodeHealthSchema = z.object({
   ready: z.boolean(),
   reasons: z.array(z.string()).max(64),
-  /** `none` on a node without the replicated log. */
+  /** `none` on a node that is not a member of the Raft group. */
   role: z.enum(['follower', 'preCandidate', 'candidate', 'leader', 'learner', 'none']),
   term: index,
   commitIndex: index,
@@ -23,33 +23,33 @@ const nodeHealthSchema = z.object({
   certificateExpiresSeconds: z.number().nullable(),
 });
 
-/** What a node says about itself. */
+/** The health that a node reports. */
 export type NodeHealth = z.output<typeof nodeHealthSchema>;
 
 /** A node of the cluster. */
 export interface NodeStatus {
   readonly id: string;
-  /** Address of its gossip, `host:port`. */
+  /** Its gossip address, `host:port`. */
   readonly addr: string;
   readonly state: NodeState;
-  /** Whether it votes on the replicated log, as the node that was asked knows it. */
+  /** Whether it is a Raft voter, according to the queried node. */
   readonly votes: boolean;
-  /** Null: it did not answer in time, or its release cannot say it. */
+  /** Null if it did not respond in time, or runs a release without this report. */
   readonly health: NodeHealth | null;
 }
 
 /** The result of `status()`. */
 export interface ClusterStatus {
-  /** The node that was asked. */
+  /** The queried node. */
   readonly nodeId: string;
   readonly leaderId: string | null;
-  /** By name; voters that are no members any more are listed, too. */
+  /** Sorted by name. Includes voters that are no longer in the member list. */
   readonly nodes: readonly NodeStatus[];
-  /** Which losses the voters survive. Absent in the answer of an earlier release. */
+  /** The failure tolerance of the voters. Absent in a response from an older release. */
   readonly survives?: Survival;
 }
 
-const accepted = { expected: 'health of a node', bytesMax: 64 * 1024 };
+const accepted = { expected: 'node health report', bytesMax: 64 * 1024 };
 
 export const encodeNodeHealth = (health: NodeHealth): Uint8Array => encodeJson(health);
 

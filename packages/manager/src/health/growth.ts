@@ -1,6 +1,6 @@
 /**
- * Tells whether the cluster is growing. When a hundred nodes start together, each of them sees a small cluster first. Work that a node does
- * for every other node of a small cluster waits until no node has joined for a second: by then the cluster may be too large for it.
+ * Detects that the cluster is growing. When a hundred nodes start together, each first sees a small cluster. Per-peer
+ * work that only suits a small cluster therefore waits until no node has joined for a second.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 

@@ -1,4 +1,4 @@
-/** The answer to "can this node do its work?", from what its components say. */
+/** Derives the readiness of a node from the state of its components. */
 import type { ClusterError } from '@cluster/core';
 import type { LogStatus } from '../replication/ports.ts';
 import type { PathView } from './ports.ts';
@@ -25,17 +25,20 @@ export const healthCheckNames = [
 ] as const;
 
 /**
- * - `lifecycle`: running, or why it is not. `components`: one of its parts has stopped by itself.
- * - `log`: the role of this node in the replicated log: a voter, a learner, a gateway to others, or nothing.
- * - `leader`, `quorum`: whether writes can be agreed on. `replica`: whether the data here is up to date.
- * - `database`: whether queries are answered here. A node whose queries only wait is not ready.
- * - `records`: why sessions and transactions cannot be looked up in etcd.
- * - `copies`: whether more than one node holds the data, where nobody has named voters.
- * - `storage`: whether the others know the storage of this node. `strangers`: members whose log is another one. `followers`: at the
- *   leader, members that lack much of the log or have come back without it.
- * - `sessions`: at a node that has just begun to serve sessions, whether each is at two nodes again.
- * - `partition`: whether it may act for the cluster, where `quorum` is configured.
- * - `members`, `paths`: the state of the other nodes.
+ * The name of a health check.
+ *
+ * - `lifecycle`: the node is running. `components`: no component has stopped after an error.
+ * - `log`: this node's Raft role: voter, learner, gateway or none.
+ * - `leader`, `quorum`: writes can commit. `replica`: the local replica has caught up.
+ * - `database`: queries make progress.
+ * - `records`: the control store in etcd is reachable.
+ * - `copies`: the data has enough replicas.
+ * - `storage`: this node's data directory was not wiped or replaced.
+ * - `strangers`: no member belongs to a different cluster (split brain).
+ * - `followers`: on the leader, no follower has high replication lag or a wiped data directory.
+ * - `sessions`: on a node that has just started serving sessions, every session has a backup replica.
+ * - `partition`: with `quorum`, this node is on the majority side.
+ * - `members`, `paths`: the other nodes, and the network paths to them.
  */
 export type HealthCheckName = (typeof healthCheckNames)[number];
 
@@ -44,17 +47,17 @@ export interface HealthCheck {
   readonly name: HealthCheckName;
   readonly ok: boolean;
   readonly detail: string;
-  /** Whether this node cannot do its work while the check fails; else it concerns others, or passes by itself. */
+  /** Whether a failure of this check makes the node not ready. Other failures concern other nodes, or are transient. */
   readonly isRequired: boolean;
 }
 
 /** The result of `healthCheck()`. */
 export interface HealthReport {
-  /** `degraded`: the node does its work, but something is wrong elsewhere. `unhealthy`: it cannot do its work. */
+  /** `degraded`: the node is ready, but a check fails. `unhealthy`: it is not ready. */
   readonly status: 'healthy' | 'degraded' | 'unhealthy';
-  /** Whether this node can do its work now: for readiness probes, and to go on with a rollout. The same as `status` not being `unhealthy`. */
+  /** Whether this node can serve now, for readiness probes and rollouts. True unless `status` is `unhealthy`. */
   readonly ready: boolean;
-  /** Why it is not ready, one sentence each; empty when it is. */
+  /** The reasons why it is not ready. Empty if it is. */
   readonly reasons: readonly string[];
   readonly nodeId: string;
   readonly checks: readonly HealthCheck[];
@@ -128,7 +131,10 @@ export function assessHealth(input: HealthInput): HealthReport {
     {
       name: 'lifecycle',
       ok: isRunning && leavingAfter === null,
-      detail: [lifecycle, failure?.line ?? (leavingAfter === null ? [] : `it leaves soon: ${leavingAfter}`)]
+      detail: [
+        lifecycle,
+        failure?.line ?? (leavingAfter === null ? [] : `preparing to leave: ${leavingAfter}`),
+      ]
         .flat()
         .join(': '),
       isRequired: true,
@@ -163,7 +169,7 @@ function ownChecks(input: HealthInput): HealthCheck[] {
   if (recordsProblem !== null)
     checks.push({ name: 'records', ok: false, detail: recordsProblem, isRequired: false });
   if (stuckMs > stuckMsMax) {
-    const detail = `queries wait, and none was served for ${Math.round(stuckMs / 1000)} s`;
+    const detail = `queries are queued, and none has completed for ${Math.round(stuckMs / 1000)} s`;
     checks.push({ name: 'database', ok: false, detail, isRequired: true });
   }
   if (quorum !== null) {
@@ -172,7 +178,7 @@ function ownChecks(input: HealthInput): HealthCheck[] {
     checks.push({
       name: 'partition',
       ok: holdsQuorum,
-      detail: `${holdsQuorum ? 'holds quorum' : 'may not act for the cluster'} (${partition}${absent})`,
+      detail: `${holdsQuorum ? 'holds quorum' : 'does not hold quorum'} (${partition}${absent})`,
       isRequired: true,
     });
   }
@@ -187,18 +193,18 @@ function logCheck({ choice, log, logFailure, searchProblem, voters, needsLog }: 
     detail,
     isRequired: true,
   });
-  if (logFailure !== null) return check(false, `it has failed: ${logFailure.line}`);
+  if (logFailure !== null) return check(false, `the Raft log has failed: ${logFailure.line}`);
   if (log !== null) return check(true, log.status.standing);
-  if (voters.length > 0) return check(true, `none here; a gateway to ${voters.join(', ')}`);
+  if (voters.length > 0) return check(true, `gateway to ${voters.join(', ')}`);
   if (choice?.isShared === true) {
     const search = searchProblem === null ? [] : [`no other node found yet: ${searchProblem}`];
     const reasons = [choice.obstacle ?? [], ...search].flat();
     return check(false, `none; ${reasons.join('; ') || 'the cluster is about to be bootstrapped'}`);
   }
-  if (!needsLog) return check(true, 'none, and no voters are known: this node takes no writes');
+  if (!needsLog) return check(true, 'none, and no voters are known: this node accepts no writes');
   return check(
     false,
-    'none, and no voters are known: writes are refused until this node is given `voters`, or added by addNode()',
+    'none, and no voters are known: writes are rejected until this node is given `voters` or added with addNode()',
   );
 }
 
@@ -213,14 +219,14 @@ function replicaChecks({ status, isCaughtUp, leaderlessMs }: LogHealth): HealthC
       detail:
         leaderId ??
         (isCutOff
-          ? 'this node led, and no majority answers it any more'
-          : `none known for ${Math.round(leaderlessMs ?? 0)} ms`),
+          ? 'this node was the leader, and has lost contact with the quorum'
+          : `no leader for ${Math.round(leaderlessMs ?? 0)} ms`),
       isRequired: isLong || isCutOff,
     },
     {
       name: 'replica',
       ok: isCaughtUp,
-      detail: `${isCaughtUp ? 'up to date' : 'has not caught up'}: applied ${appliedIndex} of ${commitIndex} known to be committed`,
+      detail: `${isCaughtUp ? 'up to date' : 'has not caught up'}: applied ${appliedIndex} of ${commitIndex} committed entries`,
       isRequired: true,
     },
   ];
@@ -241,7 +247,7 @@ function identityChecks({
   if (admission === 'waiting')
     fail(
       'storage',
-      'the others know this node by another storage: it has no vote until they readmit it',
+      'the data directory was wiped or replaced: this node cannot vote until the cluster readmits it',
       true,
     );
   // A node of an older release has no name for its log. It only needs an upgrade.
@@ -253,17 +259,21 @@ function identityChecks({
     // After a recovery, those who have no vote here are the lost nodes, and this one may have the only good copy.
     const isOutvoted = odd.every(({ nodeId }) => voters.includes(nodeId));
     const ofOdd = isOutvoted
-      ? 'this node is in the wrong one'
-      : 'find out which one counts, and stop the other side';
+      ? 'this node has the wrong data directory'
+      : 'decide which cluster to keep, and stop the other';
     const advice = isOdd ? ofOdd : 'stop them, and remove their data';
-    fail('strangers', `the log of ${names} is another one: ${advice}`, isOdd);
+    fail('strangers', `log ID mismatch with ${names}: ${advice}`, isOdd);
   }
   const behind = followers.filter(
     ({ heardMsAgo, matchIndex }) =>
       (heardMsAgo ?? 0) > silentMsMax || commitIndex - matchIndex > entriesBehindMax,
   );
-  const late = behind.map(({ nodeId, matchIndex }) => `${nodeId} lacks ${commitIndex - matchIndex} entries`);
-  const back = returning.map((nodeId) => `${nodeId} has come back with another storage, and has no vote yet`);
+  const late = behind.map(
+    ({ nodeId, matchIndex }) => `${nodeId} is ${commitIndex - matchIndex} entries behind`,
+  );
+  const back = returning.map(
+    (nodeId) => `${nodeId} returned with a wiped or replaced data directory, and cannot vote yet`,
+  );
   if (late.length + back.length > 0) fail('followers', [...late, ...back].join('; '));
   return checks;
 }
@@ -303,7 +313,7 @@ function choiceChecks({ choice, log, members, nodeId, voters }: HealthInput): He
   else if (choice.isShared && voters.length === 1 && !hasCopies && next !== undefined)
     fail(
       'copies',
-      `${holder === nodeId ? 'this node' : holder} alone holds the data of ${others.length + 1} nodes: give it to others as well, e.g. by addNode({ id: '${next.id}' })`,
+      `${holder === nodeId ? 'this node' : holder} has the only replica in a cluster of ${others.length + 1} nodes: add replicas, for example with addNode({ id: '${next.id}' })`,
     );
   return checks;
 }
@@ -313,7 +323,7 @@ function quorumChecks({ nodeId, log, voters, isConnected }: HealthInput): Health
   if (voters.length === 0) return [];
   const reachable = voters.filter((voter) => (voter === nodeId && log !== null) || isConnected(voter)).length;
   const needed = log === null ? 1 : Math.floor(voters.length / 2) + 1;
-  const detail = `${reachable} of ${voters.length} voters reached, ${needed} needed`;
+  const detail = `${reachable} of ${voters.length} voters reachable, ${needed} needed`;
   return [{ name: 'quorum', ok: reachable >= needed, detail, isRequired: true }];
 }
 
@@ -322,7 +332,7 @@ function checksOfOthers({ members, paths }: HealthInput): HealthCheck[] {
   const absent = members.filter(({ state }) => state === 'Suspect' || state === 'Dead');
   const poor = paths.flatMap(({ peer, state, work }) => {
     if (state === 'degraded' || state === 'down') return [`${peer} is ${state}`];
-    return work === 'failing' ? [`${peer} answers, and fails its work`] : [];
+    return work === 'failing' ? [`${peer} responds, but its requests fail`] : [];
   });
   return [
     {

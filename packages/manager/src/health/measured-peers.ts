@@ -1,9 +1,8 @@
 /**
- * Chooses the nodes to which this node measures the path all the time, and connects before it needs to. If each of a hundred nodes did so
- * for all others, a start would take thousands of handshakes, and the probes alone would be two thousand datagrams a second. So a large
- * cluster does it only for the nodes that hold data, which every query needs; other connections are made when there is something to send.
- * While a large cluster still grows, no node begins with it: the handshakes would take the processor from the joins. A query that comes
- * earlier makes its own connection.
+ * Chooses the peers that this node monitors continuously and connects to eagerly. A full mesh of a hundred nodes would
+ * need thousands of handshakes and two thousand probes per second, so a large cluster monitors only the replicas and
+ * connects to other peers on demand. While a large cluster is growing, monitoring waits, because the handshakes would
+ * take CPU time from the joins.
  */
 
 /** In a larger cluster only the nodes that hold data are measured. */

@@ -1,4 +1,4 @@
-/** The quality of each path between two nodes, as the nodes themselves have measured it. */
+/** Builds the matrix of path quality between all pairs of nodes from their own measurements. */
 import type { Direction, MeasuredPath, PathMatrix } from '../types.ts';
 
 /** Longer than the time between two pings of members. */

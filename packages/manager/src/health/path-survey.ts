@@ -1,4 +1,4 @@
-/** Asks every node for the quality of its paths. */
+/** Collects the path measurements of every node. */
 import type { CallOptions } from '@cluster/core';
 import type { PathsComponent } from './ports.ts';
 import type { MeasuredPath, PathMatrix } from '../types.ts';

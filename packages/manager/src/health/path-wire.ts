@@ -40,7 +40,7 @@ const matrixSchema = z.object({
 });
 
 /** Far more than the matrix of the largest cluster that measures all paths needs, and of larger ones that measure those to the nodes with data. */
-const accepted = { expected: 'report of paths', bytesMax: 16 * 1024 * 1024 };
+const accepted = { expected: 'path report', bytesMax: 16 * 1024 * 1024 };
 
 export const encodePathReport = (report: PathReport): Uint8Array => encodeJson(report);
 export const encodeMatrix = (matrix: PathMatrix): Uint8Array => encodeJson(matrix);

@@ -1,6 +1,6 @@
 /**
- * The paths from this node. They are measured by datagrams of gossip, which go directly to the peer and keep no connection open, and by
- * ordinary calls. Nodes exchange their measurements.
+ * Monitors the network paths from this node, with gossip datagrams (which go directly to the peer and keep no
+ * connection open) and with ordinary calls. Nodes exchange their measurements.
  */
 import { type Clock, ClusterError, type Done, type MetricsRegistry, type Outcome } from '@cluster/core';
 import type { HealthMonitor, HealthReport, PathHealth, ProbeAnswer, Prober } from '@cluster/health';
@@ -68,8 +68,8 @@ const silent = (peer: string): ClusterError =>
   new ClusterError({
     code: 'MANAGER_PEER_LOST',
     fault: 'environment',
-    message: `${peer} answers no datagram.`,
-    advice: 'Check that it runs, and that nothing is in the way.',
+    message: `${peer} did not respond to any probe datagram.`,
+    advice: 'Check that the node is running, and that no firewall blocks UDP.',
   });
 
 /** Returns the acknowledged bytes of a peer. They are read for all peers at once. */

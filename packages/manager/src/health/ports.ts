@@ -8,22 +8,22 @@ export interface PathView {
   readonly peer: string;
   readonly state: 'unknown' | 'up' | 'degraded' | 'down';
   readonly samples: number;
-  /** Null while nothing was measured. */
+  /** Null until the first measurement. */
   readonly averageMs: number | null;
   readonly p99Ms: number | null;
   readonly lossRatio: number | null;
   readonly score: number | null;
-  /** Datagrams lost in one direction, 0 … 1; null where it cannot be known. */
+  /** One-way packet loss, from 0 to 1. Null if unknown. */
   readonly packetLoss?: number | null;
   /** What the peer acknowledged in the last 10 s. */
   readonly bandwidthMbps?: number | null;
-  /** `failing`: several nodes see the peer fail its work, though it answers. */
+  /** `failing`: the peer responds, but several nodes see its requests fail. */
   readonly work?: 'working' | 'doubted' | 'failing';
   /** The relay that reaches the peer better than the direct path; null: there is none. */
   readonly relay?: string | null;
 }
 
-/** The measurement of paths, as the manager uses it. */
+/** The path monitoring port. */
 export interface PathsComponent {
   watch(peer: string): void;
   unwatch(peer: string): void;
@@ -33,9 +33,9 @@ export interface PathsComponent {
   ask?(nodeId: string, options: CallOptions): Promise<readonly MeasuredPath[]>;
   /** The measurements of this node. */
   measured?(): readonly MeasuredPath[];
-  /** Measures the capacity of the path by filling it for a moment. @returns Mbit/s. */
+  /** Measures the bandwidth of the path by briefly saturating it. @returns Mbit/s. */
   measureBandwidth?(nodeId: string): Promise<number>;
-  /** Why it has stopped by itself; null while it works. */
+  /** The error that stopped the monitor. Null while it is running. */
   failure?(): ClusterError | null;
   stop(): void;
   metrics(): Readonly<Record<string, number>>;

@@ -1,22 +1,22 @@
-/** Which losses the voters of the log survive: writes need a majority of all of them. */
+/** Failure tolerance: writes need a majority of the voters. */
 import type { NodeState } from '../types.ts';
 
-/** A place that can be lost as a whole. */
+/** The effect of losing one datacenter. */
 export interface DatacenterSurvival {
   readonly name: string;
   /** Its voters. */
   readonly voters: readonly string[];
-  /** Whether writes go on without it. */
+  /** Whether writes continue without this datacenter. */
   readonly isSpare: boolean;
 }
 
-/** Which losses the cluster survives now, as far as its writes are concerned. */
+/** The failures that the cluster can currently tolerate and still accept writes. */
 export interface Survival {
-  /** So many further voters may be lost, whichever they are. Below 0: so many have to come back before anything is written. */
+  /** How many more voters may fail. Negative: that many must return before writes resume. */
   readonly nodes: number;
-  /** By name. Empty where no voter says in which datacenter it is. */
+  /** Sorted by name. Empty if no voter has a datacenter. */
   readonly datacenters: readonly DatacenterSurvival[];
-  /** What would help; null: any single loss is survived. */
+  /** How to improve the failure tolerance. Null if any single failure is tolerated. */
   readonly advice: string | null;
 }
 
@@ -50,11 +50,11 @@ function adviceOn(
   datacenters: readonly DatacenterSurvival[],
 ): string | null {
   if (voters.length === 0) return 'This node does not know the voters yet.';
-  const away = voters.filter((voter) => !isUp(voter)).map(({ id }) => id);
+  const down = voters.filter((voter) => !isUp(voter)).map(({ id }) => id);
   // Only a majority can remove a voter.
-  if (nodes < 0) return `Start ${away.join(', ')} again. If a majority never returns: cluster recover.`;
-  if (away.length > 0) return `Start ${away.join(', ')} again, or remove what never returns.`;
-  if (nodes < 1) return 'Add voters: three of them survive the loss of one.';
+  if (nodes < 0) return `Restart ${down.join(', ')}. If the quorum is lost permanently, run cluster recover.`;
+  if (down.length > 0) return `Restart ${down.join(', ')}, or remove the nodes that will not return.`;
+  if (nodes < 1) return 'Add voters: three tolerate the failure of one.';
   const largest = Math.max(0, ...datacenters.map((one) => one.voters.length));
   if (datacenters.length < 2 || datacenters.every(({ isSpare }) => isSpare)) return null;
   // Without the largest datacenter, the others have to be more than half of all.
@@ -62,7 +62,7 @@ function adviceOn(
   const where = datacenters.length === 2 ? 'a third datacenter' : 'the other datacenters';
   const lost = datacenters.flatMap(({ name, isSpare }) => (isSpare ? [] : [name])).join(' or ');
   const more = missing === 1 ? `a ${ordinal(voters.length + 1)} voter` : `${missing} more voters`;
-  return `Nothing is written without ${lost}. Add ${more} in ${where}.`;
+  return `Writes stop if ${lost} fails. Add ${more} in ${where}.`;
 }
 
 const ordinals: Readonly<Record<number, string>> = {

@@ -1,10 +1,10 @@
 /**
- * Tells the other nodes, over the transport, where this node gossips, when they know it at another address.
+ * Announces this node's gossip address over the transport, when other nodes know it at a different one.
  *
- * Gossip alone does not prove who a member is: a member that appears at a new address has to wait until the one at the old address is known
- * to be dead. The transport knows it by the certificate, and of two processes with the same name it admits the one that started last. So a
- * node that is known elsewhere introduces itself to every other node, whose membership then takes the new address at once. A process that
- * has lost its name to another one learns that in the same way: its introductions are refused.
+ * Gossip does not authenticate members, so a member that appears at a new address must wait until the old address is
+ * declared dead. The transport authenticates by certificate, and admits the newer of two processes with the same name.
+ * A node that has moved therefore introduces itself to every peer, which accepts the new address immediately. A
+ * process whose name was taken over learns of it the same way: its introductions are rejected.
  */
 import { type ClusterError, decodeJson, encodeJson } from '@cluster/core';
 import * as z from 'zod';
@@ -17,7 +17,7 @@ const addressSchema = z.strictObject({
   host: z.string().min(1).max(255),
   port: z.number().int().min(1).max(65_535),
 });
-const accepted = { expected: 'address of a node', bytesMax: 1024 };
+const accepted = { expected: 'node address', bytesMax: 1024 };
 /** After a failure, the next change of the members tries again. */
 const introductionTimeoutMs = 5000;
 const noBytes = new Uint8Array(0);

@@ -1,7 +1,7 @@
 /**
- * Joins a cluster: asks the seeds for the members until one answers, then makes sure that this node and at least one member accept each
- * other's certificates. Gossip only needs a shared key. So without the second step, a node of another authority would seem to have joined,
- * and could talk to no node.
+ * Joins a cluster: contacts the seeds until one responds, then verifies that this node and at least one member accept
+ * each other's certificates. Gossip needs only a shared key, so without the second step a node with a different CA
+ * would appear to have joined but could not connect to any node.
  */
 import { type Clock, type ClusterError, StallMeter } from '@cluster/core';
 import type { MembershipComponent } from './ports.ts';
@@ -40,7 +40,7 @@ export async function join(options: JoinOptions): Promise<number> {
   }
 }
 
-/** Limit for the time in which this process gets no processor, as a multiple of the time limit. */
+/** Caps the time in which this process gets no CPU, as a multiple of the timeout. */
 const lostShareMax = 4;
 
 interface Contact {
@@ -180,7 +180,7 @@ const mostUseful = (failures: readonly ClusterError[]): ClusterError =>
 function joinFailed(seeds: readonly string[], cause: ClusterError): ClusterError {
   return managerError(
     'MANAGER_JOIN_FAILED',
-    `No seed of ${seeds.join(', ')} let this node in: ${cause.line}`,
+    `Could not join through any of the seeds ${seeds.join(', ')}: ${cause.line}`,
     { cause },
   );
 }

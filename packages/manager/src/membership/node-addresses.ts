@@ -1,6 +1,6 @@
 /**
- * Keeps clients informed of the addresses of the nodes. A client is given some addresses. But nodes move, one after another, until none of
- * those is right. So a node sends its clients the addresses of all nodes: when they ask, and whenever an address changes.
+ * Keeps the address lists of clients current. Nodes can move one by one until none of a client's configured addresses
+ * is valid, so a node sends its clients all addresses on request and after each change.
  */
 import { type Address, type Clock, decodeJson, encodeJson, type TimerHandle } from '@cluster/core';
 import * as z from 'zod';
@@ -8,7 +8,7 @@ import { parseAddress, splitAddress } from '../config.ts';
 import { controlTypeIds } from '../messaging/messages.ts';
 
 const nodesMax = 4096;
-const accepted = { expected: 'list of node addresses', bytesMax: 1_048_576 };
+const accepted = { expected: 'node address list', bytesMax: 1_048_576 };
 const entry = z.tuple([
   z.string().regex(/^[A-Za-z0-9._-]{1,128}$/),
   z.string().refine((text) => (splitAddress(text)?.port ?? 0) > 0),

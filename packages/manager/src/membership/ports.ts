@@ -2,7 +2,7 @@
 import type { Address } from '@cluster/core';
 import type { MembershipEvent, NodeState } from '../types.ts';
 
-/** A member as the membership knows it. */
+/** A member of the gossip pool. */
 export interface MemberView {
   readonly id: string;
   readonly address: Address;
@@ -13,7 +13,7 @@ export interface MemberView {
   readonly silentMs: number;
 }
 
-/** An event of a member. */
+/** A membership event. */
 export interface MembershipChange {
   readonly type: MembershipEvent['type'] | 'Overflow';
   readonly member: MemberView | null;
@@ -26,7 +26,7 @@ export interface MetadataView {
   readonly value: string | null;
 }
 
-/** A key-value map of every node, each written by its owner and held by all. */
+/** One key-value map per node, written only by that node and replicated to all by gossip. */
 export interface MetadataComponent {
   set(key: string, value: string): void;
   /** False when the key was not there. */
@@ -42,7 +42,7 @@ export interface PingTrain {
   readonly roundTripsMs: readonly number[];
 }
 
-/** The membership, as the manager uses it. */
+/** The membership port. */
 export interface MembershipComponent {
   readonly metadata: MetadataComponent;
   readonly address: Address;

@@ -1,4 +1,7 @@
-/** Makes all nodes forget a node that will not come back. Otherwise it would be listed as dead for a day, and everybody would wait for it. */
+/**
+ * Removes a node that will not return from every member list. Otherwise it would stay listed as dead for a day, and
+ * block rolling restarts.
+ */
 import { decodeJson, encodeJson } from '@cluster/core';
 import * as z from 'zod';
 import type { MembershipComponent } from './ports.ts';
@@ -6,7 +9,7 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import { controlTypeIds } from '../messaging/messages.ts';
 
 const schema = z.strictObject({ forget: z.string().min(1).max(128) });
-const accepted = { expected: 'name of a node', bytesMax: 1024 };
+const accepted = { expected: 'request to forget a node', bytesMax: 1024 };
 const timeoutMs = 2000;
 
 export interface RemovedMembersParts {

@@ -1,6 +1,6 @@
 /**
- * Knows for whom this node answers a query. The application may have a handler of its own for `Query`, which calls `manager.query()`. Such a call acts
- * for the client that asked: it may use the client's session, and takes the client's share.
+ * Tracks on whose behalf this node runs a query. An application's `Query` handler may call `manager.query()`. That
+ * call acts for the requesting client: it may use the client's session, and counts against the client's quota.
  */
 import { type ClusterError, failureOf } from '@cluster/core';
 import type { AsyncContext } from '@cluster/sessions';

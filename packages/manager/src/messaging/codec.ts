@@ -1,6 +1,6 @@
 /**
- * Messages as bytes: records of the codec of the transport, so that a message contains neither field names nor a map. Then the
- * schema of the kind decides whether what was decoded is a message.
+ * Encodes messages as msgpackr records, which carry no field names. A decoded message is then validated against the
+ * schema of its kind.
  */
 import { checkInput, describeError, failureSchema } from '@cluster/core';
 import * as z from 'zod';
@@ -31,7 +31,7 @@ const structureFields: readonly (readonly string[])[] = [
 ];
 const fieldsByName = new Map(structureNames.map((name, i) => [name, structureFields[i] ?? []]));
 
-/** A hash that differs between nodes which cannot read the messages of each other. The handshake of the transport compares it. */
+/** Identifies the message format. The transport handshake rejects a peer with a different hash. */
 export const messageCodecHash = codecHashOf({ codecVersion, structureNames, structureFields });
 
 /** Options of the codec. */
@@ -70,12 +70,12 @@ function kindNamed(name: MessageKind): Kind {
   let kind = kinds.get(name);
   if (kind !== undefined) return kind;
   if (!Object.hasOwn(messageSchemas, name))
-    throw managerError('MANAGER_MESSAGE_INVALID', `There is no kind ${name}.`);
+    throw managerError('MANAGER_MESSAGE_INVALID', `Unknown message kind ${name}.`);
   kinds.set(name, (kind = kindOf(messageSchemas[name])));
   return kind;
 }
 
-/** Encodes and decodes messages, and checks the bytes of peers. */
+/** Encodes and decodes messages, and validates what peers send. */
 export class MessageCodec {
   readonly #packer: RecordPacker;
 
@@ -131,7 +131,7 @@ function parsed(schema: z.ZodObject, message: ClusterMessageInput): object {
   // Check it again, for a description of what each field was and may be.
   const mistakes = checkInput(schema, message);
   const problems = mistakes.ok ? '' : mistakes.problems;
-  throw managerError('MANAGER_MESSAGE_INVALID', `This is no ${message.kind}: ${problems}`);
+  throw managerError('MANAGER_MESSAGE_INVALID', `Invalid ${message.kind} message: ${problems}`);
 }
 
 /** Fields whose values have structures of their own, or names. */
@@ -169,9 +169,9 @@ const tooLarge = (problem: string): ReturnType<typeof managerError> =>
   managerError('MANAGER_MESSAGE_INVALID', `The message cannot be sent: ${problem}.`);
 
 const refused = (kind: string, problem: string): ReturnType<typeof managerError> =>
-  managerError('MANAGER_MESSAGE_REFUSED', `Bytes sent as ${kind} were refused: ${problem}.`);
+  managerError('MANAGER_MESSAGE_REFUSED', `Received an invalid ${kind} message: ${problem}.`);
 
 function why(error: z.ZodError): string {
   const issue = error.issues[0];
-  return issue === undefined ? 'it fits no schema' : `${issue.path.join('.')}: ${issue.message}`;
+  return issue === undefined ? 'it does not match the schema' : `${issue.path.join('.')}: ${issue.message}`;
 }

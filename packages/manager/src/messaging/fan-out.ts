@@ -1,7 +1,7 @@
 /**
- * Sends one message to many nodes. Each connection holds a copy until it has arrived: ten megabytes for a hundred nodes would take a
- * gigabyte, and several seconds in which the process does nothing else, not even its heartbeats. So the number of bytes under way is
- * limited. A node that does not answer delays the next ones only a little: within half of the time, the message is on its way to all nodes.
+ * Sends one message to many nodes with a bound on the bytes in flight. Each connection buffers a copy until it is
+ * delivered: 10 MB to a hundred nodes would take a gigabyte, and block the event loop for seconds. An unresponsive
+ * node delays the others only briefly: all sends start within half of the timeout.
  */
 import type { Clock } from '@cluster/core';
 

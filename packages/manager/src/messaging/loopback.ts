@@ -48,7 +48,13 @@ export class Loopback {
       );
       if (signal?.aborted === true) return;
       const timer = this.#clock.setTimer(timeoutMs, () =>
-        giveUp(ended('TRANSPORT_TIMEOUT', 'environment', `No answer from this node within ${timeoutMs} ms.`)),
+        giveUp(
+          ended(
+            'TRANSPORT_TIMEOUT',
+            'environment',
+            `The handler on this node did not respond within ${timeoutMs} ms.`,
+          ),
+        ),
       );
       void this.#run(typeId, sent, end.signal)
         .then(resolve, reject)
@@ -64,7 +70,7 @@ export class Loopback {
       // Like a message over the network, it never arrives before the call has returned.
       await Promise.resolve();
       const handler = this.#handlers.get(typeId);
-      if (handler === undefined) throw new Error(`no handler of type ${typeId}`);
+      if (handler === undefined) throw new Error(`no handler for message type ${typeId}`);
       const answer = await handler(bytes, { from: this.#nodeId, role: 'node', signal });
       return answer ?? new Uint8Array(0);
     } catch (error) {
@@ -80,7 +86,7 @@ const ended = (code: string, fault: 'caller' | 'environment', message: string): 
     code,
     fault,
     message,
-    advice: 'The handler may have done its work all the same.',
+    advice: 'The handler may have run.',
     stateChanged: true,
     retry: 'unsafe',
   });

@@ -7,14 +7,14 @@ export interface PeerContext {
   readonly from: string;
   readonly role: 'node' | 'client';
   readonly signal: AbortSignal;
-  /** The span of the caller, as W3C names it. */
+  /** The caller's W3C trace context. */
   readonly traceparent?: string | undefined;
 }
 
-/** Answers the bytes of a message. */
+/** Handles an encoded message, and returns the encoded response. */
 export type ByteHandler = (bytes: Uint8Array, context: PeerContext) => Promise<Uint8Array | undefined>;
 
-/** As `ByteHandler`, but it may answer at once. */
+/** Like `ByteHandler`, but may respond synchronously. */
 export type ByteResponder = (
   ...message: Parameters<ByteHandler>
 ) => ReturnType<ByteHandler> | Uint8Array | undefined;
@@ -41,10 +41,10 @@ export interface DirectMessenger {
   errorOf(thrown: unknown): ClusterError;
 }
 
-/** The transport, as the manager uses it. */
+/** The transport port. */
 export interface MessengerComponent {
   readonly address: Address;
-  /** Deadline of a call that names none. */
+  /** The default timeout of a request. */
   readonly requestTimeoutMs: number;
   /** @param options `lent`: the handler reads its bytes only until it returns its promise, so they need not be copied for it. */
   handle(

@@ -1,4 +1,4 @@
-/** Ends a wait for a node that is frozen or cut off. Such a node answers no ping either, while one that is only slow at its work does. */
+/** Stops waiting for a node that is frozen or partitioned. Such a node does not respond to pings, whereas a slow one does. */
 import { type Clock, type TimerHandle, withFirstAbort } from '@cluster/core';
 import type { MessengerComponent } from './ports.ts';
 import { managerError } from '../errors.ts';
@@ -42,7 +42,7 @@ export class Silence {
       return await withFirstAbort([signal, waits.silent.signal], work);
     } catch (error) {
       if (!waits.silent.signal.aborted || signal?.aborted === true) throw error;
-      throw managerError('MANAGER_PEER_LOST', `${nodeId} has not answered, not even a ping.`, {
+      throw managerError('MANAGER_PEER_LOST', `${nodeId} did not respond to the message or to a ping.`, {
         cause: error,
       });
     } finally {

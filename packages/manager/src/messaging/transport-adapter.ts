@@ -21,7 +21,9 @@ const compressible: ReadonlySet<number> = new Set([messageTypeIds.Query, control
 type Call = ReturnType<ReturnType<typeof engineOf>['call']>;
 
 const peerLost = (peer: string, cause: ClusterError): ClusterError =>
-  managerError('MANAGER_PEER_LOST', `The connection to ${peer} was lost before its answer came.`, { cause });
+  managerError('MANAGER_PEER_LOST', `The connection to ${peer} was lost before the response arrived.`, {
+    cause,
+  });
 
 /**
  * @param scope label of the transport's series in the registry.

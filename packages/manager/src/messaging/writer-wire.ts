@@ -20,7 +20,7 @@ export function decodeWriterRequest(bytes: Uint8Array): string | null {
   if (bytes.length === 0) return null;
   const owner = new TextDecoder().decode(bytes.subarray(0, 256));
   if (bytes.length <= 256 && identityPattern.test(owner)) return owner;
-  throw managerError('MANAGER_MESSAGE_REFUSED', 'A session was asked for in a name that is none.');
+  throw managerError('MANAGER_MESSAGE_REFUSED', 'The request to open a session has an invalid owner name.');
 }
 
 export function encodeWriterAnswer(clientId: number): Uint8Array {
@@ -34,7 +34,7 @@ export function decodeWriterAnswer(bytes: Uint8Array): number {
   const clientId =
     bytes.length === 8 ? Number(new DataView(bytes.buffer, bytes.byteOffset, 8).getBigUint64(0)) : 0;
   if (!Number.isSafeInteger(clientId) || clientId < 1) {
-    throw managerError('MANAGER_MESSAGE_REFUSED', 'The answer holds no client id.');
+    throw managerError('MANAGER_MESSAGE_REFUSED', 'The response does not contain a client ID.');
   }
   return clientId;
 }

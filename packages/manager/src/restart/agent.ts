@@ -1,8 +1,8 @@
 /**
- * The part of each node in a rolling restart, whichever node carries it out. While a rolling restart is under way, each node keeps a lease, so
- * that its return can be seen. When its turn comes, the node hands over the groups that it leads.
+ * Each node's part in a rolling restart, whichever node coordinates it. During a restart every node holds a lease, so
+ * that its return is visible. When its turn comes, a node transfers its Raft leaderships.
  *
- * The order to do so is the record `restart`. A message could be lost with a node, and a record cannot.
+ * The `restart` record carries the instruction, because a message could be lost with its sender.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 import {
@@ -14,14 +14,14 @@ import {
 } from '@cluster/leases';
 import type { GroupReport, NodeReport } from './node-report.ts';
 
-/** A replicated log at this node. */
+/** A Raft group on this node. */
 export interface RestartGroup {
   report(): GroupReport;
-  /** Asks another voter to lead the group. The next report shows whether it does. */
+  /** Starts a leadership transfer. The next report shows whether it succeeded. */
   transferLeadership(to: string): void;
 }
 
-/** What the restart needs from outside. */
+/** Ports of {@link RestartAgent}. */
 export interface RestartAgentOptions {
   readonly nodeId: string;
   readonly clock: Clock;
@@ -29,13 +29,13 @@ export interface RestartAgentOptions {
   readonly records: RecordsView;
   readonly groups: () => readonly RestartGroup[];
   readonly transactions: () => { readonly count: number; readonly oldestMs: number };
-  /** Called with each new state of the rolling restart. Null: it is over. */
+  /** Called with each new state of the rolling restart, and with null when it ends. */
   readonly onProgress: (record: RestartRecord | null) => void;
 }
 
 const pauseMs = 500;
 
-/** Does this node's part in the rolling restart that the records tell of. */
+/** Performs this node's part of the rolling restart that the control store records. */
 export class RestartAgent {
   readonly #options: RestartAgentOptions;
   readonly #watch: Cancellable;

@@ -1,4 +1,4 @@
-/** The report of a node to the node that carries out a rolling restart. It is requested a few times a second, and sent as JSON. */
+/** A node's report to the coordinator of a rolling restart, polled a few times per second and sent as JSON. */
 import { decodeJson, encodeJson } from '@cluster/core';
 import * as z from 'zod';
 
@@ -14,7 +14,7 @@ const groupSchema = z.looseObject({
   commitIndex: index,
   appliedIndex: index,
   voters: z.array(name).max(31),
-  /** A change of the group's members is under way. */
+  /** A membership change is in progress. */
   isChanging: z.boolean(),
 });
 
@@ -28,12 +28,12 @@ const reportSchema = z.looseObject({
   oldestTransactionMs: z.number().min(0),
 });
 
-/** One replicated log at one node. */
+/** One Raft group on one node. */
 export type GroupReport = z.output<typeof groupSchema>;
 /** The state of a node, before and after its restart. */
 export type NodeReport = z.output<typeof reportSchema>;
 
-const accepted = { expected: 'report of a node', bytesMax: 256 * 1024 };
+const accepted = { expected: 'node report', bytesMax: 256 * 1024 };
 
 export const encodeReport = (report: NodeReport): Uint8Array => encodeJson(report);
 

@@ -1,6 +1,6 @@
 /**
- * Restarts one node after another, so at most one node is down on purpose. Each step is written to the record `restart` before it begins, so
- * that another caller can continue after the death of this one.
+ * Restarts one node at a time, so that at most one is down on purpose. Each step is written to the `restart` record
+ * before it starts, so that another coordinator can resume if this one fails.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
@@ -59,45 +59,46 @@ export const rollingRestartMachine = setup({
   on: { FAILED: '.halted' },
   states: {
     beginning: {
-      description: 'Reading the record, and making it ours.',
+      description: 'Reading the restart record, and claiming it.',
       on: { BEGUN: 'preflight', RESUMED: 'returning' },
     },
     preflight: {
-      description: 'Waiting until nothing stands against the restart of the next node.',
+      description: 'Waiting until the cluster is healthy enough to restart the next node.',
       entry: { type: 'enter', params: { step: 'preflight' } },
       after: { patience: 'halted' },
       on: { READY: 'draining' },
     },
     draining: {
-      description: 'The node gets nothing new, and gives away its sessions, transactions and leads.',
+      description:
+        'The node takes no new work, finishes its transactions, and hands over its sessions and leaderships.',
       entry: { type: 'enter', params: { step: 'draining' } },
       after: { patience: 'halted' },
       on: { DRAINED: 'restarting' },
     },
     restarting: {
-      description: "The caller's hook restarts the node.",
+      description: "The cluster is checked once more, and then the caller's hook restarts the node.",
       entry: { type: 'enter', params: { step: 'restarting' } },
       after: { returnTimeout: 'halted' },
       on: { RESTARTED: 'returning' },
     },
     returning: {
-      description: 'Waiting for another lease of the node, and until its logs are level.',
+      description: 'Waiting until the node has a new lease and its replicas have caught up.',
       entry: { type: 'enter', params: { step: 'returning' } },
       after: { returnTimeout: 'halted' },
       on: { RETURNED: 'soaking' },
     },
     soaking: {
-      description: 'The node is back. It must stay well for a while before the next one goes.',
+      description: 'The node is back, and must stay healthy for the soak time.',
       entry: { type: 'enter', params: { step: 'soaking' } },
       on: { HEALTHY: [{ guard: 'isLast', target: 'done' }, { target: 'pausing' }] },
     },
     pausing: {
-      description: 'Between two nodes.',
+      description: 'The delay between two nodes.',
       entry: { type: 'enter', params: { step: 'pausing' } },
       after: { pause: 'preflight' },
     },
     halted: {
-      description: 'Stands still, and the record says why. The next call goes on from here.',
+      description: 'Halted; the record has the reason. The next call resumes from here.',
       type: 'final',
       entry: 'halt',
     },

@@ -59,11 +59,12 @@ export interface RollingRestartParts {
   readonly onBug: (error: unknown) => void;
 }
 
-/** How the nodes are restarted. */
+/** The hook and the timings of a rolling restart. */
 export interface RollingRestartPlan {
   /**
-   * The caller's hook. It rejects, and never throws.
-   * @param epoch rises with every call of a hook. A receiver that has seen a higher epoch should refuse the restart.
+   * The caller's hook. It may reject, but must not throw.
+   * @param epoch a fencing token that increases with each call. The supervisor should reject one lower than it has
+   * seen.
    */
   readonly restart: (
     node: string,
@@ -85,7 +86,7 @@ const reportMsDefault = 2000;
 /** The first pause between two checks of a step. It doubles up to `pollMs`, so that a short step ends soon, and a long one costs little. */
 const pollMsMin = 20;
 
-/** Restarts all nodes, one after another. */
+/** Restarts all nodes, one at a time. */
 export class RollingRestart {
   readonly #parts: RollingRestartParts;
   readonly #plan: RollingRestartPlan;

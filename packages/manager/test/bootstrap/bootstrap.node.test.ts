@@ -56,7 +56,7 @@ it('three nodes that join one another share one log, and others can be given the
   expect(nodes.map(({ leadership }) => leadership.isLeader)).toEqual([false, true, false]);
   for (const node of nodes) {
     const { copies = '' } = await failing(node);
-    expect(copies).toMatch(/ alone holds the data of 3 nodes: .*addNode\(\{ id: 'n[23]' \}\)$/);
+    expect(copies).toMatch(/ has the only replica in a cluster of 3 nodes: .*addNode\(\{ id: 'n[23]' \}\)$/);
   }
 
   const [n2, n1, n3] = nodes as [ClusterNetworkManager, ClusterNetworkManager, ClusterNetworkManager];

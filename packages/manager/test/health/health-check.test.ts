@@ -91,15 +91,19 @@ describe('a node is not ready, and says why', () => {
   it.each<[string, Partial<HealthInput>, RegExp]>([
     ['it has not started', { lifecycle: 'created' }, /^lifecycle: created$/],
     ['it has failed', { lifecycle: 'failed', failure: broken }, /^lifecycle: failed: DISK_FAILED: /],
-    ['its log has failed', { log: null, logFailure: broken }, /^log: it has failed: DISK_FAILED: /],
+    ['its log has failed', { log: null, logFailure: broken }, /^log: the Raft log has failed: DISK_FAILED: /],
     ['writes are expected and there is no log', { log: null, voters: [] }, /^log: none, .*`voters`/],
-    ['its queries only wait', { stuckMs: 7000 }, /^database: queries wait, and none was served for 7 s$/],
-    ['it reaches no majority', { isConnected: () => false }, /^quorum: 1 of 3 voters reached, 2 needed$/],
+    [
+      'its queries only wait',
+      { stuckMs: 7000 },
+      /^database: queries are queued, and none has completed for 7 s$/,
+    ],
+    ['it reaches no majority', { isConnected: () => false }, /^quorum: 1 of 3 voters reachable, 2 needed$/],
     ['a gateway reaches no voter', { log: null, isConnected: () => false }, /^quorum: 0 of 3/],
     [
       'nobody leads for long',
       { log: { ...log, status: { ...status, leaderId: null }, leaderlessMs: 4000 } },
-      /^leader: none known for 4000 ms$/,
+      /^leader: no leader for 4000 ms$/,
     ],
     ['its replica does not catch up', { log: { ...log, isCaughtUp: false } }, /^replica: has not caught up/],
     [
@@ -110,27 +114,27 @@ describe('a node is not ready, and says why', () => {
     [
       'it led and is cut off',
       { log: { ...log, status: { ...status, isCutOff: true } } },
-      /^leader: this node led, and no majority answers it any more$/,
+      /^leader: this node was the leader, and has lost contact with the quorum$/,
     ],
     [
       'the others know it by another storage',
       { log: { ...log, status: { ...status, admission: 'waiting' } } },
-      /^storage: .*no vote until they readmit it$/,
+      /^storage: .*cannot vote until the cluster readmits it$/,
     ],
     [
       'most of the others are in another log',
       { log: { ...log, status: { ...status, strangers: [foreignMember('n2'), foreignMember('n3')] } } },
-      /^strangers: the log of n2, n3 is another one: this node is in the wrong one$/,
+      /^strangers: log ID mismatch with n2, n3: this node has the wrong data directory$/,
     ],
     [
       'it was recovered alone, and a lost node is back with the old log',
       { log: { ...log, status: { ...status, voters: ['n1'], strangers: [foreignMember('n2')] } } },
-      /^strangers: the log of n2 is another one: find out which one counts, and stop the other side$/,
+      /^strangers: log ID mismatch with n2: decide which cluster to keep, and stop the other$/,
     ],
     [
       'it may not act for the cluster',
       { quorum: { holdsQuorum: false, partition: 'downed', missing: ['n2'] } },
-      /^partition: may not act for the cluster \(downed, without n2\)$/,
+      /^partition: does not hold quorum \(downed, without n2\)$/,
     ],
   ])('%s', (_, input, reason) => {
     const { status: verdict, ready, reasons } = assess(input);

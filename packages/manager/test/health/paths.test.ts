@@ -127,9 +127,9 @@ describe('a report of paths', () => {
       { ...report, doubted: [7] },
     ]) {
       const bytes = new TextEncoder().encode(JSON.stringify(wrong));
-      expect(() => decodePathReport(bytes)).toThrow(/no report of paths/);
+      expect(() => decodePathReport(bytes)).toThrow(/invalid path report/);
     }
-    expect(() => decodePathReport(Uint8Array.of(255, 0))).toThrow(/no report of paths/);
+    expect(() => decodePathReport(Uint8Array.of(255, 0))).toThrow(/invalid path report/);
   });
 });
 

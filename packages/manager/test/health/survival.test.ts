@@ -30,17 +30,14 @@ describe('the voters survive', () => {
   });
 
   it.each([
-    ['-', 'Add voters: three of them survive the loss of one.'],
+    ['-', 'Add voters: three tolerate the failure of one.'],
     ['- - -', null],
-    ['- -! -', 'Start n2 again, or remove what never returns.'],
-    ['-! -! -', 'Start n1, n2 again. If a majority never returns: cluster recover.'],
-    ['east east west', 'Nothing is written without east. Add 2 more voters in a third datacenter.'],
-    [
-      'east east west west',
-      'Nothing is written without east or west. Add a fifth voter in a third datacenter.',
-    ],
+    ['- -! -', 'Restart n2, or remove the nodes that will not return.'],
+    ['-! -! -', 'Restart n1, n2. If the quorum is lost permanently, run cluster recover.'],
+    ['east east west', 'Writes stop if east fails. Add 2 more voters in a third datacenter.'],
+    ['east east west west', 'Writes stop if east or west fails. Add a fifth voter in a third datacenter.'],
     ['east east west west north', null],
-    ['a a a b c', 'Nothing is written without a. Add 2 more voters in the other datacenters.'],
+    ['a a a b c', 'Writes stop if a fails. Add 2 more voters in the other datacenters.'],
   ])('%s: the advice is %s', (places, advice) => {
     expect(of(places).advice).toBe(advice);
   });

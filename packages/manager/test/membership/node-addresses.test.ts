@@ -59,7 +59,7 @@ describe('a node', () => {
 
   it.each(['', '{', '{"nodes":[["a","nowhere"]]}', '{"nodes":[["a/b","h:1"]]}', '{"nodes":[["a","h:0"]]}'])(
     'is refused the list %j',
-    (text) => expect(() => decodeAddresses(encode(text))).toThrow('no list of node addresses'),
+    (text) => expect(() => decodeAddresses(encode(text))).toThrow('invalid node address list'),
   );
 });
 

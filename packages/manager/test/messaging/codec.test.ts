@@ -127,7 +127,7 @@ describe('the message codec', () => {
     const bytes = codec.encode(known);
     expect(codec.encode(known)).toEqual(bytes);
     for (const wrong of [{ more: 1 }, { body: 'text' }, { body: [1] }, { body: null }])
-      expect(() => codec.encode({ ...known, ...wrong } as never)).toThrow(/This is no Custom/);
+      expect(() => codec.encode({ ...known, ...wrong } as never)).toThrow(/Invalid Custom message/);
     expect(codec.decode('Custom', codec.encode({ kind: 'Custom', topic: 'known' })).body).toHaveLength(0);
   });
 
@@ -212,7 +212,7 @@ describe('the message codec', () => {
       /^MANAGER_MESSAGE_INVALID: .*sql/,
     );
     expect(refusal(() => codec.encode({ kind: 'Query', sql: 'a', params: ['\ud83d'] }))).toMatch(
-      /params.0: has half of a character/,
+      /params.0: contains a lone surrogate/,
     );
     expect(refusal(() => codec.encode({ kind: 'Nothing' } as never))).toMatch(/^MANAGER_MESSAGE_INVALID/);
     const small = new MessageCodec({ bytesMax: 10 });

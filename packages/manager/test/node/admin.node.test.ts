@@ -77,7 +77,7 @@ describe('the HTTP server of a node', () => {
     const own = lonely.adminAddress?.port ?? 0;
     const ready = await ask('/readyz', { port: own });
     expect(ready.status).toBe(503);
-    expect(ready.text).toContain('FAILED quorum: 1 of 3 voters reached, 2 needed\n');
+    expect(ready.text).toContain('FAILED quorum: 1 of 3 voters reachable, 2 needed\n');
     expect(await ask('/livez', { port: own })).toMatchObject({ status: 200 });
     await lonely.stop();
     expect(lonely.adminAddress).toBeNull();
