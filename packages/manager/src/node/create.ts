@@ -12,7 +12,14 @@ import {
   RingRecorder,
   Tracer,
 } from '@cluster/core';
-import { jsonLogger, lineLogger, markShared, systemClock, systemWallClock } from '@cluster/core/node';
+import {
+  jsonLogger,
+  lineLogger,
+  markShared,
+  systemClock,
+  systemWallClock,
+  withoutAsyncContext,
+} from '@cluster/core/node';
 import type { HealthConfigInput } from '@cluster/health';
 import type { RaftConfigInput, WalConfigInput } from '@cluster/raft';
 import type { SwimConfigInput } from '@cluster/swim';
@@ -181,7 +188,7 @@ export class ClusterNetworkManager extends PortableManager {
       afterTurn: (run) => void setImmediate(run),
       // A tick that is asked for in a microtask waits until there are no more microtasks.
       afterCallback: (run) => void Promise.resolve().then(() => process.nextTick(run)),
-      asyncContext: () => new AsyncLocalStorage(),
+      asyncContext: <V>() => Object.assign(new AsyncLocalStorage<V>(), { detach: withoutAsyncContext }),
       markShared,
       seedsOf,
       writeBackup: writeBackupFile,

@@ -70,7 +70,7 @@ export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {
   });
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
-    server.listen(port, host, resolve);
+    server.listen({ port, host, exclusive: true }, resolve);
   });
   const { port: bound } = server.address() as AddressInfo;
   return {
