@@ -99,5 +99,5 @@ it('bench transport compares with the packages of another checkout in pairs, in 
   expect(Number(rows[0]?.limit)).toBeGreaterThan(0);
   expect(rows.map((row) => row.peers)).toEqual([{}, {}, {}, {}]);
   expect(notes?.join()).toMatch(/slower than before/i);
-  await expect(benchTransport({ ...options, cases, beside: folder })).rejects.toThrow('no checkout');
+  await expect(benchTransport({ ...options, cases, beside: folder })).rejects.toThrow('is not a checkout');
 }, 240_000);

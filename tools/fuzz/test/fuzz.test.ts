@@ -59,7 +59,7 @@ describe('a fuzz run', () => {
       'without the key nothing changes',
     );
     const small = await runFuzz([planted(() => undefined)], { inputs: 5000, seed: 1, memoryMbMax: 1 });
-    expect(small.failures[0]?.problem).toContain('1 are allowed');
+    expect(small.failures[0]?.problem).toContain('the limit is 1 MB');
   });
 
   it('fails when a long one has never reached what it has to', async () => {
