@@ -13,8 +13,7 @@ import type {
 const packedInput = { type: 'PACKED' };
 
 /**
- * Keeps the latest records of a live node in a ring. They are unpacked and become text only when somebody asks for
- * them.
+ * Keeps the latest records of a live node in a ring. They are unpacked and become text only on demand.
  *
  * When a checkpoint leaves the ring, it is kept beside it until a later step of its core leaves the ring, too. So each
  * checkpoint in a dump is followed by all later steps of its core, and the dump can be replayed. At most `capacity`
@@ -37,7 +36,7 @@ export class RingRecorder implements TraceSink {
 
   /**
    * @param capacity records kept; default 4,096.
-   * @param bytesMax bytes that the steps in the ring may carry, such as commands and pieces of snapshots: without a limit, they would fill the
+   * @param bytesMax bytes that the steps in the ring may carry, such as commands and snapshot chunks: without a limit, they would fill the
    * memory. Default 16 MiB.
    */
   constructor(capacity = 4096, bytesMax = 16 * 1024 * 1024) {

@@ -4,14 +4,14 @@ import { ClusterError } from './errors.ts';
 import { plainEqual } from './plain.ts';
 import type { TraceCheckpoint, TraceRecord, TraceStep } from './trace.ts';
 
-/** The first step at which a replay did something else than its trace. */
+/** The first step at which a replay diverged from its trace. */
 export interface ReplayDivergence {
   readonly seq: number;
   readonly recorded: readonly unknown[];
   readonly replayed: readonly unknown[];
 }
 
-/** What a replay has come to. */
+/** The result of a replay. */
 export interface ReplayResult {
   /** Steps replayed, the diverging one included. */
   readonly steps: number;
@@ -47,7 +47,7 @@ export function replay<C extends ProtocolCore<never, never>>(
       fault: 'caller',
       message: `The trace has no checkpoint of ${name} on ${node} to replay from.`,
       advice:
-        'Name a core of the trace, or record more of it: a checkpoint comes with the first step and now and again.',
+        'Name a core that is in the trace, or record more steps: checkpoints are written at the start and periodically.',
     });
   }
   const core = makeCore();

@@ -33,7 +33,7 @@ export const effect =
   <P = undefined>() =>
   (_args: unknown, _params: P): void => {};
 
-/** Something that a step of a machine asks for. */
+/** An action or timer operation that a machine step requests. */
 export type StepAction<M> =
   | { readonly kind: 'act'; readonly action: ActionOf<M> }
   | {
@@ -52,7 +52,7 @@ export interface Step<M extends AnyStateMachine> {
   readonly taken: readonly string[];
 }
 
-/** Told of each machine step of a core while it handles an input. */
+/** Is notified of each machine step of a core while it handles an input. */
 export interface MachineObserver {
   onMachineStep(record: MachineStep): void;
 }
@@ -61,10 +61,10 @@ export interface MachineObserver {
 export interface MachineStep {
   /** The machine's id, e.g. `raft.role`. */
   readonly machine: string;
-  /** Which one of its kind, e.g. a peer's name. */
+  /** The instance name, e.g. a peer's name. */
   readonly instance: string;
   readonly event: unknown;
-  /** State before; empty for a machine that begins. */
+  /** State before; empty for a machine that is being created. */
   readonly from: string;
   /** State after; empty for an entity that has been removed. */
   readonly to: string;
@@ -91,7 +91,7 @@ export interface SnapshotData {
 
 type HistoryValue = Readonly<Record<string, readonly { readonly id: string }[]>>;
 
-/** Runs a machine of xstate one event at a time, without an actor. */
+/** Runs an xstate machine one event at a time, without an actor. */
 export class Stepper<M extends AnyStateMachine> {
   readonly machine: M;
   readonly #scope: Parameters<M['transition']>[2];
@@ -265,7 +265,7 @@ export function inState(value: AnyMachineSnapshot['value'], state: string): bool
   return true;
 }
 
-/** False once a machine has come to its end; xstate's `transition()` would step it on. */
+/** False once a machine is in a final state; xstate's `transition()` would continue from there. */
 export function isActive(snapshot: unknown): boolean {
   return (snapshot as AnyMachineSnapshot).status === 'active';
 }

@@ -15,7 +15,7 @@ import { parsePlain, stringifyPlain } from './plain.ts';
 export const traceFormat = 'cluster-trace';
 /** The version of the format of traces. */
 export const traceVersion = 2;
-/** Version 1 has no messages, no views, no shared times and no broken invariants. */
+/** Version 1 has no messages, no views, no shared times and no invariant violations. */
 const readableVersions = [1, traceVersion] as const;
 
 /** The first record of a trace: versions, configuration, seed. */
@@ -29,11 +29,11 @@ export interface TraceHeader {
   readonly config: Readonly<Record<string, unknown>>;
   /** Seed of the simulation; absent for a live node. */
   readonly seed?: number;
-  /** A sentence for the reader. */
+  /** A human-readable description. */
   readonly note?: string;
-  /** What ended the run; absent where nothing broke. */
+  /** The invariant violation that ended the run, if any. */
   readonly broke?: TraceBreak;
-  /** Plain JSON from which the program that simulated the run can repeat it, and continue it in another way. */
+  /** Plain JSON from which the program that simulated the run can repeat or fork it. */
   readonly run?: Readonly<Record<string, unknown>>;
 }
 
@@ -44,7 +44,7 @@ export interface TraceSubject {
   readonly id: string | number;
 }
 
-/** An invariant that did not hold. */
+/** An invariant violation. */
 export interface TraceBreak {
   readonly invariant: string;
   /** What was found instead. */
@@ -71,7 +71,7 @@ export interface TraceStep {
   readonly node: string;
   readonly core: string;
   readonly input: { readonly type: string };
-  /** `seq` of the step whose effect produced this input; null when it came from outside. */
+  /** `seq` of the step whose effect produced this input; null for an external input. */
   readonly cause: number | null;
   /** The message that brought the input; absent if none did, or if messages are not numbered. */
   readonly message?: number;
@@ -82,8 +82,8 @@ export interface TraceStep {
 }
 
 /**
- * What a person wants to know of a core, e.g. its term and its vote: a few plain values by name. A step has the values
- * that it has changed; null stands for a value that is gone.
+ * A summary of a core's state for display, e.g. its term and its vote. A step has only the values that it changed; null marks a
+ * removed value.
  */
 export type TraceView = Readonly<Record<string, unknown>>;
 
@@ -110,7 +110,7 @@ export interface TraceTimer {
   readonly dueMs: number;
 }
 
-/** A running core as plain data, from which a simulator can go on. */
+/** A running core as plain data, from which a simulator can continue. */
 export interface CoreState {
   readonly core: string;
   /** By the clock of its node. */
@@ -131,7 +131,7 @@ export interface TraceMessage {
   readonly seq: number;
   /** Simulated milliseconds. */
   readonly t: number;
-  /** Who sent it. */
+  /** The sender. */
   readonly node: string;
   readonly core: typeof networkCore;
   /** The step that sent it; null if no step did. */
@@ -164,7 +164,7 @@ export interface TraceFate {
   readonly core: typeof networkCore;
   readonly message: number;
   readonly fate: MessageFate;
-  /** In words, where the fate does not say it. */
+  /** The reason, if the fate does not imply it. */
   readonly why?: string;
 }
 
@@ -177,7 +177,7 @@ export type TraceEvent = TraceStep | TraceCheckpoint | TraceMessage | TraceFate;
 /** One line of a trace. */
 export type TraceRecord = TraceHeader | TraceEvent;
 
-/** Takes records as they happen; the objects may be kept, and must not be changed. */
+/** Receives records as they happen; the objects may be kept, and must not be changed. */
 export interface TraceSink {
   record(record: TraceEvent): void;
   /** Is called instead of `record` with the steps of a core that can pack them. It may take input and effects out of the step. */
@@ -205,7 +205,7 @@ export function traceHeader(
   return { kind: 'header', format: traceFormat, version: traceVersion, versions: {}, config: {}, ...fields };
 }
 
-/** One line of the file, with its line break; for writing a long trace piece by piece. */
+/** One line of the file, with its line break; for writing a long trace incrementally. */
 export function encodeTraceRecord(record: TraceRecord): string {
   return `${stringifyPlain(record)}\n`;
 }
@@ -328,8 +328,7 @@ const fates = new Set<unknown>([
 ] satisfies MessageFate[]);
 
 /**
- * Whether a value is a sound step, message or fate. The schema says the same, and says what is wrong. But it takes longer than
- * to parse the text, and a trace has hundreds of thousands of them.
+ * A fast check for a valid step, message or fate. The schema also reports what is wrong, but is slower than parsing the line.
  */
 function isSound(value: unknown): boolean {
   if (!isObject(value) || !isCount(value['seq']) || !Number.isFinite(value['t'])) return false;
@@ -414,7 +413,7 @@ export function decodeTraceStart(text: string): {
     : { header: decodeTraceHeader(text), event: null };
 }
 
-/** Reads another one. @param line its number, for the error. @throws ClusterError `TRACE_UNREADABLE` naming the line. */
+/** Reads a line after the header. @param line its number, for the error. @throws ClusterError `TRACE_UNREADABLE` naming the line. */
 export function decodeTraceRecord(text: string, line: number): TraceEvent {
   const value = parse(text, line);
   return (isSound(value) ? value : read(record, value, line)) as TraceEvent;

@@ -17,7 +17,7 @@ import type {
 /** Where a tracer writes, and how often it writes the whole state. */
 export interface TracerOptions {
   readonly sink: TraceSink;
-  /** Steps of a core between two of its checkpoints, at the least. Default 256. */
+  /** The minimum number of steps between two checkpoints of a core. Default 256. */
   readonly checkpointEvery?: number;
   /**
    * Cores whose checkpoint takes more bytes than this are not checkpointed: on a live node the work would stall it. Their steps
@@ -39,7 +39,7 @@ export interface WatchedCore {
 // A core with a large state is checkpointed less often, so that checkpoints cost at most this many bytes per step.
 const checkpointBytesPerStep = 64;
 
-/** Records what cores do, with checkpoints now and then. */
+/** Records the steps of cores, with periodic checkpoints. */
 export class Tracer {
   readonly #sink: TraceSink;
   readonly #every: number;
@@ -48,9 +48,9 @@ export class Tracer {
   #seq = 0;
   #cause: number | null = null;
   #message: number | null = null;
-  /** The effect of the current step that is being carried out; null outside of any. */
+  /** The effect of the current step that is being executed, or null. */
   effect: Typed | null = null;
-  /** The running cores that somebody who watches the node can ask, by their drivers. */
+  /** The running cores that can be inspected, by driver. */
   readonly cores = new Map<object, WatchedCore>();
 
   constructor(options: TracerOptions) {
@@ -65,12 +65,12 @@ export class Tracer {
     return this.#seq;
   }
 
-  /** The step whose effects are being carried out just now; null outside of any. */
+  /** The step whose effects are being executed; null between steps. */
   get cause(): number | null {
     return this.#cause;
   }
 
-  /** The message that is being delivered just now; null outside of any delivery. */
+  /** The message that is being delivered, or null. */
   get message(): number | null {
     return this.#message;
   }

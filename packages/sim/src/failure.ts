@@ -24,7 +24,7 @@ export interface SimulationFailureOptions {
   readonly cause: unknown;
 }
 
-/** A run that failed, by a broken invariant or by an error thrown in a callback of a node. */
+/** A run that failed, by an invariant violation or by an error thrown in a callback of a node. */
 export class SimulationFailure extends ClusterError {
   readonly seed: number;
   readonly atMs: number;
@@ -43,7 +43,7 @@ export class SimulationFailure extends ClusterError {
       code: 'SIM_RUN_FAILED',
       fault: 'bug',
       message: `Seed ${seed} failed after ${step} events, at ${atMs.toFixed(3)} ms: ${invariant}: ${detail}`,
-      advice: `The same seed fails the same way: run seed ${seed} again with a trace.`,
+      advice: `The failure is deterministic: rerun seed ${seed} with tracing enabled.`,
       cause,
     });
     this.name = 'SimulationFailure';

@@ -1,4 +1,4 @@
-/** Faults as data, so that a script of faults can be generated, stored, shortened and replayed. */
+/** Faults as data, so that a script of faults can be generated, stored, shrunk and replayed. */
 import { unreachable } from '@cluster/core';
 import type { SimulatedDisk } from './disk/simulated-disk.ts';
 import type { Diversion } from './network/diversion.ts';
@@ -27,10 +27,10 @@ export interface FaultTarget {
   diskOf(node: string): SimulatedDisk;
 }
 
-/** Something that goes wrong in a simulated world. */
+/** A fault to inject into a simulated world. */
 export type Fault =
   | { readonly type: 'crash'; readonly node: string; readonly keepsMemory?: boolean }
-  /** The process ends in order, and what it has written stays. */
+  /** A graceful shutdown: written data is kept. */
   | { readonly type: 'stop'; readonly node: string }
   /** The process crashes in the middle of a write or sync, after this many others. */
   | {
@@ -68,7 +68,7 @@ export type Fault =
    * effect after it has arrived.
    */
   | ({ readonly type: 'message'; readonly id: number } & Diversion)
-  /** No fault: what is left to chance follows from another seed from now on. */
+  /** Not a fault: reseeds all randomness. */
   | { readonly type: 'chance'; readonly seed: number }
   /** The node crashes, and its disk is replaced by an empty one. */
   | { readonly type: 'wipe'; readonly node: string }
@@ -82,7 +82,7 @@ export type Fault =
   | { readonly type: 'badWrite'; readonly node: string; readonly fate: 'lost' | 'misdirected' }
   | { readonly type: 'diskFull'; readonly node: string; readonly full: boolean }
   | { readonly type: 'diskFailing'; readonly node: string; readonly rate: number }
-  /** Ends all faults: links work, the network is quiet, disks are sound, every node runs. */
+  /** Ends all faults: heals the network, repairs the disks and restarts every node. */
   | { readonly type: 'calm' };
 
 /** A fault, and when it happens. */
@@ -91,7 +91,7 @@ export type ScriptedFault = Fault & {
   readonly atMs: number;
 };
 
-/** Makes the fault happen now. */
+/** Injects the fault now. */
 export function performFault(world: FaultTarget, fault: Fault): void {
   switch (fault.type) {
     case 'crash':

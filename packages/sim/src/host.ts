@@ -17,7 +17,7 @@ export class Host {
   /** When the current pause began, and how long all earlier ones took. */
   pausedAtMs = 0;
   pausedMs = 0;
-  /** The process gets no processor time at the moment: see `starvation.ts`. */
+  /** The process gets no CPU time at the moment: see `starvation.ts`. */
   stalled = false;
   /** What the process sends and receives waits, while its timers run. */
   blocked = false;

@@ -105,14 +105,14 @@ export class Kernel {
   receive(host: Host, bytes: number, message: number, run: () => void): void {
     if (!host.isHeld && !host.blocked && host.slowMs === 0) return run();
     if (this.#wait(host, host.received, bytes, run)) return;
-    this.messages?.ended(message, host.name, 'refused', 'the socket of the process was full');
+    this.messages?.ended(message, host.name, 'refused', 'receive buffer full');
   }
 
   /** Sends something for the process of a host: at once or, while the host is blocked, from its socket later. */
   transmit(host: Host, to: Host, bytes: number, message: number, run: () => void): void {
     if (!host.blocked) return run();
     if (this.#wait(host, host.unsent, bytes, run)) return;
-    this.messages?.ended(message, to.name, 'lost', 'the socket of its sender was full');
+    this.messages?.ended(message, to.name, 'lost', 'send buffer full');
   }
 
   /**

@@ -1,28 +1,28 @@
 /**
- * Writes a random script of faults. There are enough of them to cause trouble, with pauses in which nodes make
- * progress. At the end all faults stop, so that a test can demand what must finally happen.
+ * Generates a random fault script, with quiet periods in which nodes make progress. All faults stop at the end, so that a test
+ * can check liveness.
  */
 import { type Prng, unreachable } from '@cluster/core';
 import type { Fault, ScriptedFault } from './faults.ts';
 
-/** Which faults are drawn, how often, and for which nodes. */
+/** Which faults are generated, how often, and for which nodes. */
 export interface NemesisOptions {
   readonly nodes: readonly string[];
   /** At this time all faults end. */
   readonly durationMs: number;
-  /** Mean time between the beginnings of two faults. Default: 12 of them in the duration. */
+  /** Mean interval between faults. Default: a twelfth of the duration. */
   readonly everyMs?: number;
   /** The longest time that a fault lasts. Default: a quarter of the duration. */
   readonly lastsMaxMs?: number;
   /** How many nodes may be down at the same time by separate crashes; a blackout stops all. Default: all but one. */
   readonly downMax?: number;
-  /** The largest error of a clock's rate. Keep it within the margin that the protocol assumes. Default 0.04. */
+  /** The maximum clock drift. Keep it within the margin that the protocol assumes. Default 0.04. */
   readonly driftMax?: number;
-  /** How often each kind of fault is drawn, relative to the others; 0: never. */
+  /** The relative frequency of each kind of fault; 0 disables it. */
   readonly weights?: Partial<Record<NemesisFault, number>>;
 }
 
-/** A kind of fault that can be drawn. */
+/** A kind of generated fault. */
 export type NemesisFault =
   | 'crash'
   | 'crashAtDisk'
@@ -44,7 +44,7 @@ export type NemesisFault =
   | 'deafen'
   | 'cut'
   | 'network'
-  /** One link is thin, slow or lossy, in one direction. */
+  /** One link has low bandwidth, high latency or packet loss, in one direction. */
   | 'link'
   | 'rot'
   | 'badWrite'
@@ -77,7 +77,7 @@ const usualWeights: Readonly<Record<NemesisFault, number>> = {
   diskFailing: 0,
 };
 
-/** Faults for a run, drawn by chance. */
+/** Generates a random fault script. */
 export function nemesis(prng: Prng, options: NemesisOptions): readonly ScriptedFault[] {
   const { durationMs } = options;
   const everyMs = options.everyMs ?? durationMs / 12;

@@ -2,7 +2,7 @@ import type { DiskOptions } from './disk/simulated-disk.ts';
 import type { NetworkOptions } from './network/links.ts';
 import type { World } from './world.ts';
 
-/** A world that a user writes: the default export of a file that `pnpm sim ./file.ts` runs, once for each seed. */
+/** A user-defined simulation: the default export of a file that `cluster-sim` runs once per seed. */
 export interface OwnWorld {
   /** Default: the name of the file. */
   readonly name?: string;

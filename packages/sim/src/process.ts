@@ -25,6 +25,6 @@ export interface NodePorts {
 
 /** A process in a simulated world. */
 export interface Process {
-  /** Called when the process ends in order, and not when it crashes. */
+  /** Called when the process shuts down gracefully, and not when it crashes. */
   stop?(): void;
 }

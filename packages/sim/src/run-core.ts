@@ -4,8 +4,8 @@ import type { NodePorts } from './process.ts';
 /**
  * Runs a core, such as a `MachineCore`, in a process of the world. Its steps are in the trace. An error that it throws ends the run.
  *
- * @param execute carries an effect out.
- * @returns hands it an input.
+ * @param execute executes an effect.
+ * @returns a function that dispatches an input to the core.
  */
 export function runCore<I extends Typed, E extends Typed>(
   { name: node, clock, tracer }: NodePorts,

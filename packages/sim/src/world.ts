@@ -1,5 +1,5 @@
 /**
- * A world of nodes on virtual time, in which everything follows from one seed.
+ * A deterministic simulation of nodes on virtual time, driven by one seed.
  *
  * A node is a host (address, disk) on which processes come and go. `spawn` adds a node and starts a process through its
  * boot function, which gets the ports of that process. `runFor` handles events one by one until the time is reached,
@@ -41,18 +41,18 @@ import { runMicrotasks } from './promises.ts';
 import { Starvation } from './starvation.ts';
 import { headerOf, nodesNamed, type TraceAbout } from './world-trace.ts';
 
-/** How a simulated world is made. */
+/** Options of a simulated world. */
 export interface WorldOptions {
   readonly seed: number;
   readonly network?: NetworkOptions;
   readonly disk?: DiskOptions;
-  /** Keeps every step for {@link World.trace}. Default false: it costs several times the run itself. */
+  /** Records every step for {@link World.trace}. Default false: tracing makes a run several times slower. */
   readonly trace?: boolean;
-  /** A node's logger. Default: silence. */
+  /** A node's logger. Default: no output. */
   readonly logger?: (node: string) => Logger;
 }
 
-/** A datagram or message that has not arrived yet. A duplicated one is listed twice. */
+/** A datagram or message in flight. A duplicated one is listed twice. */
 export interface MessageUnderWay {
   /** Its number in the trace. */
   readonly id: number;
@@ -70,7 +70,7 @@ interface Node {
   setup: string;
 }
 
-/** A simulated world: clock, network, disks and processes, all of which follow from a seed. */
+/** A simulated world: clock, network, disks and processes, all determined by a seed. */
 export class World {
   readonly seed: number;
   /** Random numbers for the scenario, e.g. for clients and fault scripts. Independent of those of the nodes and the network. */
@@ -90,7 +90,7 @@ export class World {
   /** @throws ClusterError `SIM_ARGUMENT_INVALID` */
   constructor(options: WorldOptions) {
     if (!Number.isSafeInteger(options?.seed))
-      throw argumentError('SIM_ARGUMENT_INVALID', 'World(seed) must be a whole number', options?.seed);
+      throw argumentError('SIM_ARGUMENT_INVALID', 'World(seed) must be an integer', options?.seed);
     this.seed = options.seed;
     this.#options = options;
     const root = Prng.fromSeed(options.seed, 'world');
@@ -111,7 +111,7 @@ export class World {
     return this.#kernel.nowMs;
   }
 
-  /** Events that have happened. */
+  /** The number of events handled so far. */
   get steps(): number {
     return this.#kernel.steps;
   }
@@ -120,7 +120,7 @@ export class World {
     return this.#kernel.counters;
   }
 
-  /** Equal for equal runs, whether traced or not. */
+  /** A hash of the run, which is the same with and without tracing. */
   get digest(): number {
     return this.#kernel.digest;
   }
@@ -138,7 +138,7 @@ export class World {
     return this.#node(name).host.paused;
   }
 
-  /** How long the processes of a node have been paused in total, without a pause that still lasts. */
+  /** How long the processes of a node have been paused in total, excluding a current pause. */
   pausedMs(name: string): number {
     return this.#node(name).host.pausedMs;
   }
@@ -149,7 +149,7 @@ export class World {
   }
 
   /**
-   * Adds a node and starts its process at once.
+   * Adds a node and starts its process immediately.
    * @param options `down`: no process is started before `restart`.
    */
   spawn(
@@ -168,7 +168,7 @@ export class World {
   }
 
   /**
-   * Ends a node's process without warning.
+   * Kills a node's process.
    * @param keepsMemory only the process crashes: nothing that it wrote is lost, even without a sync. Default: the whole
    * machine goes down.
    */
@@ -181,7 +181,7 @@ export class World {
     node.disk.crash(keepsMemory);
   }
 
-  /** Ends a node's process in an orderly way; its disk keeps what was written. */
+  /** Shuts a node's process down gracefully; its disk keeps what was written. */
   stop(name: string): void {
     const node = this.#node(name);
     if (!node.host.up) return;
@@ -205,7 +205,7 @@ export class World {
     this.#start(name);
   }
 
-  /** Suspends a process, as SIGSTOP does: its events wait while time goes on. */
+  /** Suspends a process, as SIGSTOP does: its events wait while time passes. */
   pause(name: string): void {
     const { host } = this.#node(name);
     if (!host.up || host.paused) return;
@@ -242,13 +242,13 @@ export class World {
     host.readyAtMs = 0;
   }
 
-  /** Takes the processor away from a node again and again: it runs for a while, then stalls, both of random length around a mean. */
+  /** Starves a node of CPU: it alternately runs and stalls, each for a random time around the given mean. */
   starve(name: string, { runMs, stallMs }: { readonly runMs: number; readonly stallMs: number }): void {
     if (stallMs > 0) this.counters.add('starvations');
     this.#node(name).starvation.set(runMs, stallMs);
   }
 
-  /** Makes the clock of a node run fast or slow from now on. With a rate of 1 it keeps its difference from the true time. */
+  /** Makes the clock of a node run fast or slow from now on. A rate of 1 keeps the current offset. */
   setClockRate(name: string, rate: number): void {
     assert(rate > 0, 'a clock runs forward');
     const { time } = this.#node(name).host;
@@ -257,7 +257,7 @@ export class World {
   }
 
   /**
-   * Cuts the network into these sides, in place of an earlier partition. A node that is not named reaches every side
+   * Partitions the network into these sides, replacing any earlier partition. A node that is not named reaches every side
    * and is reached from there, like a client or an observer between the sides.
    * @param isBridged some nodes are on no side on purpose. This is only counted.
    */
@@ -283,7 +283,7 @@ export class World {
     return this.#fabric.links.reaches(this.#node(from).host, this.#node(to).host);
   }
 
-  /** Ends every partition and cut. */
+  /** Heals all partitions and cut links. */
   heal(): void {
     for (const { host } of this.#nodes.values()) host.side = anySide;
     this.#fabric.links.mendAll();
@@ -301,8 +301,8 @@ export class World {
   }
 
   /**
-   * From now on, what is left to chance follows from another seed: delays, losses, disks, the scenario, and the seeds of
-   * processes that start. So one beginning has many futures.
+   * Reseeds all randomness from now on: delays, losses, disks, the scenario, and the seeds of
+   * processes that start. The lab uses this to explore many futures of one run.
    */
   reseed(seed: number): void {
     const root = Prng.fromSeed(seed, 'future');
@@ -316,7 +316,7 @@ export class World {
     return this.#kernel.messages?.count ?? 0;
   }
 
-  /** The datagrams and messages that are on their way, without those of streams; empty in a world that is not traced. */
+  /** The datagrams and messages in flight, excluding stream data; empty in a world that is not traced. */
   get underWay(): readonly MessageUnderWay[] {
     const flights = this.#kernel.messages?.flights ?? [];
     return Array.from(flights, ({ id, from, to, arrivesAtMs }) => ({
@@ -342,7 +342,7 @@ export class World {
     return this.#kernel.after(delayMs, body);
   }
 
-  /** Changes scripts before they are scheduled. This is how a failing script is made shorter. */
+  /** Changes scripts before they are scheduled. Shrinking uses this. */
   editScripts(edit: (script: readonly ScriptedFault[]) => readonly ScriptedFault[]): void {
     this.#edit = edit;
   }
@@ -379,7 +379,7 @@ export class World {
   }
 
   /**
-   * Fails the run at the end of the current event or, outside of events, when it goes on. It works even inside a node
+   * Fails the run at the end of the current event or, outside of events, when it continues. It works even inside a node
    * that swallows errors.
    *
    * @param subject what the violation is about, e.g. `{ kind: 'transaction', id }`. The lab opens filtered to it.
@@ -418,7 +418,7 @@ export class World {
   }
 
   /**
-   * Lets time pass until a promise has settled, and settles in the same way.
+   * Advances virtual time until a promise settles, and returns its result.
    *
    * @throws SimulationFailure also when it has not settled within this time.
    */
@@ -430,7 +430,7 @@ export class World {
     await runMicrotasks();
     while (!outcome.isThere) {
       if (!this.#kernel.step(endsMs)) {
-        this.fail('what is awaited comes', `nothing came of it within ${withinMs} ms`);
+        this.fail('what is awaited comes', `the promise did not settle within ${withinMs} ms`);
         this.runFor(0);
       }
       await runMicrotasks();
@@ -477,7 +477,7 @@ export class World {
     return headerOf(this.seed, { network, disk }, { ...about, broke: this.broke });
   }
 
-  /** The broken invariant that has ended the run; null while it goes on. */
+  /** The violation that ended the run; null if there is none. */
   get broke(): TraceBreak | null {
     const { failure } = this.#kernel;
     if (failure === null) return null;

@@ -170,7 +170,9 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
   test('many futures of a run show when it became inevitable', async () => {
     await page.getByRole('button', { name: 'Futures' }).click();
     await page.getByRole('button', { name: /Stop: [1-9]\d* futures/ }).click();
-    const verdict = page.getByText(/\d+ futures: (it became inevitable|it breaks|nothing is decided)/);
+    const verdict = page.getByText(
+      /\d+ futures: (it became inevitable|the invariant is violated|nothing is decided)/,
+    );
     await verdict.waitFor();
     expect(await verdict.count()).toBe(1);
   });
@@ -181,7 +183,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
       /(\S+) suspects .* goes on after hearing that it is alive/.exec(await page.innerText('.banner')) ?? [];
     await page.getByRole('button', { name: 'Find the turning point' }).click();
     await page.getByText(new RegExp(`Without this message, alive from n\\d to ${observer}`)).waitFor();
-    const other = page.getByLabel('Beside a run that went well');
+    const other = page.getByLabel('Comparison with a passing run');
     expect(await other.innerText()).toMatch(
       new RegExp(`drop alive n\\d → ${observer}[^]* ${observer} alive from n\\d`),
     );
@@ -264,7 +266,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     await page.getByRole('button', { name: 'Run', exact: true }).click();
     await page.getByRole('button', { name: 'PRESS' }).click();
     expect(await details()).toContain('lamp off → on');
-    await page.getByRole('button', { name: 'Let time pass' }).click();
+    await page.getByRole('button', { name: 'Next timer' }).click();
     expect(await details()).toContain('lamp on → off');
   });
 
@@ -288,7 +290,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
       [...traces.keys()].map((name) => join(folder, name)),
     );
     await page.getByRole('button', { name: `What if ${leader} had not died?` }).click();
-    await page.getByText('go on from their checkpoints').waitFor();
+    await page.getByText('continue from their checkpoints').waitFor();
     // Term and vote.
     expect((await page.innerText('.nodes')).match(new RegExp(`^\\w\\t1\\t${leader}\\t`, 'gm'))).toHaveLength(
       3,

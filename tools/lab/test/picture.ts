@@ -8,7 +8,7 @@ const path = join(workspaceRoot(), 'docs/lab.png');
 const html = await buildPage();
 const browser = await launch();
 try {
-  const page = await browser.newPage({ viewport: { width: 1500, height: 940 }, colorScheme: 'light' });
+  const page = await browser.newPage({ viewport: { width: 1500, height: 1000 }, colorScheme: 'light' });
   await page.setContent(html);
   await page.getByRole('button', { name: 'A stale leader' }).click();
   await page.getByRole('button', { name: 'Pause' }).click();
@@ -16,9 +16,10 @@ try {
   await page.keyboard.press('Enter');
   // The second election, while the old leader is partitioned.
   for (const key of ['Home', '>', '>']) await page.press('body', key);
-  await page.getByRole('button', { name: 'Fit' }).click();
   await page.locator('.breakpoints .hit').waitFor();
   await page.mouse.move(0, 0);
+  // The statechart scrolls smoothly to its active state.
+  await page.waitForTimeout(2000);
   await page.screenshot({ path });
   console.log(path);
 } finally {

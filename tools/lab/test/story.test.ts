@@ -25,7 +25,7 @@ function storyOfFirstFailure(world: string, mutant: string, kind: string): Story
 test.each([
   ['raft', 'voteNotPersisted', 'term', /^n\d votes for (n\d|itself) in term \d/],
   ['raft', 'oldTermsCounted', 'log index', /^n\d commits entry \d+ of term (\d+) as leader of term (?!\1,)/],
-  ['swim', 'refutationsIgnored', 'member', /^n\d leaves its record of n\d unchanged on .*alive/],
+  ['swim', 'refutationsIgnored', 'member', /^n\d leaves its record of n\d unchanged on .*vetoed/],
   ['manager', 'votedTooEarly', 'transaction', /^n\d moves participation \S+ from working to prepared/],
   ['manager', 'lapseIgnored', 'lock', /^n\d moves claim \d+ from waiting to held/],
 ])(

@@ -7,10 +7,10 @@ import { parseArgs } from 'node:util';
 import { ClusterError, describeError } from '@cluster/core';
 import { isWorldFile, loadWorld, runOwnWorld } from './own-worlds.ts';
 
-const usage = `Usage: cluster-sim FILE [--seeds A..B] [--trace FOLDER] [--json]
+const usage = `Usage: cluster-sim FILE [--seeds A..B] [--trace DIR] [--json]
 
-Runs the world that FILE exports once for each seed; default 1..500. The traces of seeds that fail go to
-FOLDER; default .cluster/failures.
+Runs the world that FILE exports once for each seed; default 1..500. The traces of failing seeds go to
+DIR; default .cluster/failures.
 `;
 
 /** Node 20 runs no TypeScript, and later versions only a part of it. */

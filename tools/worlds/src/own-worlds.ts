@@ -25,8 +25,8 @@ const fileInvalid = (path: string, why: string, cause?: unknown): ClusterError =
   new ClusterError({
     code: 'SIM_WORLD_INVALID',
     fault: 'caller',
-    message: `${path} is no world: ${why}.`,
-    advice: 'Its default export is an object with run(world); docs/guides/simulate.md has one.',
+    message: `${path} is not a valid world: ${why}.`,
+    advice: 'The default export must be an object with run(world); see docs/guides/simulate.md.',
     cause,
   });
 
@@ -74,7 +74,7 @@ export async function loadModule(path: string): Promise<Readonly<Record<string, 
 export async function loadWorld(path: string): Promise<Named> {
   const { default: world } = (await loadModule(path)) as { readonly default?: Partial<OwnWorld> };
   const { run } = world ?? {};
-  if (typeof run !== 'function') throw fileInvalid(path, 'it exports no run(world) by default');
+  if (typeof run !== 'function') throw fileInvalid(path, 'its default export has no run(world)');
   const name = path.replace(/^.*[\\/]/, '').replace(/\.[^.]+$/, '');
   return { name, ...world, run, file: path };
 }
@@ -108,7 +108,7 @@ export async function runOwnSeeds(
     if (attempt.failure !== null) {
       const { invariant, says, t } = attempt.failure;
       err(
-        `FAILED ${world.name}: Seed ${seed} failed at ${t.toFixed(3)} ms: ${invariant}: ${says}; looking for the fewest faults\n`,
+        `FAILED ${world.name}: Seed ${seed} failed at ${t.toFixed(3)} ms: ${invariant}: ${says}; shrinking the fault script\n`,
       );
       violations.push(await explain(world, seed, attempt.selection.offered, attempt.failure, failures));
     } else if (range.first === range.last && traces !== undefined) {

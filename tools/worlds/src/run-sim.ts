@@ -30,7 +30,7 @@ export async function runSim(
   for (const kind of chosen) {
     const onSeed = progress(kind.name, err);
     const onFailure = (_seed: number, failure: SimulationFailure): void =>
-      err(`${failurePrefix}${kind.name}: ${failure.message}; looking for the fewest faults\n`);
+      err(`${failurePrefix}${kind.name}: ${failure.message}; shrinking the fault script\n`);
     const report = runSeeds(kind, range, { failures, traces, onSeed, onFailure });
     const wholeNodes = kind.bug === undefined ? await wholeNodesOf[kind.name]?.() : undefined;
     reports.push({

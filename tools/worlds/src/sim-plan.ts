@@ -36,7 +36,7 @@ export function planSeeds(options: RunSimOptions): SimPlan | null {
   const err = options.err ?? ((text) => void process.stderr.write(text));
   const range = parseSeeds(options.seeds);
   if (range === null) {
-    err(`SIM_SEEDS_INVALID: ${options.seeds} is no range of seeds. Give --seeds 1..500, or a single seed.\n`);
+    err(`SIM_SEEDS_INVALID: ${options.seeds} is not a seed range. Pass --seeds 1..500, or a single seed.\n`);
     return null;
   }
   const failures = options.trace ?? join('.cluster', 'failures');

@@ -46,18 +46,19 @@ function printReport(
   out: (text: string) => void,
   isInstalled: boolean,
 ): void {
-  const where = isInstalled ? 'in a clone of the repository, ' : '';
-  const lab = file === undefined ? 'pnpm lab' : `pnpm lab ${file}`;
+  const [step, lab] = isInstalled
+    ? ['npx cluster-lab step', 'npx cluster-lab']
+    : ['pnpm step', file === undefined ? 'pnpm lab' : `pnpm lab ${file}`];
   out(`${name}: ${report.seeds} seeds, ${report.steps} steps, ${report.violations.length} violations\n`);
   const width = Math.max(...Object.keys(report.coverage).map((key) => key.length), 0);
   for (const [key, count] of Object.entries(report.coverage)) {
     const zero = report.missing.includes(key)
-      ? '   never happened: these seeds show nothing about it, run more'
+      ? '   never happened: not covered by these seeds, run more'
       : '';
     out(`  ${key.padEnd(width)}  ${String(count).padStart(9)}${zero}\n`);
   }
   for (const { message, trace, script, shrunkFrom } of report.violations) {
-    out(`  ${message}\n    ${where}pnpm step ${trace}, or ${lab} ${trace}, opens there\n`);
+    out(`  ${message}\n    ${step} ${trace}, or ${lab} ${trace}, explains it\n`);
     if (script === undefined) continue;
     out(`    ${script.length} of its ${shrunkFrom} faults are enough:\n${renderScript(script)}`);
   }
@@ -65,6 +66,6 @@ function printReport(
   // Among many failures of one kind, a second kind would go unnoticed.
   for (const invariant of report.violations.length > 1 ? invariants : []) {
     const seeds = report.violations.filter((one) => one.invariant === invariant).map(({ seed }) => seed);
-    out(`  broken in ${seeds.length} seeds, first in ${seeds[0]}: ${invariant}\n`);
+    out(`  violated in ${seeds.length} seeds, first in ${seeds[0]}: ${invariant}\n`);
   }
 }

@@ -60,4 +60,4 @@ const describe = (value: unknown): string =>
     ? Object.entries(value)
         .map(([key, inner]) => `${key} ${describe(inner)}`)
         .join(', ')
-    : String(typeof value === 'number' ? Number(value.toPrecision(3)) : value);
+    : String(typeof value === 'number' ? Number(value.toPrecision(4)) : value);

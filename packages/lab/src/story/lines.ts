@@ -18,9 +18,11 @@ export type Fields = Readonly<Record<string, unknown>>;
 
 /** The input of a step, e.g. `voteRequest from n2`. */
 export function triggerOf({ input }: TraceStep): string {
-  const { from, message, messages, timer } = input as Fields;
+  const { from, message, messages, rejected, timer } = input as Fields;
   if (input.type === 'TIMER')
     return `timer ${/xstate\.after\.([^.]+)/.exec(String(timer))?.[1] ?? String(timer)}`;
+  if (Array.isArray(rejected) && rejected.length > 0)
+    return `a packet with a rejected message (${rejected.join(', ')})`;
   const types = [message, messages]
     .flat()
     .map((one) => (one as Fields | undefined)?.['type'])

@@ -82,15 +82,20 @@ export function explainMember(
 ): Findings {
   const [observer = name] = nodes;
   const stateIn = ({ view }: TraceStep): unknown => view?.[`member ${name}`];
-  const mentions = ({ input }: TraceStep): boolean =>
-    [(input as Fields)['messages']]
-      .flat()
-      .some((message) => (message as Fields | undefined)?.['node'] === name);
+  // A packet's rejected messages are not in the trace, so any of them may have been about the member.
+  const mentions = ({ input }: TraceStep): boolean => {
+    const { messages = [], rejected = [] } = input as {
+      messages?: readonly Fields[];
+      rejected?: readonly string[];
+    };
+    return rejected.length > 0 || messages.some(({ node }) => node === name);
+  };
   const updates = steps.filter((step) => step.node === observer && stateIn(step) !== undefined);
   // If the violation is an update, the one before it is what it contradicts.
   const shown = updates.slice(updates.at(-1)?.seq === seq ? -2 : -1);
   const raises = steps.filter(({ node, view }) => node === name && view?.['incarnation'] !== undefined);
-  const refutation = raises.findLast((step) => step.seq > (shown[0]?.seq ?? 0));
+  const recorded = Number(String(shown[0] && stateIn(shown[0])).split(' ')[1]);
+  const refutation = raises.find(({ view }) => Number(view?.['incarnation']) > recorded);
   const claims = steps.filter(
     (step) => step.node === observer && mentions(step) && step.seq > (shown.at(-1)?.seq ?? 0),
   );

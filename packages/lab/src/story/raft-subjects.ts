@@ -189,6 +189,8 @@ export function explainLogIndex(index: number, broke: TraceBreak, history: Histo
       related,
     };
   if (loss !== undefined) return { deciding: [commitLine(first), writeLine(loss)], related };
+  const repeated = commits.find((commit) => commit !== first && commit.step.seq === broke.seq);
+  if (repeated !== undefined) return { deciding: [commitLine(first), commitLine(repeated)], related };
   const acks = changes.filter(
     ({ step }) => step.seq < first.step.seq && acknowledges(step, index, first.after.term),
   );

@@ -22,14 +22,14 @@ export function diskPort(disk: SimulatedDisk): Disk {
     const normal = normalizePath(path);
     if (normal !== null) return body(normal);
     session.access(done, () => ({
-      error: diskError('DISK_PATH_OUTSIDE', `The path ${path} leaves the disk's root.`),
+      error: diskError('DISK_PATH_OUTSIDE', `The path ${path} is outside the disk's root.`),
     }));
   };
 
   return {
     makeDirectory: (path, done) =>
       at(path, done, (folder) =>
-        session.write(done, `Cannot make the folder ${path}`, () => makeDirectory(disk, path, folder)),
+        session.write(done, `Cannot create the directory ${path}`, () => makeDirectory(disk, path, folder)),
       ),
 
     list: (path, done) =>
@@ -66,7 +66,7 @@ export function diskPort(disk: SimulatedDisk): Disk {
         const covered = names.pending();
         session.sync(
           done,
-          `Cannot sync the folder ${path}`,
+          `Cannot sync the directory ${path}`,
           () => names.settle(folder, covered),
           () => undefined,
         );
@@ -121,8 +121,8 @@ function rename({ names }: SimulatedDisk, from: string, to: string): Answer<void
 }
 
 const notFound = (path: string): { readonly error: ClusterError } => ({
-  error: diskError('DISK_NOT_FOUND', `There is no ${path === '' ? 'root' : path}.`),
+  error: diskError('DISK_NOT_FOUND', `${path === '' ? 'The root' : path} does not exist.`),
 });
 const wrongKind = (path: string): { readonly error: ClusterError } => ({
-  error: diskError('DISK_WRONG_KIND', `${path} is a folder where a file is needed, or the other way round.`),
+  error: diskError('DISK_WRONG_KIND', `${path} is a directory where a file is expected, or the reverse.`),
 });

@@ -2,7 +2,7 @@
  * The disk of a host. It outlives the processes, its operations take time, and only a sync makes anything durable.
  *
  * A write is in the file when its completion is reported, and on the medium when a sync that began later has completed.
- * Overlapping operations complete in any order, as on a pool of threads.
+ * Overlapping operations complete in any order, as in a thread pool.
  */
 import type { Prng, TimerHandle } from '@cluster/core';
 import type { Host } from '../host.ts';
@@ -16,9 +16,9 @@ export interface DiskOptions {
   readonly accessMs?: number;
   /** Mean time of a sync. Default 0.3 ms. */
   readonly syncMs?: number;
-  /** Share of syncs that take up to 100 times as long. Default 0.01. */
+  /** The fraction of syncs that take up to 100 times as long. Default 0.01. */
   readonly stallRate?: number;
-  /** Of the unsynced writes that reach the medium at a crash, the share that is torn. Default 0.5. */
+  /** Of the unsynced writes that reach the medium at a crash, the fraction that is torn. Default 0.5. */
   readonly tornRate?: number;
 }
 
@@ -48,7 +48,7 @@ export class SimulatedDisk {
   readonly open = new Set<Inode>();
   /** Writes fail as on a full volume. */
   full = false;
-  /** Share of writes and syncs that fail with an I/O error. */
+  /** The fraction of writes and syncs that fail with an I/O error. */
   failRate = 0;
   /** `lost`: the next write is reported as done, but never happens. `misdirected`: it happens at another place of the file. */
   nextWrite: 'sound' | 'lost' | 'misdirected' = 'sound';

@@ -55,7 +55,7 @@ function bind(
       const message = messages?.sent(host, target?.name ?? to.host, 'datagram', bytes.length) ?? 0;
       // No host has this address. The packet is lost, and its sender gets no error, as with UDP.
       if (target === undefined) {
-        messages?.ended(message, to.host, 'refused', 'nobody has this address');
+        messages?.ended(message, to.host, 'refused', 'no host has this address');
         return fabric.kernel.counters.add('droppedNoReceiver');
       }
       const arrive = (): void => {

@@ -1,6 +1,6 @@
 /**
- * A change to the delivery of one message. What a stream carries arrives in order, and once: there, a message brings those
- * before it along, or holds up those behind it; a dropped one is sent again, and a doubled one changes nothing.
+ * A change to the delivery of one message. A stream delivers in order and exactly once: an early message also
+ * delivers those before it, a delayed one blocks those behind it, a dropped one is retransmitted, and a duplicate is discarded.
  */
 export type Diversion =
   /** The message arrives now, or never, or twice. */

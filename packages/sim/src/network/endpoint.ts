@@ -93,8 +93,8 @@ export class Endpoint implements Duplex {
   abandon(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#dropSegments('the process of its sender ended');
-    this.#sendReset('the peer is gone');
+    this.#dropSegments('the sending process exited');
+    this.#sendReset('the peer exited');
   }
 
   /** Breaks this end only. */
@@ -105,7 +105,7 @@ export class Endpoint implements Duplex {
   }
 
   #break(error: ClusterError | null): void {
-    this.#dropSegments('its stream broke');
+    this.#dropSegments('the stream was reset');
     this.#close(error);
   }
 
@@ -224,7 +224,7 @@ export class Endpoint implements Duplex {
     if (!peer.isOpen) {
       kernel.messages?.ended(message, peer.#host.name, 'refused', 'its stream was closed');
       // As TCP answers bytes for a connection that does not exist.
-      const error = reset(this.remote, 'the peer knows nothing of it');
+      const error = reset(this.remote, 'the peer has no such stream');
       kernel.after(links.delayMs(peer.#host, this.#host), () => this.fail(error), this.#host);
       return;
     }

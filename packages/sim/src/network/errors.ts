@@ -7,13 +7,13 @@ export const addressNotHere = (at: Address, host: string): ClusterError =>
   networkError('NET_ADDRESS_NOT_AVAILABLE', `${formatAddress(at)} is not an address of ${host}.`);
 
 export const refused = (at: Address): ClusterError =>
-  networkError('NET_REFUSED', `Nothing listens at ${formatAddress(at)}.`);
+  networkError('NET_REFUSED', `Connection to ${formatAddress(at)} refused.`);
 
 export const dialTimedOut = (at: Address, timeoutMs: number): ClusterError =>
   networkError('NET_TIMEOUT', `Cannot connect to ${formatAddress(at)} within ${timeoutMs} ms.`);
 
 export const reset = (at: Address, why: string): ClusterError =>
-  networkError('NET_RESET', `The stream to ${formatAddress(at)} broke: ${why}.`);
+  networkError('NET_RESET', `The stream to ${formatAddress(at)} was reset: ${why}.`);
 
 export const datagramTooLarge = (bytes: number): ClusterError =>
-  networkError('NET_DATAGRAM_TOO_LARGE', `A datagram of ${bytes} bytes was not sent.`);
+  networkError('NET_DATAGRAM_TOO_LARGE', `A datagram of ${bytes} bytes exceeds the size limit.`);

@@ -58,7 +58,7 @@ export class Fabric {
   deliver(to: Host, bytes: Uint8Array, message: number, receive?: (bytes: Uint8Array) => void): void {
     const { counters, messages } = this.kernel;
     if (receive === undefined) {
-      messages?.ended(message, to.name, 'refused', to.up ? 'nobody listens there' : 'the process is down');
+      messages?.ended(message, to.name, 'refused', to.up ? 'no socket is listening' : 'the process is down');
       return counters.add('droppedNoReceiver');
     }
     this.kernel.fold(bytes.length);

@@ -1,8 +1,7 @@
 /**
  * The links between hosts: which hosts reach each other, and how long packets take.
  *
- * A packet is lost when the link is cut at its departure or at its arrival: so a partition also stops packets that are
- * on their way. Packets of a link keep their order unless the options say otherwise, as in a quiet network. If a link
+ * A packet is lost when the link is cut at its departure or at its arrival: so a partition also stops packets in flight. Packets of a link keep their order unless the options say otherwise, as in a quiet network. If a link
  * has a limited bandwidth, packets leave one after the other, and those that would wait too long are dropped, as by a
  * full queue.
  */
@@ -12,7 +11,7 @@ import type { Kernel } from '../kernel.ts';
 import { type DelayShape, drawDelayMs } from './delays.ts';
 import type { Flight, MessageLog } from './message-log.ts';
 
-/** How slow a simulated network is, and what goes wrong on it. */
+/** The latency, bandwidth and fault rates of a simulated network. */
 export interface NetworkOptions {
   /** The shortest one-way delay. Default 0.2 ms. */
   readonly delayMinMs?: number;
@@ -22,15 +21,15 @@ export interface NetworkOptions {
   readonly delayShape?: DelayShape;
   /** The bandwidth of each direction of each link, for datagrams and streams together. Default: unlimited. */
   readonly bytesPerSecond?: number;
-  /** Longest that a datagram waits for its turn on a link; later ones are dropped. Streams wait. Default 1,000 ms. */
+  /** The maximum queueing delay of a datagram; later ones are dropped. Streams wait. Default 1,000 ms. */
   readonly queueMaxMs?: number;
-  /** Share of packets lost. Streams resend, at the price of a delay. Default 0. */
+  /** The packet loss rate. Streams retransmit after a delay. Default 0. */
   readonly lossRate?: number;
-  /** Share of packets delivered twice; never of a stream's. Default 0. */
+  /** The packet duplication rate; streams are not affected. Default 0. */
   readonly duplicateRate?: number;
-  /** Share of packets that may overtake and be overtaken; never of a stream's. Default 0. */
+  /** The packet reordering rate; streams are not affected. Default 0. */
   readonly reorderRate?: number;
-  /** How long a stream with bytes on their way survives a cut link before it breaks. Default 8,000 ms. */
+  /** How long a stream with unacknowledged data survives a cut link before it breaks. Default 8,000 ms. */
   readonly streamPatienceMs?: number;
   /**
    * How many bytes of datagrams wait in the socket of a process that does not read them; later ones are dropped. The
@@ -39,7 +38,7 @@ export interface NetworkOptions {
   readonly socketBufferBytes?: number;
 }
 
-/** A network on which nothing goes wrong. */
+/** A fault-free network. */
 export const quietNetwork: Required<NetworkOptions> = {
   delayMinMs: 0.2,
   delayMeanMs: 1,
@@ -164,7 +163,7 @@ export class Links {
       return counters.add('lost');
     }
     if ((this.#freeAtMs.get(keyOf(from, to)) ?? 0) - nowMs > options.queueMaxMs) {
-      messages?.ended(message, to.name, 'lost', 'the queue of the link was full');
+      messages?.ended(message, to.name, 'lost', 'link queue full');
       return counters.add('droppedByQueue');
     }
     this.#deliver(from, to, bytes, options, message, arrive);

@@ -107,7 +107,7 @@ export class MessageLog {
     if (how.do !== 'double') flight.cancel();
     switch (how.do) {
       case 'drop':
-        return this.ended(message, flight.to.name, 'lost', 'it was dropped by hand');
+        return this.ended(message, flight.to.name, 'lost', 'dropped manually');
       case 'double':
         this.ended(message, flight.to.name, 'duplicated', 'by hand');
         return flight.arriveIn(flight.arrivesAtMs - this.#nowMs());
@@ -124,12 +124,12 @@ export class MessageLog {
     const { id, to, arrivesAtMs } = segment;
     switch (how.do) {
       case 'drop':
-        this.ended(id, to.name, 'duplicated', 'the stream sends it again');
-        this.ended(id, to.name, 'lost', 'it was dropped by hand');
+        this.ended(id, to.name, 'duplicated', 'retransmitted by the stream');
+        this.ended(id, to.name, 'lost', 'dropped manually');
         return segment.moveTo(arrivesAtMs + retransmitMs);
       case 'double':
         this.ended(id, to.name, 'duplicated', 'by hand');
-        return this.ended(id, to.name, 'lost', 'the stream ignores the copy');
+        return this.ended(id, to.name, 'lost', 'duplicate discarded by the stream');
       case 'deliver':
         return segment.moveTo(this.#nowMs());
       case 'delay':

@@ -27,18 +27,19 @@ export function runOf(address: string): SharedRun | null {
   if (!fields.has('seed')) return null;
   const whole = (name: string, otherwise: number): number => {
     const text = fields.get(name) ?? String(otherwise);
-    if (!/^\d{1,15}$/.test(text)) throw new Error(`the ${name} in the address is no whole number`);
+    if (!/^\d{1,15}$/.test(text)) throw new Error(`the ${name} in the URL is not an integer`);
     return Number(text);
   };
   const json = (name: string, text: string): unknown => {
     try {
       return JSON.parse(text);
     } catch {
-      throw new Error(`the ${name} in the address is cut off or was changed`);
+      throw new Error(`the ${name} in the URL is not valid JSON`);
     }
   };
   const scriptText = fields.get('script') ?? '[]';
-  if (scriptText.length > scriptLettersMax) throw new Error('the script in the address is too long');
+  if (scriptText.length > scriptLettersMax)
+    throw new Error('the script in the URL exceeds 100,000 characters');
   const others = [...fields].filter(([key]) => !own.has(key)).map(([key, text]) => [key, json(key, text)]);
   const spec = {
     ...Object.fromEntries(others),

@@ -1,7 +1,7 @@
 /** The settings for the next run, as chosen in the toolbar. */
 import { signal } from '@preact/signals';
 import type { LabSpec } from '@cluster/worlds/lab';
-import { spaced } from './run/words.ts';
+import { spaced } from './run/labels.ts';
 import { ownRuns } from './simulator.ts';
 
 export const world = signal('raft');
@@ -12,17 +12,17 @@ export const bug = signal('');
 export const hasFaults = signal(false);
 
 const subjects: Readonly<Record<string, string>> = {
-  raft: 'a replicated log',
-  swim: 'who is in the cluster',
+  raft: 'consensus',
+  swim: 'membership and failure detection',
   transport: 'messages and streams between nodes',
   manager: 'leases, sessions and transactions together',
-  bootstrap: 'how nodes form one cluster',
+  bootstrap: 'cluster bootstrap',
   autopilot: 'automatic voter management',
-  balancer: 'which node gets a query',
-  transactions: 'databases that change together',
-  sessions: 'state that one node serves at a time',
+  balancer: 'load balancing',
+  transactions: 'two-phase commit',
+  sessions: 'single-owner sessions',
   restarts: 'a rolling restart',
-  leases: 'names that one node holds at a time',
+  leases: 'distributed locks',
 };
 
 /** What the settings of the toolbar mean, in a sentence each. */
@@ -31,12 +31,8 @@ export const meaningOfForm = (): string => {
     return `${world.value}: a machine of your own. Its events are buttons.`;
   return [
     `${world.value}: ${subjects[world.value] ?? 'a world of your own'}.`,
-    hasFaults.value
-      ? `Seed ${seed.value} also draws faults, as in pnpm sim.`
-      : 'Nothing fails but what you make fail.',
-    bug.value === ''
-      ? 'The code is the one that ships.'
-      : `A bug is planted to be found: ${spaced(bug.value)}.`,
+    hasFaults.value ? `Seed ${seed.value} also generates faults.` : 'Only the faults that you inject occur.',
+    bug.value === '' ? 'It runs the production code.' : `Planted bug: ${spaced(bug.value)}.`,
   ].join(' ');
 };
 

@@ -8,7 +8,7 @@ import { type Attempt, attempt } from './attempts.ts';
 import { withChoice } from './passing-run.ts';
 import type { OpenRun } from './run/open-run.ts';
 import type { RunLog } from './run/run-log.ts';
-import { grouped, milliseconds } from './run/words.ts';
+import { grouped, milliseconds } from './run/labels.ts';
 import { openRun } from './simulator.ts';
 import { notice, refuse, run } from './state.ts';
 
@@ -113,9 +113,9 @@ function verdictOn(all: readonly Crossroads[]): string {
   const lastOpen = crossroads.findLastIndex((one) => !isLost(one));
   const [open, lost] = [crossroads[lastOpen], crossroads[lastOpen + 1]];
   const count = grouped(crossroads.reduce((sum, { tried }) => sum + tried, 0));
-  if (open === undefined) return `${count} futures: it breaks whatever chance does.`;
+  if (open === undefined) return `${count} futures: the invariant is violated with every seed.`;
   const share = Math.round((100 * open.broken) / open.tried);
   if (lost === undefined)
-    return `${count} futures: nothing is decided yet. From the last step, ${share} % break.`;
-  return `${count} futures: it became inevitable between ${milliseconds(open.atMs)}, when ${share} % still broke, and ${milliseconds(lost.atMs)}.`;
+    return `${count} futures: nothing is decided yet. From the last step, ${share} % fail.`;
+  return `${count} futures: it became inevitable between ${milliseconds(open.atMs)}, when ${share} % failed, and ${milliseconds(lost.atMs)}.`;
 }

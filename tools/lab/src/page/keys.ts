@@ -55,16 +55,16 @@ export const keys: readonly Key[] = [
   { keys: [' '], shown: 'space', does: 'play or pause', act: play },
   { keys: ['ArrowRight'], shown: '→', does: 'step', act: () => seekListed(1) },
   { keys: ['ArrowLeft'], shown: '←', does: 'step back', act: () => seekListed(-1) },
-  { keys: ['ArrowDown'], shown: '↓', does: 'next step at the node shown', act: () => seekOnNode(1) },
-  { keys: ['ArrowUp'], shown: '↑', does: 'step before at the node shown', act: () => seekOnNode(-1) },
+  { keys: ['ArrowDown'], shown: '↓', does: 'next step of this node', act: () => seekOnNode(1) },
+  { keys: ['ArrowUp'], shown: '↑', does: 'previous step of this node', act: () => seekOnNode(-1) },
   { keys: ['>', '.'], shown: '>', does: 'run to the next breakpoint', act: () => runToBreakpoint(1) },
   { keys: ['<', ','], shown: '<', does: 'run back to a breakpoint', act: () => runToBreakpoint(-1) },
-  { keys: ['Home'], shown: 'Home', does: 'to the beginning', act: () => seek(-1) },
-  { keys: ['End'], shown: 'End', does: 'to the end', act: () => seek(Infinity) },
+  { keys: ['Home'], shown: 'Home', does: 'first step', act: () => seek(-1) },
+  { keys: ['End'], shown: 'End', does: 'last step', act: () => seek(Infinity) },
   {
     keys: ['c'],
     shown: 'c',
-    does: 'to what the step came from',
+    does: 'go to the cause',
     act: () => {
       const cause = log()?.causeOf(index.value) ?? -1;
       if (cause !== -1) seek(cause);
@@ -73,20 +73,20 @@ export const keys: readonly Key[] = [
   {
     keys: ['e'],
     shown: 'e',
-    does: 'to the first step that it led to',
+    does: 'go to the first effect',
     act: () => {
       const [effect] = log()?.ledTo(index.value) ?? [];
       if (effect !== undefined) seek(effect);
     },
   },
-  { keys: ['b'], shown: 'b', does: 'to the step that broke an invariant', act: seekBreak },
+  { keys: ['b'], shown: 'b', does: 'go to the invariant violation', act: seekBreak },
   {
     keys: ['h'],
     shown: 'h',
-    does: 'hide what has nothing to do with the step',
+    does: 'list only the causal chain',
     act: () => (isFocused.value = !isFocused.value),
   },
-  { keys: ['t'], shown: 't', does: 'even steps, or by time', act: () => (isByStep.value = !isByStep.value) },
+  { keys: ['t'], shown: 't', does: 'even spacing or by time', act: () => (isByStep.value = !isByStep.value) },
   { keys: ['+', '='], shown: '+', does: 'faster', act: () => changeSpeed(1) },
   { keys: ['-'], shown: '−', does: 'slower', act: () => changeSpeed(-1) },
   { keys: [']'], shown: ']', does: 'zoom in', act: () => zoomBy(1.5) },
@@ -94,17 +94,17 @@ export const keys: readonly Key[] = [
   {
     keys: ['1', '2', '3', '4', '5', '6', '7', '8', '9'],
     shown: '1–9',
-    does: 'show that node',
+    does: 'select a node',
     act: (key) => (selectedNode.value = log()?.nodes[Number(key) - 1] ?? null),
   },
-  { keys: ['m'], shown: 'm', does: 'choose the next message on its way', act: chooseMessage },
+  { keys: ['m'], shown: 'm', does: 'select the next message in flight', act: chooseMessage },
   {
     keys: ['k'],
     shown: 'k',
-    does: 'crash the node shown, in a run of its own',
+    does: 'crash this node, in a forked run',
     act: () => crashNode(shownNode.value),
   },
-  { keys: ['r'], shown: 'r', does: 'restart it', act: () => restartNode(shownNode.value) },
+  { keys: ['r'], shown: 'r', does: 'restart this node', act: () => restartNode(shownNode.value) },
   {
     keys: ['/'],
     shown: '/',
@@ -118,11 +118,11 @@ export const keys: readonly Key[] = [
     act: () => document.querySelector<HTMLElement>('#files')?.click(),
   },
   { keys: ['d'], shown: 'd', does: 'light or dark', act: switchTheme },
-  { keys: ['?'], shown: '?', does: 'these keys', act: () => (isHelpOpen.value = !isHelpOpen.value) },
+  { keys: ['?'], shown: '?', does: 'this help', act: () => (isHelpOpen.value = !isHelpOpen.value) },
   {
     keys: ['Escape'],
     shown: 'Esc',
-    does: 'let go of what is selected',
+    does: 'clear the selection',
     act: () => {
       isHelpOpen.value = false;
       selectedMessage.value = null;

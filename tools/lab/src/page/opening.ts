@@ -28,7 +28,7 @@ import { OpenRun } from './run/open-run.ts';
 
 function cutOffNotice(traces: readonly OpenRun[]): typeof notice.value {
   const cutOff = traces.filter(({ isCutOff }) => isCutOff).map(({ title }) => title);
-  const text = `${cutOff.join(', ')} ends in the middle of a step. What comes before it is shown.`;
+  const text = `${cutOff.join(', ')} is truncated. The complete steps are shown.`;
   return cutOff.length === 0 ? null : { text, isBad: false };
 }
 

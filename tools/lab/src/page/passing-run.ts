@@ -11,7 +11,7 @@ import type { Choice, LabSpec } from '@cluster/worlds/lab';
 import { type Attempt, attempt } from './attempts.ts';
 import { OpenRun } from './run/open-run.ts';
 import type { RunLog, Sent } from './run/run-log.ts';
-import { milliseconds, spaced } from './run/words.ts';
+import { milliseconds, spaced } from './run/labels.ts';
 import { openWhole } from './simulator.ts';
 import { beside, notice, refuse, run, runs, seek } from './state.ts';
 
@@ -47,7 +47,7 @@ export async function searchPassingRun(): Promise<void> {
       search.value++;
       if (!isSame(end.broke, broke)) return await show(value, other, search.value - 1);
     }
-    const text = `It breaks without any one of these ${search.value} messages and faults, too: no single one is the cause.`;
+    const text = `The run also fails without each of these ${search.value} messages and faults: no single one is the cause.`;
     notice.value = { text, isBad: false };
   } catch (error) {
     refuse(error);
@@ -112,11 +112,11 @@ async function show(broken: OpenRun, { spec, untilMs, without }: Other, before: 
     const { broke } = passing.log;
     const result =
       broke === undefined
-        ? 'it would not have broken'
-        : `it would not have broken here, but at ${milliseconds(broke.t)}`;
+        ? 'the run would have passed'
+        : `the run would have failed later, at ${milliseconds(broke.t)}`;
     const text = isMessage
       ? `Without this message, ${name} at ${milliseconds(arrive(broken.log, without))}, ${result}.${later}`
-      : `No single message is the cause. With one fault less, ${result}.`;
+      : `No single message is the cause. With one fault fewer, ${result}.`;
     notice.value = { text, isBad: false };
   });
 }

@@ -17,7 +17,7 @@ const othersOf = ({ nodes }: Director, ...without: readonly string[]): readonly 
 /** Waits until there is a leader, and returns it. */
 const awaitLeader = (director: Director): string => {
   director.until(() => director.leader !== undefined);
-  director.chapter(`${director.leader} leads`);
+  director.chapter(`${director.leader} elected`);
   return director.leader ?? '';
 };
 
@@ -55,13 +55,13 @@ export function direct({ name, spec, play }: Scenario): OpenRun {
 export const scenarios: readonly Scenario[] = [
   {
     name: 'An election',
-    says: 'Five nodes start. One asks for votes, leads, and replicates its log.',
+    says: 'Five nodes start. One wins the leader election and replicates its log.',
     spec: { world: 'raft', seed: 1, nodes: 5 },
     play: (director) => awaitLeader(director) !== '',
   },
   {
     name: 'A split vote',
-    says: 'The leader crashes, and two others stand for election in the same term.',
+    says: 'The leader crashes, and two followers become candidates in the same term.',
     spec: { world: 'raft', seed: 4, nodes: 5 },
     play(director) {
       const leader = awaitLeader(director);
@@ -76,7 +76,7 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     name: 'A stale leader',
-    says: 'The leader is cut off with one other. It goes on for a while, commits nothing, and steps down.',
+    says: 'The leader is partitioned into a minority. It commits nothing more, and steps down.',
     spec: { world: 'raft', seed: 2, nodes: 5 },
     play(director) {
       const leader = awaitLeader(director);
@@ -92,7 +92,7 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     name: 'An asymmetric cut',
-    says: 'One node does not hear from the leader, but all others hear from it. It asks for votes in vain.',
+    says: 'The link from the leader to one follower is cut. Pre-vote keeps that follower from disrupting the cluster.',
     spec: { world: 'raft', seed: 3, nodes: 5 },
     play(director) {
       const leader = awaitLeader(director);
@@ -107,13 +107,13 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     name: 'A rolling restart',
-    says: 'Every node restarts, one after another, and the leader last. Writes go on.',
+    says: 'The nodes restart one at a time, the leader last. Writes continue.',
     spec: { world: 'raft', seed: 5, nodes: 3 },
     play: restartEach,
   },
   {
     name: 'A flapping member',
-    says: 'One member freezes again and again. The others suspect it, and it refutes them each time.',
+    says: 'One member is paused repeatedly. Its peers suspect it, and it refutes each suspicion.',
     spec: { world: 'swim', seed: 1, nodes: 5 },
     play(director) {
       director.pass(1500);
@@ -129,7 +129,7 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     name: 'Herding on a slow node',
-    says: 'Queries go to all nodes in turn. One node becomes slow, and they pile up there.',
+    says: 'Queries are routed round-robin. One node becomes slow, and its queue grows.',
     spec: { world: 'balancer', seed: 1, nodes: 5, mutant: 'queuesIgnored' },
     play(director) {
       director.pass(600);
@@ -139,7 +139,7 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     name: 'A slow node is avoided',
-    says: 'The same with the adaptive strategy: the other nodes get the queries, until the slow one is fast again.',
+    says: 'The same with the adaptive strategy: queries go to the other nodes until the slow one recovers.',
     spec: { world: 'balancer', seed: 1, nodes: 5 },
     play(director) {
       director.pass(600);
@@ -152,7 +152,7 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     name: 'A coordinator dies',
-    says: 'Every participant of a transaction has said yes. Its coordinator dies before it has decided.',
+    says: 'Every participant has voted yes. The coordinator crashes before its decision is recorded.',
     spec: { world: 'transactions', seed: 1, nodes: 6 },
     play(director) {
       let node: string | undefined;

@@ -55,7 +55,7 @@ async function load(): Promise<Lab> {
 
 function loaded(): Lab {
   const { clusterLabSimulator } = globalThis;
-  if (clusterLabSimulator === undefined) throw new Error('the simulator of this page is damaged');
+  if (clusterLabSimulator === undefined) throw new Error('the simulator of this page is corrupt');
   return clusterLabSimulator;
 }
 

@@ -234,7 +234,7 @@ export function fork(title: string, ...choices: readonly (Fault | HandChoice)[])
   const spec = value?.spec ?? null;
   if (value === null || spec === null) {
     notice.value = {
-      text: 'This trace does not say how to repeat it, so it cannot go on otherwise.',
+      text: 'This trace cannot be forked: it does not come from a reproducible simulation.',
       isBad: true,
     };
     return;

@@ -85,8 +85,8 @@ export const specInvalid = (why: string): ClusterError =>
   new ClusterError({
     code: 'LAB_SPEC_INVALID',
     fault: 'caller',
-    message: `This is no run: ${why}.`,
-    advice: 'Take a link or a trace as it was made, or begin a new run.',
+    message: `The run specification is not valid: ${why}.`,
+    advice: 'Use an unmodified link or trace, or start a new run.',
   });
 
 /** @throws ClusterError `LAB_SPEC_INVALID` with what is wrong. */

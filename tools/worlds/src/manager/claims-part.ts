@@ -76,6 +76,7 @@ class ClaimsPart implements Part {
     return new Claims({
       nodeId: name,
       clock: ports.clock,
+      tracer: ports.tracer,
       controlStore: coordination.controlStore,
       records: coordination.records,
       lease: lease(coordination.lease),

@@ -1,7 +1,7 @@
 /** Compares two runs that begin alike, step by step from the first one in which they differ. */
 import type { TraceStep } from '@cluster/core';
 import type { RunLog } from './run-log.ts';
-import { changesOf, titleOf } from './words.ts';
+import { changesOf, titleOf } from './labels.ts';
 
 /** Steps of both runs that are the same, or a step that only one of them has; the other is -1. */
 export type Pair = readonly [left: number, right: number];

@@ -2,7 +2,7 @@
 import type { TraceStep } from '@cluster/core';
 import type { RunLog } from './run-log.ts';
 import { activePaths } from './why-not.ts';
-import { brief, spaced } from './words.ts';
+import { brief, spaced } from './labels.ts';
 
 /** Where a value stands: in the view of a core, or in the context of one of its machines. */
 export interface ValuePlace {

@@ -2,7 +2,7 @@
 import type { StoryLine } from '@cluster/lab';
 import type { JSX } from 'preact';
 import { search, searchPassingRun, stopSearch } from '../passing-run.ts';
-import { milliseconds } from '../run/words.ts';
+import { milliseconds } from '../run/labels.ts';
 import { growth, isOnSubject, notice, run, seek, seekBreak, step } from '../state.ts';
 import { story } from '../story.ts';
 

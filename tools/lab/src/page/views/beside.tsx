@@ -3,7 +3,7 @@ import { computed } from '@preact/signals';
 import type { JSX } from 'preact';
 import { differencesOf } from '../run/difference.ts';
 import type { OpenRun } from '../run/open-run.ts';
-import { changesOf, milliseconds, titleOf } from '../run/words.ts';
+import { changesOf, milliseconds, titleOf } from '../run/labels.ts';
 import { beside, index, run, seek, show } from '../state.ts';
 
 const pairs = computed(() => {
@@ -18,11 +18,11 @@ export function Beside(): JSX.Element | null {
   // The same bug may show itself elsewhere, a little later.
   const end = passing.log.broke;
   return (
-    <section class="panel beside" aria-label="Beside a run that went well">
+    <section class="panel beside" aria-label="Comparison with a passing run">
       <header>
-        <h2>Broke</h2>
+        <h2>Failed</h2>
         <h2 title={passing.title}>
-          {end === undefined ? 'Went well' : `Broke only at ${milliseconds(end.t)}`}
+          {end === undefined ? 'Passed' : `Failed later, at ${milliseconds(end.t)}`}
         </h2>
         <button aria-label="Close" onClick={() => (beside.value = null)}>
           ×

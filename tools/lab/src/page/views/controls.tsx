@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 import { lookAhead, looked, stopLooking } from '../futures.ts';
 import { play } from '../playback.ts';
-import { milliseconds } from '../run/words.ts';
+import { milliseconds } from '../run/labels.ts';
 import { growth, index, isFocused, isPlaying, run, seek, seekTime, speed, speeds, textMs } from '../state.ts';
 import { isByHand } from './hand-events.tsx';
 import { isByStep, zoomBy } from './space-time.tsx';
@@ -77,7 +77,7 @@ export function Controls(): JSX.Element {
       <span class="gap" />
       {run.value?.spec == null || isByHand() ? null : (
         <button
-          title="Goes on from many steps with other chance. The strip shows how many futures break"
+          title="Continue from many steps with other seeds. The strip shows how many of these runs fail"
           onClick={() => (looked.value === null ? void lookAhead() : stopLooking())}
         >
           {looked.value === null ? 'Futures' : `Stop: ${looked.value} futures`}
@@ -85,17 +85,17 @@ export function Controls(): JSX.Element {
       )}
       <button
         aria-pressed={isFocused.value}
-        title="Show only what the step came from and led to (h)"
+        title="List only the causes and effects of this step (h)"
         onClick={() => (isFocused.value = !isFocused.value)}
       >
-        Hide the rest
+        Causal chain
       </button>
       <button
         aria-pressed={isByStep.value}
-        title="The same distance between all steps, instead of by time (t)"
+        title="Space the steps evenly instead of by time (t)"
         onClick={() => (isByStep.value = !isByStep.value)}
       >
-        Even steps
+        Even spacing
       </button>
       <button aria-label="Zoom out" title="Zoom out" onClick={() => zoomBy(1 / 1.5)}>
         −

@@ -4,7 +4,7 @@ import type { HandChoice } from '@cluster/worlds/lab';
 import type { JSX } from 'preact';
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { activePaths } from '../run/why-not.ts';
-import { spaced } from '../run/words.ts';
+import { spaced } from '../run/labels.ts';
 import { ownRuns } from '../simulator.ts';
 import { fork, growth, index, moment, refuse, run, seek } from '../state.ts';
 
@@ -37,7 +37,7 @@ function send(type: string): void {
     const more = fields.value.trim() === '' ? {} : (JSON.parse(fields.value) as object);
     act({ type: 'event', event: { ...more, type } }, spaced(type));
   } catch {
-    refuse(new Error(`${fields.value} is no JSON object, e.g. {"guest":"ann"}.`));
+    refuse(new Error(`${fields.value} is not a JSON object, e.g. {"guest":"ann"}.`));
   }
 }
 
@@ -53,20 +53,20 @@ export function HandEvents(): JSX.Element | null {
         <button
           key={event}
           class={isKnown(machine, active, event) ? 'known' : ''}
-          title="Events with a blue name do something in an active state"
+          title="Blue events are handled in an active state"
           onClick={() => send(event)}
         >
           {event}
         </button>
       ))}
       <button
-        title="Until the next timer of the machine"
+        title="Advance the clock to the machine's next timer"
         onClick={() => act({ type: 'wait' }, 'time passes')}
       >
-        Let time pass
+        Next timer
       </button>
       <input
-        aria-label="What the event brings"
+        aria-label="Event payload"
         placeholder='with, e.g. {"guest":"ann"}'
         value={fields.value}
         onInput={(event) => (fields.value = event.currentTarget.value)}

@@ -3,7 +3,7 @@ import { stringifyPlain } from '@cluster/core';
 import type { JSX } from 'preact';
 import { diedAtMs, liveStart } from '../run/live-start.ts';
 import { OpenRun } from '../run/open-run.ts';
-import { milliseconds } from '../run/words.ts';
+import { milliseconds } from '../run/labels.ts';
 import { openRun, simulatorLoaded } from '../simulator.ts';
 import { growth, isPlaying, notice, open, refuse, run, seekTime, timeMs } from '../state.ts';
 
@@ -18,10 +18,10 @@ export function LiveActions(): JSX.Element | null {
   return (
     <div class="acts">
       <button
-        title="From the checkpoints before this step. There you can make nodes fail"
+        title="Simulate from the checkpoints before this step, and inject faults there"
         onClick={() => void forkLive(value)}
       >
-        Go on in the simulator
+        Continue in the simulator
       </button>
       {dead.map((node) => (
         <button key={node} onClick={() => void forkLive(value, node)}>
@@ -37,7 +37,7 @@ async function forkLive(from: OpenRun, spared?: string): Promise<void> {
   try {
     const { log } = from;
     const found = liveStart(log, spared === undefined ? timeMs.value : Infinity, spared);
-    if (found === null) throw new Error('The nodes have sent no checkpoints of the same moment yet.');
+    if (found === null) throw new Error('The nodes have not sent a consistent set of checkpoints yet.');
     const { start, atMs } = found;
     await simulatorLoaded();
     const spec = { world: 'live', seed: 1, from: stringifyPlain(start) };
@@ -50,8 +50,8 @@ async function forkLive(from: OpenRun, spared?: string): Promise<void> {
     open(next);
     seekTime(Math.min(untilMs, next.log.endMs));
     const text = [
-      `Membership and logs of ${start.nodes.map(({ node }) => node).join(', ')} go on from their checkpoints at ${milliseconds(atMs)}.`,
-      'Later writes come again, empty. Nodes that are not watched do not answer.',
+      `Membership and Raft logs of ${start.nodes.map(({ node }) => node).join(', ')} continue from their checkpoints at ${milliseconds(atMs)}.`,
+      'Later writes are replayed without their payload. Nodes that are not inspected do not respond.',
       ...start.crashes.map(({ node, atMs: ms }) => `${node} dies after ${milliseconds(ms)}, as it did.`),
     ];
     notice.value = { text: text.join(' '), isBad: false };

@@ -5,7 +5,7 @@ import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { type MachineNow, machineKey } from '../run/moments.ts';
 import { activePaths, breakpointOn, whyNot } from '../run/why-not.ts';
-import { brief, milliseconds, spaced, timerName } from '../run/words.ts';
+import { brief, milliseconds, spaced, timerName } from '../run/labels.ts';
 import { toggleBreakpoint } from '../breakpoints.ts';
 import { charts } from '../embedded.ts';
 import { guardsOf, namesOf } from '../run/source-names.ts';

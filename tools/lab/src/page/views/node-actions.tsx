@@ -38,19 +38,19 @@ export function NodeActions(): JSX.Element | null {
     <div class="acts">
       <b>{name}</b>
       {isDown ? (
-        <button title="Start it again on its disk (r)" onClick={() => restartNode(name)}>
+        <button title="Restart the node from its disk (r)" onClick={() => restartNode(name)}>
           Restart
         </button>
       ) : (
         <>
-          <button title="It ends without warning (k)" onClick={() => crashNode(name)}>
+          <button title="Kill the process (k)" onClick={() => crashNode(name)}>
             Crash
           </button>
           {node?.isPaused === true ? (
-            <button onClick={() => fork(`${name} goes on`, { type: 'resume', node: name })}>Go on</button>
+            <button onClick={() => fork(`${name} resumes`, { type: 'resume', node: name })}>Resume</button>
           ) : (
             <button
-              title="It stands still, and time goes on"
+              title="Suspend the process while time passes"
               onClick={() => fork(`${name} freezes`, { type: 'pause', node: name })}
             >
               Freeze
@@ -59,8 +59,8 @@ export function NodeActions(): JSX.Element | null {
         </>
       )}
       {isCut ? null : (
-        <button title="Nobody reaches it, and it reaches nobody" onClick={() => isolateNode(name)}>
-          Cut off
+        <button title="Partition the node from all others" onClick={() => isolateNode(name)}>
+          Isolate
         </button>
       )}
       <select
@@ -92,7 +92,10 @@ export function NodeActions(): JSX.Element | null {
         )}
       </select>
       {now.sides.length > 0 || now.cuts.size > 0 ? (
-        <button title="End every cut" onClick={() => fork('the network heals', { type: 'heal' })}>
+        <button
+          title="Heal all partitions and cut links"
+          onClick={() => fork('the network heals', { type: 'heal' })}
+        >
           Heal all
         </button>
       ) : null}
@@ -105,5 +108,5 @@ export const restartNode = (node: string): void => fork(`${node} restarts`, { ty
 
 function isolateNode(node: string): void {
   const others = run.value?.log.nodes.filter((other) => other !== node) ?? [];
-  fork(`${node} is cut off`, { type: 'partition', sides: [[node], others] });
+  fork(`${node} is isolated`, { type: 'partition', sides: [[node], others] });
 }

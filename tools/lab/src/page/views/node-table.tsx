@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { NodeNow } from '../run/moments.ts';
-import { brief, colourOf, noDataSince, spaced } from '../run/words.ts';
+import { brief, colourOf, noDataSince, spaced } from '../run/labels.ts';
 import { askWhoWrote, growth, index, moment, run, selectedNode, shownNode, step } from '../state.ts';
 
 const columnsMax = 5;
@@ -77,7 +77,7 @@ export function NodeTable(): JSX.Element | null {
             {columns.map((key) => (
               <th key={key}>{spaced(key)}</th>
             ))}
-            {hasLogs ? <th class="entries">end of the log</th> : null}
+            {hasLogs ? <th class="entries">log tail</th> : null}
           </tr>
         </thead>
         <tbody>
@@ -104,7 +104,7 @@ export function NodeTable(): JSX.Element | null {
                   <td
                     key={key}
                     class={isStep && changed.has(key) ? 'changed' : ''}
-                    title="Who wrote this?"
+                    title="Click to find the step that wrote this"
                     onClick={(event) => {
                       event.stopPropagation();
                       selectedNode.value = name;
@@ -158,7 +158,7 @@ export function KnownOthers(): JSX.Element | null {
           onClick={() => askWhoWrote({ node: shownNode.value, key }, `${key} ${brief(value, 60)}`)}
         >
           <dt>{key}</dt>
-          <dd title={`${brief(value, 400)}\nClick: who wrote this?`}>{brief(value, 60)}</dd>
+          <dd title={`${brief(value, 400)}\nClick to find the step that wrote this`}>{brief(value, 60)}</dd>
         </div>
       ))}
       {known.length > others.length ? <div>and {known.length - others.length} more</div> : null}

@@ -1,6 +1,6 @@
 /** The whole run in one strip: who led, what went wrong, its chapters, and where the reader is. */
 import type { JSX } from 'preact';
-import { colourOf, milliseconds, titleOf } from '../run/words.ts';
+import { colourOf, milliseconds, titleOf } from '../run/labels.ts';
 import { futures } from '../futures.ts';
 import { growth, run, seek, seekTime, timeMs } from '../state.ts';
 import { Canvas, colour, type Surface } from './canvas.tsx';

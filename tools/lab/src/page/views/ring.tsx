@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 import { type Moment, reaches } from '../run/moments.ts';
 import type { RunLog, Sent } from '../run/run-log.ts';
-import { colourOf, milliseconds, spaced, subtitleOf } from '../run/words.ts';
+import { colourOf, milliseconds, spaced, subtitleOf } from '../run/labels.ts';
 import {
   growth,
   index,

@@ -5,7 +5,7 @@
 import { computed, signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { RunLog, Sent } from '../run/run-log.ts';
-import { changesOf, colourOf, grouped, milliseconds, spaced, titleOf } from '../run/words.ts';
+import { changesOf, colourOf, grouped, milliseconds, spaced, titleOf } from '../run/labels.ts';
 import {
   growth,
   index,

@@ -5,7 +5,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { RunLog, Sent } from '../run/run-log.ts';
-import { brief, milliseconds, spaced, titleOf } from '../run/words.ts';
+import { brief, milliseconds, spaced, titleOf } from '../run/labels.ts';
 import { originsOf, writerOf } from '../run/written.ts';
 import { askedValue, fork, growth, index, isPlaying, run, seek, selectedMessage, textMs } from '../state.ts';
 
@@ -29,7 +29,7 @@ export function WhoWrote(): JSX.Element | null {
       </b>
       {by === -1 ? ' was written before this trace begins.' : ` since ${milliseconds(log.timeAt(by))}.`}
       {by === -1 ? null : <Links title="written by" log={log} steps={[by]} arrow="✎" />}
-      {origins.length === 0 ? null : <Links title="came from" log={log} steps={origins} arrow="←" />}
+      {origins.length === 0 ? null : <Links title="caused by" log={log} steps={origins} arrow="←" />}
     </section>
   );
 }
@@ -44,7 +44,7 @@ export function StepDetails(): JSX.Element | null {
   if (step === undefined)
     return (
       <div class="details">
-        <p class="empty">Nothing has happened yet. Press → for the first step, or space to play.</p>
+        <p class="empty">No step yet. Press → for the first step, or space to play.</p>
       </div>
     );
   const cause = log.causeOf(index.value);
@@ -60,10 +60,10 @@ export function StepDetails(): JSX.Element | null {
       <p class="place">
         step {step.seq} · {milliseconds(log.timeAt(index.value))}
         {step.core === 'world' ? '' : ` · ${step.core}`}
-        {sent === undefined ? '' : ` · on its way for ${milliseconds(log.timeAt(index.value) - sent.sentAt)}`}
+        {sent === undefined ? '' : ` · in flight for ${milliseconds(log.timeAt(index.value) - sent.sentAt)}`}
       </p>
-      {cause === -1 ? null : <Links title="came from" log={log} steps={[cause]} arrow="←" />}
-      {led.length === 0 ? null : <Links title="led to" log={log} steps={led} arrow="→" />}
+      {cause === -1 ? null : <Links title="caused by" log={log} steps={[cause]} arrow="←" />}
+      {led.length === 0 ? null : <Links title="caused" log={log} steps={led} arrow="→" />}
       <Changes values={step.view ?? {}} />
       {step.machines
         .filter(({ from }) => from !== '')
@@ -151,7 +151,7 @@ function Effects({ effects }: { effects: readonly { readonly type: string }[] })
 const fates: Readonly<Record<string, string>> = {
   delivered: 'arrived',
   lost: 'was lost',
-  duplicated: 'was doubled',
+  duplicated: 'was duplicated',
   cutOff: 'was lost at a cut link',
   refused: 'was refused',
 };
@@ -177,9 +177,9 @@ function MessageDetails({ log, message }: { log: RunLog; message: Sent }): JSX.E
       </p>
       {isOnItsWay ? (
         <div class="acts">
-          <button onClick={() => act({ do: 'deliver' }, 'at once')}>Deliver now</button>
+          <button onClick={() => act({ do: 'deliver' }, 'delivered early')}>Deliver now</button>
           <button onClick={() => act({ do: 'drop' }, 'dropped')}>Drop</button>
-          <button onClick={() => act({ do: 'double' }, 'doubled')}>Double</button>
+          <button onClick={() => act({ do: 'double' }, 'duplicated')}>Duplicate</button>
           <button onClick={() => act({ do: 'delay', delayMs: 100 }, 'delayed')}>Delay 100 ms</button>
         </div>
       ) : null}
@@ -192,7 +192,7 @@ function MessageDetails({ log, message }: { log: RunLog; message: Sent }): JSX.E
               {fates[fate] ?? fate} at {milliseconds(at)}
               {why === '' ? '' : `: ${why}`}
             </p>
-            {step === -1 ? null : <Links title="led to" log={log} steps={[step]} arrow="→" />}
+            {step === -1 ? null : <Links title="caused" log={log} steps={[step]} arrow="→" />}
           </div>
         ))}
     </div>

@@ -3,7 +3,7 @@ import { computed, signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { RunLog } from '../run/run-log.ts';
-import { brief, changesOf, titleOf } from '../run/words.ts';
+import { brief, changesOf, titleOf } from '../run/labels.ts';
 import { growth, index, isFocused, isOnSubject, isPlaying, related, run, search, seek } from '../state.ts';
 import { story } from '../story.ts';
 

@@ -4,7 +4,7 @@ import { useRef } from 'preact/hooks';
 import { addressOf } from '../address.ts';
 import { bug, hasFaults, meaningOfForm, nodes, seed, specOfForm, world } from '../form.ts';
 import { openFiles } from '../opening.ts';
-import { spaced } from '../run/words.ts';
+import { spaced } from '../run/labels.ts';
 import { scenarios } from '../scenarios.ts';
 import { simulator } from '../simulator.ts';
 import { begin, close, isHelpOpen, notice, run, runs, show, startScenario, step } from '../state.ts';
@@ -71,7 +71,7 @@ export function Toolbar(): JSX.Element {
             onInput={(event) => (seed.value = event.currentTarget.valueAsNumber)}
           />
         </label>
-        <label title="The faults, the traffic and the number of nodes that `pnpm sim` draws from the seed">
+        <label title="Generate faults, traffic and the number of nodes from the seed">
           <input
             type="checkbox"
             checked={hasFaults.value}
@@ -126,7 +126,7 @@ export function Toolbar(): JSX.Element {
           }}
         >
           <label>
-            Addresses that <code>cluster node --inspect</code> prints
+            The <code>inspectUrl</code> of each node, separated by spaces
             <input name="addresses" required placeholder="http://127.0.0.1:…/steps?token=…" />
           </label>
           <button>Watch</button>
@@ -156,7 +156,7 @@ async function share(): Promise<void> {
   location.hash = addressOf({ spec, at: step.value?.seq ?? null });
   const text = await navigator.clipboard.writeText(location.href).then(
     () => 'The link to this run and step has been copied.',
-    () => 'The address of this page is now the link to this run and step.',
+    () => 'The URL of this page now links to this run and step.',
   );
   notice.value = { text, isBad: false };
 }
@@ -189,7 +189,7 @@ export function Forks(): JSX.Element {
           ) : null}
         </span>
       ))}
-      <p title="What Run begins">{meaningOfForm()}</p>
+      <p title="What Run starts">{meaningOfForm()}</p>
     </nav>
   );
 }

@@ -55,16 +55,15 @@ const happenings: Readonly<Record<string, string>> = {
   CRASHED: 'crashes',
   STOPPED: 'stops',
   PAUSED: 'freezes',
-  RESUMED: 'goes on',
-  BLOCKED: 'is cut from its sockets',
-  UNBLOCKED: 'has its sockets back',
+  RESUMED: 'resumes',
+  BLOCKED: 'has its network I/O blocked',
+  UNBLOCKED: 'has its network I/O unblocked',
 };
 
 /** What happened to a node or to the network. */
 export function happeningOf(input: TraceStep['input']): string {
   // A live node was too busy to send these steps.
-  if (input.type === 'MISSED')
-    return `leaves out ${brief((input as { readonly steps?: unknown }).steps)} steps`;
+  if (input.type === 'MISSED') return `skips ${brief((input as { readonly steps?: unknown }).steps)} steps`;
   if (input.type === 'SILENT') return noDataSince(Number((input as { readonly since?: unknown }).since));
   const known = happenings[input.type];
   if (known !== undefined) return known;
@@ -91,7 +90,7 @@ export const noDataSince = (sinceMs: number): string =>
 export function changesOf({ machines, view = {} }: TraceStep): readonly string[] {
   const moves = machines
     .filter(({ from, to }) => from !== to && from !== '')
-    .map(({ from, to }) => `${spaced(from)} → ${to === '' ? 'gone' : spaced(to)}`);
+    .map(({ from, to }) => `${spaced(from)} → ${to === '' ? 'removed' : spaced(to)}`);
   const changes = Object.entries(view)
     .filter(([key]) => shownChanges.has(key))
     .map(([key, value]) => `${spaced(key)} ${brief(value)}`);
