@@ -53,8 +53,8 @@ describe('the interactive stepper', () => {
     expect(press('g3\r')).toContain('seq 3');
     expect(press('e')).toMatch(/seq 4 .*n2\/lamp:0/);
     expect(press('c')).toMatch(/seq 3 .*n1\/lamp:0/);
-    expect(press('g999\r')).toContain('There is no step from 999 on.');
-    expect(press('gx\r')).toContain('There is no step from x on.');
+    expect(press('g999\r')).toContain('No step has seq 999 or higher.');
+    expect(press('gx\r')).toContain('No step has seq x or higher.');
   });
 
   it('walks only what a filter by node, core or machine lets pass', () => {

@@ -11,5 +11,5 @@ const command = [resolve('node_modules/.bin/cluster-sim'), './my-locks.ts', '--s
 const { status, stdout, stderr } = spawnSync(process.execPath, command, { cwd: folder, encoding: 'utf8' });
 rmSync(folder, { recursive: true });
 assert.equal(status, 1, stderr);
-assert.equal(stdout.match(/^ {2}broken in \d+ seeds/gm)?.length, 2, stdout);
+assert.equal(stdout.match(/^ {2}violated in \d+ seeds/gm)?.length, 2, stdout);
 console.log(`node ${process.version}: cluster-sim found both bugs of the lock server`);

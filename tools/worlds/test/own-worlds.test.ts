@@ -49,7 +49,7 @@ test('the guide shows a lock server as it is, and its two bugs are told apart', 
     ['a token is granted once', { type: 'crash', node: 'server' }],
     ['holders take turns', { type: 'pause' }],
   ] as const) {
-    expect(errors).toMatch(new RegExp(`broken in \\d+ seeds, first in \\d+: ${invariant}`));
+    expect(errors).toMatch(new RegExp(`violated in \\d+ seeds, first in \\d+: ${invariant}`));
     const violation = report.violations.find((one) => one.invariant === invariant);
     expect(violation?.script).toContainEqual(expect.objectContaining(fault));
     const { header, records } = decodeTrace(readFileSync(violation?.trace ?? '', 'utf8'));
@@ -111,7 +111,7 @@ test('a sound world passes, and what never happened is said', async () => {
 });
 
 test.each([
-  ['export default 5;', 'exports no run(world)'],
+  ['export default 5;', 'has no run(world)'],
   ["throw new Error('boom');", 'boom'],
 ])('a file with %j is refused, and why', async (text, why) => {
   const file = join(folder, `wrong-${why.length}.mjs`);
