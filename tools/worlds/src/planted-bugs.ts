@@ -8,6 +8,7 @@ import * as bootstrap from './manager/bootstrap-mutants.ts';
 import { bootstrapWorldWith } from './manager/bootstrap-world.ts';
 import { lapseIgnored } from './manager/claims-mutants.ts';
 import { managerWorldWith } from './manager/manager-world.ts';
+import { checkedOnlyBeforeDrain, permitNeverExpires } from './manager/planned-stops-mutants.ts';
 import { answersWithoutCopy, lifeIgnored } from './manager/sessions-mutants.ts';
 import { acknowledgedTooEarly, commitWithoutLife, votedTooEarly } from './manager/transactions-mutants.ts';
 import { collectionUntold } from './metadata/mutants.ts';
@@ -69,6 +70,8 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
         answersWithoutCopy,
         lifeIgnored,
         lapseIgnored,
+      checkedOnlyBeforeDrain,
+      permitNeverExpires,
       },
       managerWorldWith,
     ),

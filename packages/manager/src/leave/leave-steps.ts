@@ -89,7 +89,12 @@ async function transferLeadership(
 ): Promise<void> {
   const { config, logger, nodeId } = context;
   if (log?.transferLeadership === undefined || log.status().role !== 'leader') return;
-  const to = log.status().voters.find((voter) => voter !== nodeId && messenger.isConnected(voter));
+  const { followers = [], voters } = log.status();
+  // Writes wait during a transfer, so it must not go to a voter that is frozen or lagging.
+  const matchIndex = (id: string): number => followers.find((one) => one.nodeId === id)?.matchIndex ?? 0;
+  const [to] = voters
+    .filter((voter) => voter !== nodeId && messenger.isConnected(voter))
+    .toSorted((a, b) => matchIndex(b) - matchIndex(a));
   if (to === undefined) return;
   try {
     await log.transferLeadership(to, { timeoutMs: farewellMs(config) });
