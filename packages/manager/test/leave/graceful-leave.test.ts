@@ -95,7 +95,9 @@ it('the signal cancels the wait after the drain, too', async () => {
 it('stop() ends a leave that is waiting for a permit', async () => {
   world.crash('n3');
   await world.pass(1000);
-  const ended = node('n2').leave().catch((error: unknown) => error);
+  const ended = node('n2')
+    .leave()
+    .catch((error: unknown) => error);
   await world.pass(1000);
   await world.settle(node('n2').stop());
   expect(await world.settle(ended)).toMatchObject({ code: 'MANAGER_STOPPED' });
@@ -138,7 +140,9 @@ it('a gateway removes the leader just after it has crashed', async () => {
 it('a node that crashed while it was being added can be removed', async () => {
   const rosters: unknown[] = [];
   node('n1').onEvent((event) => void (event.type === 'RosterChanged' && rosters.push(event)));
-  const adding = node('n2').addNode({ id: 'n4' }, { timeoutMs: 5000 }).catch(() => undefined);
+  const adding = node('n2')
+    .addNode({ id: 'n4' }, { timeoutMs: 5000 })
+    .catch(() => undefined);
   while (rosters.length === 0) await world.pass(1);
   world.crash('n4');
   await world.settle(adding);

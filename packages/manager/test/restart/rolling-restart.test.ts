@@ -205,23 +205,38 @@ describe('a rolling restart', () => {
     });
   });
 
-  test.each(['draining', 'restarting'])('stops no node if another one fails at the step %s', async (failsAt) => {
-    const { code, message } = fleet.begin('c', {
-      onProgress: ({ step }) => {
-        if (step === failsAt) fleet.kill('d');
-      },
-    });
-    await fleet.clock.advance(20_000);
-    expect(fleet.order).toEqual([]);
-    expect([code(), message()]).toEqual(['MANAGER_RESTART_HALTED', expect.stringContaining('a: d is not alive')]);
-  });
+  test.each(['draining', 'restarting'])(
+    'stops no node if another one fails at the step %s',
+    async (failsAt) => {
+      const { code, message } = fleet.begin('c', {
+        onProgress: ({ step }) => {
+          if (step === failsAt) fleet.kill('d');
+        },
+      });
+      await fleet.clock.advance(20_000);
+      expect(fleet.order).toEqual([]);
+      expect([code(), message()]).toEqual([
+        'MANAGER_RESTART_HALTED',
+        expect.stringContaining('a: d is not alive'),
+      ]);
+    },
+  );
 
   test('halts when an async onProgress rejects', async () => {
-    const service = new RestartService({ ...fleet.parts('c'), node: (id) => ({ id }) as NodeInfo, onDone: () => undefined });
+    const service = new RestartService({
+      ...fleet.parts('c'),
+      node: (id) => ({ id }) as NodeInfo,
+      onDone: () => undefined,
+    });
     const onProgress = (): void => Promise.reject(new Error('dashboard is down')) as never;
-    const ended = service.rollingRestart({ restart: (node) => fleet.restart(node.id, { epoch: 0 }), onProgress }).catch((error: unknown) => error);
+    const ended = service
+      .rollingRestart({ restart: (node) => fleet.restart(node.id, { epoch: 0 }), onProgress })
+      .catch((error: unknown) => error);
     await fleet.clock.advance(5000);
-    expect(await ended).toMatchObject({ code: 'MANAGER_RESTART_HALTED', message: expect.stringContaining('dashboard is down') });
+    expect(await ended).toMatchObject({
+      code: 'MANAGER_RESTART_HALTED',
+      message: expect.stringContaining('dashboard is down'),
+    });
   });
 
   test('goes on when the answers to its writes are lost', async () => {
