@@ -53,3 +53,4 @@ export { closestName } from './suggestion.ts';
 export { TokenBuckets } from './token-buckets.ts';
 export { askUser, callUser } from './user-callback.ts';
 export { emptyView, OwnValues } from './view-difference.ts';
+export { liveState } from './tracing/live-state.ts';

@@ -5,7 +5,6 @@ import type {
   Logger,
   MarkShared,
   MetricsRegistry,
-  RingRecorder,
   Tracer,
   WallClock,
 } from '@cluster/core';
@@ -28,9 +27,6 @@ export interface NodeContext {
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
   readonly tracer: Tracer | undefined;
-  readonly recorder: RingRecorder | null;
-  /** Package versions, for the header of a trace. */
-  readonly versions: Readonly<Record<string, string>>;
   /** Recent event loop utilization, 0 … 1. */
   readonly utilization: () => number;
   /** Defers a function to the end of this event loop iteration. Absent: it runs immediately. */

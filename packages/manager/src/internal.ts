@@ -23,7 +23,6 @@ export type { MembershipChange, MembershipComponent, MemberView } from './member
 export type { PathsComponent, PathView } from './health/ports.ts';
 export type { QuorumComponent } from './quorum/ports.ts';
 export type { Environment } from './environment.ts';
-export { shownState } from './debug/shown-state.ts';
 export { notAvailable, type UnavailableMethod } from './errors.ts';
 export { messageTypeIds } from './messaging/messages.ts';
 export { givenName, withNumbers, checkedValue, pathOf } from '@cluster/transactions/database';

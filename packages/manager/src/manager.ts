@@ -19,7 +19,6 @@ import type { ChangeOptions } from './changes/change-feed.ts';
 import { queryDeadline } from './context.ts';
 import { LeaseAccess } from './coordination/lease-access.ts';
 import type { RevocationsComponent } from './coordination/ports.ts';
-import { traceOf } from './debug/trace-text.ts';
 import type { Environment } from './environment.ts';
 import { controlStoreMissing, managerError } from './errors.ts';
 import { allMetrics, type HealthSummary } from './health/all-metrics.ts';
@@ -515,7 +514,7 @@ export class PortableManager implements AsyncDisposable {
    * and it changes at each start. Null unless `inspect` is true and the node is running.
    */
   get inspectUrl(): string | null {
-    return this.#environment.stepServer?.url ?? null;
+    return this.#environment.recording?.inspectUrl ?? null;
   }
 
   /**
@@ -525,10 +524,10 @@ export class PortableManager implements AsyncDisposable {
    */
   async dumpTrace(path?: string, options: { readonly values?: boolean } = {}): Promise<string> {
     calls.check('dumpTrace', path === undefined ? {} : { path }, options);
-    const text = traceOf(this.#environment, options.values === true);
-    if (path === undefined) return text;
-    await this.#environment.writeFile(path, text);
-    return path;
+    const { recording } = this.#environment;
+    if (recording?.tracer === undefined)
+      throw managerError('MANAGER_CONFIG_INVALID', 'No trace was recorded, because trace.steps is 0.');
+    return recording.dump(path, { values: options.values });
   }
 
   /**

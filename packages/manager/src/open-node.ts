@@ -74,10 +74,7 @@ export interface NodeParts extends Pick<Environment, 'participants' | 'tracing'>
 }
 
 /** The part of a manager's environment that is the same everywhere. */
-export function composeNode(
-  parts: NodeParts,
-  ports: NodePorts,
-): Omit<Environment, 'recorder' | 'utilization' | 'versions' | 'writeFile'> {
+export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environment, 'utilization'> {
   const { nodeId, config, database = null, shards, participants, logger, metrics, tracer, tracing } = parts;
   const { clock, wallClock } = ports;
   return {

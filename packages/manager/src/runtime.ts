@@ -219,9 +219,9 @@ export class Runtime {
 
   /** A failed start closes everything before it rejects: an immediate retry needs the same ports, directories and databases. */
   async #open(signal: AbortSignal): Promise<void> {
-    const { admin, stepServer } = this.#environment;
+    const { admin, recording } = this.#environment;
     // Opened first, so that the lab can show how the components start.
-    await stepServer?.open();
+    await recording?.open();
     try {
       await admin?.open();
       this.#components = await this.#environment.open(signal, (error) => this.#componentFailed(error));
@@ -395,11 +395,11 @@ export class Runtime {
   }
 
   async #closeAll(): Promise<void> {
-    const { admin, stepServer } = this.#environment;
+    const { admin, recording } = this.#environment;
     try {
       await this.#closeNode();
     } finally {
-      await Promise.all([stepServer?.close(), admin?.close()]);
+      await Promise.all([recording?.close(), admin?.close()]);
     }
   }
 

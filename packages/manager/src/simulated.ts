@@ -81,10 +81,7 @@ export function simulatedManager(ports: SimulatedPorts, options: SimulatedOption
   const parts = { nodeId, config, database, shards, participants, stateMachine, replicas };
   return new PortableManager({
     ...composeNode({ ...parts, logger, metrics, tracer }, nodePorts(ports)),
-    recorder: null,
-    versions: {},
     utilization: () => 0,
-    writeFile: () => Promise.reject(new Error('a simulated node cannot write files')),
   });
 }
 

@@ -3,7 +3,7 @@
  * other parts are fakes.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { MetricsRegistry, RingRecorder, silentLogger } from '@cluster/core';
+import { MetricsRegistry, silentLogger } from '@cluster/core';
 import { type ControlStore, type EtcdStore, MemoryStore, type News } from '@cluster/leases';
 import { CountingClock, failure } from '@cluster/sim/testing';
 import type { Participant } from '@cluster/transactions';
@@ -140,8 +140,6 @@ export class ManagerCluster {
       database: null,
       participants,
       metrics: new MetricsRegistry(),
-      recorder: new RingRecorder(16),
-      versions: {},
       utilization: () => 0,
       afterTurn: (run) => void clock.setTimer(0, run),
       asyncContext: () => new AsyncLocalStorage(),
@@ -163,7 +161,6 @@ export class ManagerCluster {
         const [paths, balancer] = [new FakePaths(), new FakeBalancer([])];
         return { membership, messenger, log, quorum: null, paths, balancer, coordination: opened };
       },
-      writeFile: () => Promise.resolve(),
     });
     const events: ClusterEvent[] = [];
     manager.onEvent((event) => events.push(event));

@@ -48,11 +48,8 @@ function setUp(
     logger: silentLogger,
     metrics: new MetricsRegistry(),
     tracer: undefined,
-    recorder: null,
-    versions: {},
     utilization: () => 0,
     open: () => (openError === undefined ? opening.then(() => components) : Promise.reject(openError)),
-    writeFile: () => Promise.resolve(),
   });
   return { manager, clock, membership, messenger, log, paths, balancer, database };
 }

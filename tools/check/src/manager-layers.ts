@@ -26,7 +26,6 @@ const layers: readonly (readonly string[])[] = [
   ['leave/'],
   ['lifecycle/'],
   ['events/'],
-  ['debug/'],
   ['health/'],
   ['client/'],
 ];

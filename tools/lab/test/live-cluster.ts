@@ -1,7 +1,6 @@
 /** Three whole nodes that record what they would show with `inspect: true`. They run in virtual time, so a test can choose each moment. */
-import { ListRecorder, traceFormat, type TraceRecord, Tracer, traceVersion } from '@cluster/core';
+import { ListRecorder, liveState, traceFormat, type TraceRecord, Tracer, traceVersion } from '@cluster/core';
 import type { StateMachine } from '@cluster/manager';
-import { shownState } from '@cluster/manager/internal';
 import { simulatedManager } from '@cluster/manager/simulated';
 import { World } from '@cluster/sim';
 
@@ -40,7 +39,7 @@ export async function recordCluster(): Promise<Recorded> {
       manager = simulatedManager({ ...ports, tracer }, { config, stateMachine: echo });
       return {};
     });
-    const save = (): void => sink.record(shownState(tracer, name, wallMs()));
+    const save = (): void => sink.record(liveState(tracer, name, wallMs()));
     return { name, sink, save, manager: manager as NonNullable<typeof manager> };
   });
   await world.settle(Promise.all(nodes.map(({ manager }) => manager.start())));

@@ -1,23 +1,15 @@
 /** The manager on Node: real sockets, TLS and disk. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
-import { writeFile } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import type { BalancerConfigInput } from '@cluster/balancer';
+import { type Address, guardedLogger, type Logger, MetricsRegistry } from '@cluster/core';
 import {
-  type Address,
-  guardedLogger,
-  type Logger,
-  MetricsRegistry,
-  RingRecorder,
-  Tracer,
-} from '@cluster/core';
-import {
+  createRecording,
   jsonLogger,
   lineLogger,
   markShared,
   systemClock,
-  systemWallClock,
   withoutAsyncContext,
 } from '@cluster/core/node';
 import type { HealthConfigInput } from '@cluster/health';
@@ -42,7 +34,6 @@ import { seedsOf } from './seeds.ts';
 import { checkParts } from './given-parts.ts';
 import { nodePorts } from './ports.ts';
 import { CertificateRenewal } from './renewal.ts';
-import { StepServer } from './step-server.ts';
 import { hasFiles, identityIn, type LoadedTls, loadTls, type TlsInput } from './tls.ts';
 
 /** Settings of the underlying packages, except those that the manager sets itself. */
@@ -148,10 +139,14 @@ export class ClusterNetworkManager extends PortableManager {
       clock: systemClock,
       logger,
     });
-    const recorder = config.trace.steps === 0 ? null : new RingRecorder(config.trace.steps);
-    const sharedMs = (): number => systemWallClock.nowMs();
-    const tracer =
-      recorder === null ? undefined : new Tracer({ sink: recorder, checkpointBytesMax, sharedMs });
+    const recording = createRecording(config, {
+      nodeId,
+      code: 'MANAGER_CONFIG_INVALID',
+      logger,
+      versions: { 'manager messages': codecHashes.manager, 'raft messages': codecHashes.raft },
+      config: { manager: withoutSecrets(config) },
+    });
+    const { tracer } = recording;
     const admin = new AdminServer({
       manager: () => manager,
       metrics,
@@ -161,29 +156,11 @@ export class ClusterNetworkManager extends PortableManager {
       utilization: eventLoopUtilization(),
     });
     const ports = nodePorts({ nodeId, config, tls, renewal, gossipKeys, logger, metrics, admin });
-    const versions = {
-      node: process.version,
-      'manager messages': codecHashes.manager,
-      'raft messages': codecHashes.raft,
-    };
     const parts = { nodeId, config, database, shards, participants, stateMachine, replicas, tracing };
     const manager: ClusterNetworkManager = new ClusterNetworkManager({
       ...composeNode({ ...parts, logger, metrics, tracer }, ports),
-      recorder,
-      stepServer:
-        recorder !== null && tracer !== undefined && config.inspect === true
-          ? new StepServer({
-              ring: recorder,
-              tracer,
-              wallMs: sharedMs,
-              nodeId,
-              versions,
-              clock: systemClock,
-              logger,
-            })
-          : undefined,
+      recording,
       admin,
-      versions,
       utilization: eventLoopUtilization(),
       afterTurn: (run) => void setImmediate(run),
       // A tick that is asked for in a microtask waits until there are no more microtasks.
@@ -192,7 +169,6 @@ export class ClusterNetworkManager extends PortableManager {
       markShared,
       seedsOf,
       writeBackup: writeBackupFile,
-      writeFile: (path, text) => writeFile(path, text, { mode: 0o600 }),
     });
     manager.#renewal = renewal;
     manager.#admin = admin;
@@ -218,8 +194,13 @@ export class ClusterNetworkManager extends PortableManager {
   }
 }
 
-// Some milliseconds of work; a log that has grown beyond it would hold up heartbeats.
-const checkpointBytesMax = 256 * 1024;
+/** Traces are shared, so their header omits keys, and the etcd settings with their password. */
+const withoutSecrets = ({ coordination, ...config }: ManagerConfig): object => ({
+  ...config,
+  tls: undefined,
+  gossipKeys: undefined,
+  coordination: coordination && { ...coordination, etcd: undefined },
+});
 
 /** What `create(address, options)` is short for. Invalid options are passed on, for `create` to refuse. */
 function optionsAt(bind: string, options: CreateOptions): CreateOptions {

@@ -8,10 +8,10 @@ import {
   type TraceStep,
   type TraceView,
 } from '@cluster/core';
-import { ManualClock } from '@cluster/sim/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { StepReader } from '../../src/node/step-reader.ts';
-import { StepServer } from '../../src/node/step-server.ts';
+import { InspectServer } from '../src/node/inspect-server.ts';
+import { LiveReader } from '../src/tracing/live-reader.ts';
+import { VirtualClock } from './virtual-clock.ts';
 
 const secret = 'INSERT INTO accounts';
 
@@ -22,20 +22,26 @@ function stepOf(seq: number, view: TraceView = {}): TraceStep {
   return { kind: 'step', ...place, cause: null, input, machines: [], effects: [effect], view };
 }
 
-describe('the step server', () => {
-  let clock: ManualClock;
+describe('the inspection server', () => {
+  let clock: VirtualClock;
   let ring: RingRecorder;
-  let server: StepServer;
+  let server: InspectServer;
   const told: string[] = [];
   const answers: IncomingMessage[] = [];
 
+  /** Lets the sockets work, then advances the clock. */
+  const advance = async (ms: number): Promise<void> => {
+    await new Promise(setImmediate);
+    clock.runUntil(clock.nowMs() + ms);
+  };
+
   beforeEach(async () => {
-    clock = new ManualClock();
+    clock = new VirtualClock();
     ring = new RingRecorder(4096);
     const logger = { ...silentLogger, log: (_: string, message: string) => void told.push(message) };
     const tracer = new Tracer({ sink: ring });
     const wallMs = (): number => 1e12 + 300 + clock.nowMs();
-    server = new StepServer({
+    server = new InspectServer({
       ring,
       tracer,
       wallMs,
@@ -49,7 +55,7 @@ describe('the step server', () => {
   afterEach(async () => {
     for (const answer of answers.splice(0)) answer.destroy();
     told.length = 0;
-    await Promise.all([server.close(), clock.advance(1000)]);
+    await Promise.all([server.close(), advance(1000)]);
   });
 
   const ask = (options: RequestOptions = {}, url = server.url as string): Promise<IncomingMessage> =>
@@ -77,10 +83,10 @@ describe('the step server', () => {
   it('shows the steps that were and those that come, as a trace', async () => {
     ring.record(stepOf(1));
     const answer = await ask();
-    await clock.advance(100);
+    await advance(100);
     const first = await textOf(answer, '"seq":1,');
     ring.record(stepOf(2, { term: 3 }));
-    await clock.advance(100);
+    await advance(100);
     const { header, records } = decodeTrace(first + (await textOf(answer, '"seq":2,')));
     expect(header.config).toEqual({});
     expect(records).toMatchObject([
@@ -91,7 +97,7 @@ describe('the step server', () => {
 
   it('sends a checkpoint at each full second of the wall clock', async () => {
     const answer = await ask();
-    await clock.advance(2000);
+    await advance(2000);
     const { records } = decodeTrace(await textOf(answer, '"t":1000000002000'));
     expect(records).toMatchObject(
       [1000, 2000].map((ms) => ({ kind: 'checkpoint', core: 'node', t: 1e12 + ms })),
@@ -101,7 +107,7 @@ describe('the step server', () => {
   it('leaves out what the application has written', async () => {
     ring.record(stepOf(1));
     const answer = await ask();
-    await clock.advance(100);
+    await advance(100);
     const text = await textOf(answer, '"seq":1,');
     expect(text).toContain('"command":"(20 bytes)"');
     expect(text).not.toContain(secret);
@@ -143,10 +149,12 @@ describe('the step server', () => {
     // Until the buffers of both sockets are full.
     for (let round = 0; round < 2000 && told.length === 0; round++) {
       for (let i = 0; i < 100; i++) ring.record(stepOf(++seq, { text: 'x'.repeat(1000) }));
-      await clock.advance(100);
+      await advance(100);
       await new Promise(setImmediate);
     }
-    expect(told).toEqual([expect.stringMatching(/^a reader of the steps was cut off: .* missed \d{3,}$/)]);
+    expect(told).toEqual([
+      expect.stringMatching(/^disconnecting inspection client: .* missed \d{3,} steps$/),
+    ]);
   });
 
   it('outlives a step that cannot be shown', async () => {
@@ -157,8 +165,8 @@ describe('the step server', () => {
       },
     };
     ring.record(stepOf(1, view));
-    await clock.advance(100);
-    expect(told).toEqual(['a step cannot be shown: no term']);
+    await advance(100);
+    expect(told).toEqual(['cannot encode step for inspection: no term']);
     await expect(textOf(answer, 'never')).rejects.toThrow('aborted');
     expect(server.url).not.toBeNull();
   });
@@ -166,11 +174,11 @@ describe('the step server', () => {
   it('tells a reader that was too slow how many steps it has missed, and what they changed', async () => {
     const answer = await ask();
     ring.record(stepOf(1));
-    await clock.advance(100);
+    await advance(100);
     await textOf(answer, '"seq":1,');
     ring.record(stepOf(2, { term: 7, role: 'leader' }));
     for (let seq = 3; seq <= 3002; seq++) ring.record(stepOf(seq));
-    await clock.advance(100);
+    await advance(100);
     const text = await textOf(answer, '"seq":1979,');
     const [gap, next] = text.split('\n', 2).map((line) => JSON.parse(line) as TraceStep);
     expect(gap).toMatchObject({ core: 'world', input: { type: 'MISSED', steps: 1977 } });
@@ -184,7 +192,7 @@ it('a reader gets the whole view of a core whose earlier steps are forgotten, wh
   const state = { core: 'raft', nowMs: 0, timers: [], settings: {}, state: {} };
   tracer.cores.set({}, { node: 'n1', core: 'raft', view: () => ({ role: 'leader' }), state: () => state });
   for (const seq of [1, 2, 3]) ring.record(stepOf(seq));
-  const reader = new StepReader({ ring, tracer, nowMs: () => 0 });
+  const reader = new LiveReader({ ring, tracer, nowMs: () => 0 });
   expect(reader.read(1)).not.toContain('leader');
   ring.record(stepOf(4, { last: 7 }));
   expect(reader.read(1)).toContain('"view":{"role":"leader","last":7}');

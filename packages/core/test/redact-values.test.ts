@@ -1,6 +1,6 @@
 import { packPlain, type TraceRecord, type TraceStep, unpackPlain } from '@cluster/core';
 import { expect, it } from 'vitest';
-import { withoutValues } from '../../src/debug/trace-values.ts';
+import { redactValues } from '../src/tracing/redact-values.ts';
 
 const secret = Uint8Array.of(1, 2, 3);
 const zeros = new Uint8Array(3);
@@ -24,9 +24,9 @@ const stepOf = (effects: readonly { readonly type: string }[]): TraceRecord => (
 });
 
 it('replaces commands, results and pieces of snapshots by zeros, in steps and in checkpoints', () => {
-  expect(withoutValues([stepOf(partsWith(secret))])).toEqual([stepOf(partsWith(zeros))]);
+  expect(redactValues([stepOf(partsWith(secret))])).toEqual([stepOf(partsWith(zeros))]);
   const state = packPlain(partsWith(secret));
-  const [blank] = withoutValues([{ kind: 'checkpoint', ...place, state, begins: false, timers: [] }]);
+  const [blank] = redactValues([{ kind: 'checkpoint', ...place, state, begins: false, timers: [] }]);
   expect(blank?.kind === 'checkpoint' && unpackPlain(blank.state)).toEqual(partsWith(zeros));
 });
 
@@ -35,7 +35,7 @@ it('keeps the entries that a replay has to read', () => {
     type: 'persist',
     entries: ['configuration', 'noop'].map((kind) => ({ kind, command: secret })),
   };
-  expect(withoutValues([stepOf([persist])])).toEqual([stepOf([persist])]);
+  expect(redactValues([stepOf([persist])])).toEqual([stepOf([persist])]);
 });
 
 it('replaces the statements that the balancer has seen by numbers', () => {
@@ -47,5 +47,5 @@ it('replaces the statements that the balancer has seen by numbers', () => {
       { ...(stepOf(picks) as TraceStep), core: 'balancer' },
     ];
   };
-  expect(withoutValues(traceOf("GET 'a'", 'GET b'))).toEqual(traceOf('#1     ', '#2   '));
+  expect(redactValues(traceOf("GET 'a'", 'GET b'))).toEqual(traceOf('#1     ', '#2   '));
 });
