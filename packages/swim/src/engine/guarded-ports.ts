@@ -24,19 +24,23 @@ export function guardedPorts(ports: SwimPorts): SwimPorts & { readonly logger: L
 
 /** Calls a port that completes through a callback. If it throws or rejects instead, `done` gets `SWIM_PORT_FAILED`. */
 export function callPort<T>(name: string, call: (done: Done<T>) => unknown, done: Done<T>): void {
-  let isDone = false;
-  const once: Done<T> = (outcome) => {
-    if (isDone) return;
-    isDone = true;
+  let state: 'pending' | 'completed' | 'failed' = 'pending';
+  const complete: Done<T> = (outcome) => {
+    if (state === 'failed') return;
+    state = 'completed';
     done(outcome);
   };
-  const fail = (cause: unknown): void => once({ ok: false, error: portFailed(name, cause) });
+  const fail = (cause: unknown): void => {
+    if (state !== 'pending') return;
+    state = 'failed';
+    done({ ok: false, error: portFailed(name, cause) });
+  };
   try {
-    const result = call(once);
+    const result = call(complete);
     if (result !== undefined) Promise.resolve(result).catch(fail);
   } catch (error) {
     // The error came from `done`, not from the port.
-    if (isDone) throw error;
+    if (state !== 'pending') throw error;
     fail(error);
   }
 }
