@@ -28,6 +28,6 @@ describe('planted bugs of quorum are found', () => {
     { mutant: leaseTrustedTooLong, first: 6, last: 10, invariant: split },
     { mutant: leaseByLocalClock, first: 1, last: 10, invariant: 'every replica of the lease says the same' },
   ])('$mutant.name: $invariant', ({ mutant, first, last, invariant }) => {
-    expect(hunt(quorumWorldWith(mutant), { first, last })?.invariant).toBe(invariant);
+    expect(hunt(quorumWorldWith(mutant), { first, last, invariant })?.invariant).toBe(invariant);
   });
 });
