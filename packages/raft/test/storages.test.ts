@@ -99,6 +99,19 @@ describe('a voter that comes back with another storage', () => {
     expect(group.leader?.replica.status().voters).toEqual(three);
   });
 
+  it('does not elect itself while it replays the time when it was the only voter', () => {
+    const group = new TestGroup(three, { config: { appendBytesMax: 1024, inflightBytesMax: 1024 } });
+    for (const name of three) group.replace(name, new MemoryLogStorage(), name === 'a' ? ['a'] : []);
+    for (let i = 0; i < 20; i++) valueOf(proposeAndWait(group, 'a', 'x'.repeat(1000)));
+    for (const nodeId of ['b', 'c']) valueOf(changeAndWait(group, 'a', { nodeId, becomes: 'staged' }));
+    group.replace('a', new MemoryLogStorage(), []);
+    const status = (): ReturnType<TestNode['replica']['status']> => group.node('a').replica.status();
+    group.network.filter = () => status().lastIndex === 0;
+    group.clock.advanceUntil(() => status().lastIndex > 0);
+    group.clock.advance(10_000);
+    expect(status()).toMatchObject({ voters: ['a'], role: 'learner', admission: 'waiting' });
+  });
+
   it('is readmitted, counts from then on, and is told of everywhere', () => {
     const group = new TestGroup(three);
     const leader = group.electLeader();

@@ -242,8 +242,10 @@ export class StorageIdentity {
     if (this.#own === null) return;
     const last = this.#evidence;
     const isEmpty = this.#isFresh();
-    const isAlone = this.#membership.electorate.length === 0;
     const lacksStart = !this.#isComplete();
+    // A founder that rejoins with a wiped disk replays the configuration in which it was the only voter. That is not the current one.
+    const isReplayingItsPast = lacksStart && this.#own.voters.length === 0 && this.#membership.configuration.voters.length === 1;
+    const isAlone = this.#membership.electorate.length === 0 && !isReplayingItsPast;
     const isTruncated = this.#own.isTruncated === true;
     const isSame =
       isAlone === last.isAlone && lacksStart === last.lacksStart && isTruncated === last.isTruncated;
