@@ -12,6 +12,7 @@ import { type BootstrapEvent, bootstrapMachine, type BootstrapTimings } from './
 import { encodeClaim, type LogClaim } from './log-claim.ts';
 import { isForeign, type LogReport } from './precedence.ts';
 import {
+  awaitedHolders,
   type BootstrapSettings,
   type BootstrapState,
   holdsLog,
@@ -70,6 +71,8 @@ export interface BootstrapPorts {
   readonly store: (state: BootstrapState, done: Done<void>) => void;
   /** Deletes the empty log. The new one starts at `term`, with this node as its only voter or with no members. */
   readonly replaceLog: (as: 'alone' | 'waiting', term: number, done: Done<void>) => void;
+  /** Stops serving from the local log, until a leader adds this node again. */
+  readonly standAside: () => void;
   /** Called after every survey. */
   readonly onSurveyed: () => void;
   readonly onBug: (error: unknown) => void;
@@ -91,6 +94,8 @@ export class BootstrapEngine {
   /** Peers with a request in flight. */
   readonly #asking = new Set<string>();
   #unasked: readonly string[];
+  /** One node without a log has been asked whom it waits for. All of them know the same. */
+  #hasAskedFollower = false;
   #stored: BootstrapState;
   #isDiscovering: boolean;
   /** This process bootstrapped the log with the promises of other nodes, so the log is not provisional. */
@@ -250,9 +255,7 @@ export class BootstrapEngine {
         for (const id of this.#survey.rivals) this.#ask(id);
         return;
       case 'rememberHolders':
-        return this.#update({
-          holders: [...new Set([...this.#stored.holders, ...votersOf(this.#situation.peers)])],
-        });
+        return this.#remember(votersOf(this.#situation.peers));
       case 'requestPromises':
         return this.#requestPromises(this.#survey.participants ?? []);
       case 'abandonProposal':
@@ -265,6 +268,8 @@ export class BootstrapEngine {
         return this.#replaceLog('alone');
       case 'discardLog':
         return this.#replaceLog('waiting');
+      case 'standAside':
+        return this.#ports.standAside();
       case 'fence':
       case 'reviewFence':
         if (this.#event?.type === 'PEER_REPORTED') this.#reviewFence(this.#event.ours, this.#event.theirs);
@@ -277,6 +282,7 @@ export class BootstrapEngine {
     this.#ports.request(id, { report: this.#report() }, (outcome) => {
       this.#asking.delete(id);
       this.#unasked = this.#unasked.filter((other) => other !== id);
+      this.#hasAskedFollower ||= this.#situation.unasked.includes(id) && !this.#ports.knownPeers.includes(id);
       const report = (outcome.ok ? outcome.value?.report : undefined) ?? this.#reportFromGossip(id);
       if (report === null) this.refresh();
       else this.#reported(report);
@@ -287,7 +293,17 @@ export class BootstrapEngine {
   #reportFromGossip(nodeId: string): LogReport | null {
     const claim = this.#situation.peers.find(({ id }) => id === nodeId)?.claim ?? null;
     if (claim === null || !['provisional', 'unconfirmed'].includes(this.#survey.log)) return null;
-    return { nodeId, claim, voters: [], term: 0, hasLeader: false, isDiscardable: false, hasJoined: false };
+    return {
+      nodeId,
+      claim,
+      voters: [],
+      learners: [],
+      missing: [],
+      term: 0,
+      hasLeader: false,
+      isDiscardable: false,
+      hasJoined: false,
+    };
   }
 
   #reported(theirs: LogReport): void {
@@ -297,7 +313,21 @@ export class BootstrapEngine {
     if (this.#survey.log === 'none' && theirs.term > this.#stored.term) this.#update({ term: theirs.term });
     const peer = peers.find(({ id }) => id === theirs.nodeId);
     const ours = this.#report();
-    this.#send({ type: 'PEER_REPORTED', ours, theirs, isLost: peer !== undefined && isLost(claim, peer) });
+    const isHolderDown =
+      this.#unreachableOf(theirs).length > 0 || (peer !== undefined && isLost(claim, peer));
+    this.#send({ type: 'PEER_REPORTED', ours, theirs, isHolderDown });
+  }
+
+  /** The holders that a peer waits for, and that this node cannot ask either. */
+  #unreachableOf({ missing }: LogReport): readonly string[] {
+    const { nodeId, peers } = this.#situation;
+    return missing.filter(
+      (id) => id !== nodeId && !peers.some((peer) => peer.id === id && peer.state === 'alive'),
+    );
+  }
+
+  #remember(holders: readonly string[]): void {
+    this.#update({ holders: [...new Set([...this.#stored.holders, ...holders])] });
   }
 
   #requestPromises(participants: readonly string[]): void {
@@ -314,6 +344,7 @@ export class BootstrapEngine {
         if (this.#proposal !== proposal) return;
         const response = outcome.ok ? outcome.value : null;
         const isPromised = response?.isPromised ?? (outcome.ok && this.#isOlderNodeWithoutLog(id));
+        if (response !== null && !isPromised) this.#remember(this.#unreachableOf(response.report));
         if (!isPromised) return this.#send({ type: 'PROMISE_REFUSED', by: id });
         this.#update({ term: Math.max(this.#stored.term, response?.report.term ?? 0) });
         proposal.pending.delete(id);
@@ -330,7 +361,8 @@ export class BootstrapEngine {
   #replaceLog(as: 'alone' | 'waiting'): void {
     const event = this.#event;
     const term = Math.max(this.#stored.term, this.#situation.log?.term ?? 0);
-    const holders = as === 'waiting' && event?.type === 'PEER_REPORTED' ? [event.theirs.nodeId] : [];
+    const theirs = as === 'waiting' && event?.type === 'PEER_REPORTED' ? event.theirs : null;
+    const holders = theirs === null ? [] : [theirs.nodeId, ...this.#unreachableOf(theirs)];
     this.#isDiscovering = false;
     this.#isFounder &&= as === 'alone';
     this.#store({ holders, term }, () =>
@@ -403,18 +435,21 @@ export class BootstrapEngine {
 
   #situationNow(): Situation {
     const ports = this.#ports;
-    const log = ports.log();
+    const [log, peers] = [ports.log(), ports.peers()];
+    const follower = this.#hasAskedFollower
+      ? undefined
+      : peers.find(({ state, claim }) => state === 'alive' && claim?.type === 'waiting');
     if (this.state.startsWith('member') || this.state.startsWith('waiting')) this.#isDiscovering = false;
     return {
       nodeId: ports.nodeId,
       settings: ports.settings,
       log,
       claim: this.#claimOf(log),
-      peers: ports.peers(),
+      peers,
       stored: this.#stored,
       isDiscovering: this.#isDiscovering,
       hasAskedSeeds: ports.hasAskedSeeds(),
-      unasked: this.#unasked,
+      unasked: [...this.#unasked, ...(follower === undefined ? [] : [follower.id])],
       isAlone: ports.isAlone(),
     };
   }
@@ -443,6 +478,8 @@ export class BootstrapEngine {
       nodeId,
       claim,
       voters: log?.voters ?? [],
+      learners: log?.learners ?? [],
+      missing: this.#survey.log === 'none' ? awaitedHolders(this.#situation) : [],
       term: Math.max(log?.term ?? 0, this.#stored.term),
       hasLeader: log?.hasLeader ?? false,
       isDiscardable: log !== null && isDiscardable(log),

@@ -10,17 +10,17 @@
  */
 import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';
-import { isOutranked, type LogReport, yieldsTo } from './precedence.ts';
+import { isOutranked, type LogReport, wasRemoved, yieldsTo } from './precedence.ts';
 import type { Survey } from './survey.ts';
 
 export type BootstrapEvent =
   | ({ readonly type: 'SURVEYED' } & Survey)
-  /** `isLost`: see `isLost` in `survey.ts`. */
+  /** `isHolderDown`: the peer, or a node that it waits for, may hold the cluster's log and is unreachable. */
   | {
       readonly type: 'PEER_REPORTED';
       readonly ours: LogReport;
       readonly theirs: LogReport;
-      readonly isLost: boolean;
+      readonly isHolderDown: boolean;
     }
   /** `omitted`: nodes that this one knows or remembers, and that the proposer has not asked. */
   | { readonly type: 'PROMISE_REQUESTED'; readonly from: string; readonly omitted: readonly string[] }
@@ -80,10 +80,12 @@ export const bootstrapMachine = setup({
         (theirs.voters.length === 0 || theirs.voters.includes(ours.nodeId)),
     ),
     peerHasCluster: reported(
-      ({ ours, theirs: { claim } }) =>
-        ours.isDiscardable && claim.type === 'kept' && (claim.log !== null || ours.voters.length === 1),
+      ({ ours, theirs: { claim }, isHolderDown }) =>
+        ours.isDiscardable &&
+        (isHolderDown || (claim.type === 'kept' && (claim.log !== null || ours.voters.length === 1))),
     ),
-    peerTakesPrecedence: reported(({ ours, theirs, isLost }) => isLost || yieldsTo(ours, theirs)),
+    wasRemoved: reported(({ ours, theirs }) => wasRemoved(ours, theirs)),
+    peerTakesPrecedence: reported(({ ours, theirs, isHolderDown }) => isHolderDown || yieldsTo(ours, theirs)),
     isOutrankedAndEmpty: reported(({ ours, theirs }) => ours.isDiscardable && isOutranked(ours, theirs)),
     isOutranked: reported(({ ours, theirs }) => isOutranked(ours, theirs)),
     proposalIsComplete: ({ event }) => event.type === 'PROMISE_REQUESTED' && event.omitted.length === 0,
@@ -104,6 +106,7 @@ export const bootstrapMachine = setup({
     promise: effect(),
     createLog: effect(),
     discardLog: effect(),
+    standAside: effect(),
     fence: effect(),
     reviewFence: effect(),
   },
@@ -238,6 +241,7 @@ export const bootstrapMachine = setup({
         PEER_REPORTED: [
           { guard: 'isOutrankedAndEmpty', target: 'discarding' },
           { guard: 'isOutranked', target: 'fenced', actions: 'fence' },
+          { guard: 'wasRemoved', target: 'waiting', actions: 'standAside' },
         ],
       },
       states: {
@@ -253,7 +257,7 @@ export const bootstrapMachine = setup({
         },
         disputing: {
           description:
-            'Accepts writes, and exchanges reports with the voters of a different cluster until one side yields.',
+            'Accepts writes, and exchanges reports with the voters of a different cluster or of a later configuration.',
           entry: 'askRivals',
           after: { pollInterval: { target: 'disputing', reenter: true } },
           on: { SURVEYED: { guard: 'hasNoRivals', target: 'serving' } },

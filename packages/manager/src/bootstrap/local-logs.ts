@@ -35,6 +35,7 @@ export class LocalLogs {
   readonly #gate: Gate = {
     enter: (call, options) => (this.#mayEnter(call) ? null : this.#enterLater(call, options)),
     isMasked: () => this.isIsolated,
+    isRemoved: () => this.#isRemoved,
   };
   #admission: Admission;
   /** Something was written to one of the logs, or may have been. It never changes back. */
@@ -42,6 +43,7 @@ export class LocalLogs {
   /** The log was received from a leader on another node. */
   #isReplica = false;
   #isReplaying: boolean;
+  #isRemoved = false;
   #refresh = (): void => undefined;
 
   constructor(options: LocalLogsOptions) {
@@ -99,6 +101,7 @@ export class LocalLogs {
     const [data] = all;
     if (data === undefined) return null;
     const { standing, voters, learners, term, leaderId, lastIndex } = data;
+    this.#isRemoved &&= leaderId === null;
     this.#isReplaying &&= all.some((log) => log.appliedIndex < log.lastIndex);
     // While it catches up, a former founder reads the entries from the time when it was the only voter.
     this.#isReplica ||=
@@ -106,7 +109,7 @@ export class LocalLogs {
       (data.admission === 'waiting' || (leaderId ?? this.#options.nodeId) !== this.#options.nodeId);
     return {
       id: data.log ?? null,
-      standing,
+      standing: this.#isRemoved ? 'none' : standing,
       voters,
       learners,
       term,
@@ -116,6 +119,10 @@ export class LocalLogs {
       isReplica: this.#isReplica,
       fewestVoters: Math.min(...all.map((log) => log.voters.length)),
     };
+  }
+
+  standAside(): void {
+    this.#isRemoved = true;
   }
 
   onFirstWrite(refresh: () => void): void {

@@ -236,6 +236,7 @@ export class NodeBootstrap {
         ),
       replaceLog: (as, term, done) =>
         void complete(() => (this.#replacing = this.#replaceLog(localLogs, as, term)), done),
+      standAside: () => localLogs.standAside(),
       onSurveyed: () => this.#surveyed(localLogs),
     });
   }
@@ -377,7 +378,7 @@ export class NodeBootstrap {
     const { context, membership, messenger, replicas } = this.#options;
     const { autopilot, voters: listed } = context.config;
     // Listed voters may be down for a long time, and queries then fail immediately.
-    if (listed !== undefined) return true;
+    if (listed !== undefined && (replicas.data !== null || !listed.includes(context.nodeId))) return true;
     const voters = replicas.voters();
     if (autopilot !== undefined && voters.length < autopilot.expect) {
       const managed = membership
@@ -386,7 +387,11 @@ export class NodeBootstrap {
       // This node may be promoted in a moment, and calls that need a replica should not fail just before.
       if (managed.length >= autopilot.expect && managed.some(({ id }) => voters.includes(id))) return false;
     }
-    return replicas.data !== null || voters.length === 0 || voters.some((id) => messenger.isConnected(id));
+    return (
+      replicas.data !== null ||
+      voters.length === 0 ||
+      replicas.hosts().some((id) => messenger.isConnected(id))
+    );
   }
 
   async #until(isDone: () => boolean, deadline: Deadline): Promise<void> {

@@ -105,6 +105,7 @@ export async function openLocalLogs(disk: Disk, options: Omit<LogsOptions, 'vote
     inspect: () => local.inspect(),
     store: (state) => (storing = storing.catch(() => undefined).then(() => storeState(disk, state))),
     replace: (as, term) => local.replace(as, term),
+    standAside: () => local.standAside(),
     admit: (admission) => local.admit(admission),
     onFirstWrite: (refresh) => local.onFirstWrite(refresh),
   };

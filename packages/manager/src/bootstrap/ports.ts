@@ -15,6 +15,8 @@ export interface LocalLogsComponent {
   store(state: BootstrapState): Promise<void>;
   /** Deletes the empty logs. The new ones have this node as their only voter, or wait to be added to a cluster. */
   replace(as: 'alone' | 'waiting', term: number): Promise<void>;
+  /** Reports the node as outside the Raft configuration, until it hears from a leader again. */
+  standAside(): void;
   admit(admission: Admission): void;
   /** Calls `refresh` before the first write is admitted and after it, so that both the admission and the claim are current. */
   onFirstWrite(refresh: () => void): void;

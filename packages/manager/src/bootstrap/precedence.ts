@@ -15,6 +15,9 @@ export interface LogReport {
   readonly claim: LogClaim;
   /** Empty if the report was derived from gossip, because the peer did not respond. */
   readonly voters: readonly string[];
+  readonly learners: readonly string[];
+  /** For a node without a log: the holders that it waits for. Gossip does not tell a newcomer of dead nodes. */
+  readonly missing: readonly string[];
   readonly term: number;
   readonly hasLeader: boolean;
   /** Nothing was written to the log, and no other node relies on it. */
@@ -59,3 +62,12 @@ export function isOutranked(ours: LogReport, theirs: LogReport): boolean {
     .find((difference) => difference !== 0);
   return lead === undefined ? (logIdOf(theirs.claim) as string) < (logIdOf(ours.claim) as string) : lead > 0;
 }
+
+/** Whether the peer works in a later configuration of our log, which no longer includes this node. */
+export const wasRemoved = (ours: LogReport, theirs: LogReport): boolean =>
+  !ours.hasLeader &&
+  theirs.hasLeader &&
+  theirs.term >= ours.term &&
+  logIdOf(ours.claim) !== null &&
+  logIdOf(ours.claim) === logIdOf(theirs.claim) &&
+  ![...theirs.voters, ...theirs.learners].includes(ours.nodeId);

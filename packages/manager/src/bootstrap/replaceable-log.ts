@@ -1,7 +1,7 @@
 /** A Raft group whose replica bootstrap can replace, gate and mask, while the rest of the manager keeps using the same component. */
 import { complete } from '@cluster/core';
 import { managerError } from '../errors.ts';
-import type { LogChange, LogComponent, LogStatus } from '../replication/ports.ts';
+import type { LogChange, LogComponent, LogPosition, LogStatus } from '../replication/ports.ts';
 
 export type OpenLog = Required<LogComponent>;
 
@@ -15,6 +15,8 @@ export interface Gate {
   enter(call: 'write' | 'changeMembers', options: GateOptions): Promise<void> | null;
   /** Whether the node must not report a leader. */
   isMasked(): boolean;
+  /** Whether the node was removed from the configuration, although its log does not say so. */
+  isRemoved(): boolean;
 }
 
 const noStatus: LogStatus = {
@@ -45,6 +47,8 @@ export class ReplaceableLog {
         retry: 'safe',
       });
     };
+    const asMember = <S extends LogPosition>(status: S): S =>
+      gate.isRemoved() ? { ...status, standing: 'none' } : status;
     this.component = {
       propose: (command, options) => {
         const admitted = gate.enter('write', options);
@@ -69,10 +73,10 @@ export class ReplaceableLog {
       barrier: (options) =>
         this.#current?.barrier(options) ?? Promise.resolve().then(() => current().barrier(options)),
       status: () => {
-        const status = this.status();
+        const status = asMember(this.status());
         return gate.isMasked() ? { ...status, role: 'follower', leaderId: null } : status;
       },
-      position: () => this.#current?.position() ?? noStatus,
+      position: () => asMember(this.#current?.position() ?? noStatus),
       applyAtOnce: () => this.#current?.applyAtOnce(),
       onProgress: (listener) => this.#current?.onProgress(listener) ?? null,
       stayAwake: () => this.#current?.stayAwake(),

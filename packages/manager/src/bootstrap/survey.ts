@@ -68,7 +68,7 @@ export interface Situation {
   readonly isDiscovering: boolean;
   /** The first round of `join` addresses is over. */
   readonly hasAskedSeeds: boolean;
-  /** Nodes in the `peers` setting that have not been asked yet. */
+  /** Nodes that may know of a cluster that gossip does not show, and have not been asked yet. */
   readonly unasked: readonly string[];
   /** No `join` address belongs to another running node, and this node has never joined a cluster. */
   readonly isAlone: boolean;
@@ -114,6 +114,12 @@ export function missingHolders({ stored, peers }: Pick<Situation, 'stored' | 'pe
     const peer = peers.find((one) => one.id === id);
     return peer === undefined || peer.state === 'dead' || (peer.state === 'left' && holdsLog(peer));
   });
+}
+
+/** The holders, by gossip or by memory, that are down. */
+export function awaitedHolders(situation: Pick<Situation, 'stored' | 'peers'>): readonly string[] {
+  const down = situation.peers.filter((peer) => peer.state !== 'alive' && holdsLog(peer));
+  return [...new Set([...idsOf(down), ...missingHolders(situation)])];
 }
 
 /** The voters to which a node without a log sends its requests. If there are several logs, all such nodes choose the same one. */
@@ -207,7 +213,11 @@ function rivalsOf(kind: Survey['log'], situation: Situation): readonly string[] 
     case 'kept': {
       const working = foreignPeers(claim, peers).filter((peer) => peer.claim?.type === 'kept');
       const fencing = peers.filter(({ id, state }) => state === 'alive' && stored.fencedBy.includes(id));
-      return idsOf([...working, ...fencing]);
+      // Raft tells a removed voter only through the voters that it knows, and those may all have been replaced.
+      const isSuccessor = ({ id, state, claim: theirs }: Peer): boolean =>
+        state === 'alive' && theirs?.type === 'kept' && theirs.log === log?.id && !log.voters.includes(id);
+      const successors = log?.hasLeader === false && log.id !== null ? peers.filter(isSuccessor) : [];
+      return idsOf([...working, ...fencing, ...successors]);
     }
   }
 }

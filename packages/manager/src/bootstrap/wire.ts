@@ -9,6 +9,8 @@ const report = z.object({
   nodeId,
   claim: z.string().transform((text) => decodeClaim(text) ?? { type: 'opening' as const }),
   voters: z.array(nodeId).max(128),
+  learners: z.array(nodeId).max(128),
+  missing: z.array(nodeId).max(1024),
   term: z
     .number()
     .int()

@@ -93,11 +93,10 @@ export class Replicas {
     const { advertisedVoters, context, log } = this.#options;
     const { voters = [] } = log?.position?.() ?? log?.status() ?? {};
     if (voters.length > 0 && (this.data !== null || this.failure !== null)) return voters;
-    // A removed replica no longer learns of configuration changes.
-    const advertised = voters.length > 0 ? advertisedVoters() : [];
-    if (voters.length > 0) return advertised.length > 0 ? advertised : voters;
     const configured = context.config.voters ?? [];
-    return configured.length > 0 ? configured : advertisedVoters();
+    if (log === null && configured.length > 0) return configured;
+    // A removed replica no longer learns of configuration changes, and the list of a node that joined a grown cluster is outdated.
+    return [advertisedVoters(), voters].find((known) => known.length > 0) ?? configured;
   }
 
   /** The nodes that can serve data: the voters, without this node while it is a gateway. */

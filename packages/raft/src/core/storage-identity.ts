@@ -244,7 +244,8 @@ export class StorageIdentity {
     const isEmpty = this.#isFresh();
     const lacksStart = !this.#isComplete();
     // A founder that rejoins with a wiped disk replays the configuration in which it was the only voter. That is not the current one.
-    const isReplayingItsPast = lacksStart && this.#own.voters.length === 0 && this.#membership.configuration.voters.length === 1;
+    const isReplayingItsPast =
+      lacksStart && this.#own.voters.length === 0 && this.#membership.configuration.voters.length === 1;
     const isAlone = this.#membership.electorate.length === 0 && !isReplayingItsPast;
     const isTruncated = this.#own.isTruncated === true;
     const isSame =

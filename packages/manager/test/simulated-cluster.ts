@@ -1,0 +1,91 @@
+// Whole nodes in virtual time, each with settings of its own, for tests of how a cluster forms and repairs itself.
+import { World } from '@cluster/sim';
+import { KvDatabase } from '@cluster/transactions/testing';
+import type { ManagerConfigInput } from '../src/generated/options.ts';
+import { simulatedManager } from '../src/simulated.ts';
+
+export type Manager = ReturnType<typeof simulatedManager>;
+
+/** Few heartbeats, so that a minute passes quickly. */
+const raft = { heartbeatMs: 200, electionTimeoutMinMs: 600, electionTimeoutMaxMs: 1000 };
+
+export class SimulatedCluster {
+  readonly world = new World({ seed: 7 });
+  /** Log lines at `warn` and above, as `node: message`. */
+  readonly warnings: string[] = [];
+  readonly #managers = new Map<string, Manager>();
+  readonly #configs = new Map<string, ManagerConfigInput>();
+
+  /** Declares the machines, so that their addresses are known before any of them starts. */
+  constructor(...names: readonly string[]) {
+    for (const name of names)
+      this.world.spawn(
+        name,
+        (ports) => {
+          const log = (level: string, message: string): void => {
+            if (level === 'warn' || level === 'error') this.warnings.push(`${name}: ${message}`);
+          };
+          const shards = [{ group: 3, name: 'stock', database: new KvDatabase() }];
+          const options = {
+            config: { raft, ...this.#configs.get(name) },
+            database: new KvDatabase(),
+            shards,
+          };
+          this.#managers.set(name, simulatedManager({ ...ports, logger: { log } }, options));
+          return {};
+        },
+        { down: true },
+      );
+  }
+
+  at(name: string): Manager {
+    return this.#managers.get(name) as Manager;
+  }
+
+  seeds(...names: readonly string[]): string[] {
+    return names.map((name) => `${this.world.addressOf(name)}:7946`);
+  }
+
+  /** Starts the node, or restarts it. Without `config` it keeps its last settings. */
+  async start(name: string, config?: ManagerConfigInput): Promise<void> {
+    if (config !== undefined) this.#configs.set(name, config);
+    if (this.world.isUp(name)) this.world.crash(name);
+    this.world.restart(name);
+    await this.world.settle(this.at(name).start());
+  }
+
+  wipe(name: string): void {
+    this.world.perform({ type: 'wipe', node: name });
+  }
+
+  join(name: string, ...others: readonly string[]): Promise<number> {
+    return this.world.settle(this.at(name).joinCluster(this.seeds(...others)));
+  }
+
+  /** The first value of the result, or the error code. */
+  query(name: string, sql: string, timeoutMs = 20_000): Promise<unknown> {
+    const result = this.at(name).query(sql, { timeoutMs, consistency: 'linearizable' });
+    return this.world.settle(
+      result.then(
+        ({ rows }) => (sql.startsWith('SET') ? 'ok' : rows[0]?.[0]),
+        ({ code }: { readonly code: string }) => code,
+      ),
+    );
+  }
+
+  /** The voters according to this node, such as `n1,n2,n3`. */
+  voters(name: string): string {
+    return this.at(name).leadership.status().voters.join();
+  }
+
+  /** The details of the failing health checks, by name. */
+  async failing(name: string): Promise<Readonly<Record<string, string>>> {
+    const { checks } = await this.at(name).healthCheck();
+    return Object.fromEntries(checks.filter(({ ok }) => !ok).map((check) => [check.name, check.detail]));
+  }
+
+  async until(what: string, isTrue: () => boolean | Promise<boolean>, withinMs = 60_000): Promise<void> {
+    for (const endMs = this.world.nowMs + withinMs; !(await isTrue()); await this.world.pass(100))
+      if (this.world.nowMs > endMs) throw new Error(`not within ${withinMs} ms: ${what}`);
+  }
+}
