@@ -74,7 +74,11 @@ test('no label of a drawing lies on a state or on another label', () => {
 test('createMachine takes the JSON of every machine, gives the same states and transitions, and runs it', async () => {
   const drawn = (machine: AnyStateMachine): unknown => {
     const { root, arrows } = outlineOf(machine);
-    const text = JSON.stringify([root, arrows]).replaceAll('after participantsAway', 'after 30000 ms');
+    // The JSON has the value of a constant delay in place of its name.
+    const text = JSON.stringify([root, arrows]).replaceAll(/\bafter (\w+)/g, (label, name: string) => {
+      const delay: unknown = machine.implementations.delays[name];
+      return typeof delay === 'number' ? `after ${delay} ms` : label;
+    });
     return JSON.parse(text);
   };
   for (const { machine } of await exportedMachines(workspaceRoot())) {

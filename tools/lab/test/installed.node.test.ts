@@ -121,7 +121,7 @@ test('with one line of set-up, a failing Vitest test leaves a trace and prints t
     'election.test.mjs': `
       import { expect, test } from 'vitest';
       import { elect } from './cluster.mjs';
-      test.for([['passes', 3], ['fails', 4]])('%s', { timeout: 50_000 }, async ([, count]) => {
+      test.for([['passes', 3], ['fails, with "quotes"', 4]])('%s', { timeout: 50_000 }, async ([, count]) => {
         const nodes = await elect();
         await Promise.all(nodes.map((node) => node.stop()));
         expect(nodes).toHaveLength(count);

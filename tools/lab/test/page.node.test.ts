@@ -112,7 +112,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     html = await buildPage([join(workspaceRoot(), 'tools/worlds/examples/locks.ts'), lamp]);
     writeFileSync(file, html);
     browser = await launch();
-    page = await browser.newPage();
+    page = await browser.newPage({ viewport: { width: 1500, height: 1000 } });
     page.on('request', (request) => requests.push(request.url()));
     page.on('pageerror', (error) => errors.push(String(error)));
     await page.goto(pathToFileURL(file).href);
@@ -152,7 +152,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
   test('from the trace of a voter that votes twice to the vote that it forgets', async () => {
     await openTrace('votes.cltrace', traceWithBug('raft', 'voteNotPersisted', 1));
     expect(await page.innerText('.banner')).toContain('n4: term 1 and vote n3 were durable');
-    expect(await page.getByLabel('Faults').innerText()).toContain('n4 crashes');
+    expect(await page.getByRole('list', { name: 'Faults' }).innerText()).toContain('n4 crashes');
     await page.getByLabel('Deciding steps').getByText('n4 votes for n3 in term 1').click();
     expect(await details()).toContain('n4 vote request from n3');
   });
@@ -273,7 +273,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
   test('a world of a user can be repeated otherwise, like ours', async () => {
     await page.selectOption('[aria-label=World]', 'locks');
     await page.fill('.seed', '2');
-    await page.getByLabel('faults').check();
+    await page.getByRole('checkbox', { name: 'faults' }).check();
     await page.getByRole('button', { name: 'Run', exact: true }).click();
     await page.getByRole('button', { name: 'Find the turning point' }).click();
     await page.getByText('Without this message, grant from server to').waitFor();
