@@ -55,13 +55,14 @@ function distance(machine: SourceFile, file: SourceFile): number {
 
 function locate(name: string, files: readonly SourceFile[]): SourceRange | undefined {
   const [machine] = files as [SourceFile];
-  const property = new RegExp(`^ +${name}[:(,]`);
+  const property = new RegExp(`(^ +|[{,] )${name}[:(,]`);
   const inSetup = {
     ...machine,
     text: machine.text.replace(/^[^]*?\bsetup\(/, (head) => head.replaceAll(/.+/g, '')),
   };
-  const declared = find([inSetup], property) ?? find(files, property);
-  if (declared === undefined || !/\beffect\b/.test(declared.line)) return declared?.range;
+  const declared =
+    find([inSetup], property) ?? find(files, property) ?? find(files, new RegExp(`\\b${name}\\b`));
+  if (declared === undefined || !declared.line.includes(`${name}: effect`)) return declared?.range;
   const implemented = find(files.slice(1), new RegExp(`(case|===) '${name}'`));
   return (implemented ?? declared).range;
 }

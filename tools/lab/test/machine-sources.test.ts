@@ -8,12 +8,18 @@ const { files, machines } = machineSources(workspaceRoot(), charts);
 
 function codeOf(machine: string, name: string): string {
   const { file = '', from = 1, to = 0 } = machines[machine]?.[name] ?? {};
-  return (files[file] ?? '').split('\n').slice(from - 1, to).join('\n');
+  return (files[file] ?? '')
+    .split('\n')
+    .slice(from - 1, to)
+    .join('\n');
 }
 
 test('every guard and action of every statechart links to code that names it', () => {
   const unlinked = charts.flatMap((chart) =>
-    Object.values(namesOf(chart)).flat().filter((name) => !codeOf(chart.id, name).includes(name)).map((name) => `${chart.id} ${name}`),
+    Object.values(namesOf(chart))
+      .flat()
+      .filter((name) => !codeOf(chart.id, name).includes(name))
+      .map((name) => `${chart.id} ${name}`),
   );
   expect(unlinked).toEqual([]);
 });
