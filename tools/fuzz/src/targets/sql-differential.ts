@@ -79,6 +79,12 @@ class Plain {
     this.file.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF');
   }
 
+  close(): void {
+    // The driver closes the file only when its statements are collected.
+    if (this.file.isTransaction) this.file.exec('ROLLBACK');
+    this.file.close();
+  }
+
   run({ sql, params }: Statement): Result {
     try {
       // The driver binds tiny positive numbers as 0, so both sides negate them.
@@ -124,8 +130,8 @@ class Differential implements FuzzSubject {
       await this.#script(prng, { stream, first, second, client: libsqlClient(node.manager) });
     } finally {
       await stream.send({ type: 'close' });
-      first.file.close();
-      second.file.close();
+      first.close();
+      second.close();
     }
     this.#demand(digestOf(node.path) === digestOf(path), 'the final contents differ');
     return this.#reached.errors > errors ? 'rejected' : 'taken';
@@ -166,8 +172,13 @@ class Differential implements FuzzSubject {
       else if (kind === 18 && reading === null && !first.file.isTransaction)
         await this.#batch(client, second, Array.from({ length: prng.between(1, 4) }, next));
       else {
-        if (reading === null) second.run(plain('BEGIN'));
-        reading ??= await client.transaction('read');
+        if (reading === null) {
+          // In SQLite, a statement that does not compile starts no snapshot.
+          const start = 'SELECT count(*) FROM sqlite_schema';
+          second.file.exec(`BEGIN; ${start}`);
+          reading = await client.transaction('read');
+          await reading.execute(start);
+        }
         const query = plain(`SELECT * FROM t${prng.below(4)}`);
         const expected = second.run(query);
         this.#reached.snapshotReads++;
