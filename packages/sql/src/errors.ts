@@ -2,15 +2,16 @@ import { ClusterError } from '@cluster/core';
 import { type StatementResult, transactionsError } from '@cluster/transactions';
 import type { SqlFailure, SqlResult } from './results.ts';
 
+/** Nodes of other releases parse this prefix, so it must not change. */
 const refused = 'The database refused the statement: ';
 
-/** A refusal by the database itself (a constraint, a missing table): the same on every node. */
+/** An error of SQLite itself, such as a constraint violation. It is the same on every replica. */
 const rejected = (error: string): ClusterError =>
   new ClusterError({
     code: 'SQL_REJECTED',
     fault: 'caller',
     message: `${refused}${error}.`,
-    advice: 'Correct the statement or its values.',
+    advice: 'Correct the statement or its parameters.',
     retry: 'useless',
   });
 
@@ -18,27 +19,27 @@ const tooLarge = (error: string): ClusterError =>
   new ClusterError({
     code: 'SQL_RESULT_TOO_LARGE',
     fault: 'caller',
-    message: `The statement was refused: ${error}.`,
-    advice: 'Ask for fewer rows or columns, or read them with rows(), which has no such limit.',
+    message: `The statement failed: ${error}.`,
+    advice: 'Select fewer rows or columns, or stream them with rows(), which has no limit.',
     retry: 'useless',
   });
 
-/** Refuses a write that would take the space that the log needs. */
+/** Rejects a write that would use the space reserved for the Raft log. */
 export const diskFull = (dir: string): ClusterError =>
   new ClusterError({
     code: 'SQL_DISK_FULL',
     fault: 'environment',
-    message: `The disk of ${dir} is almost full, so this node takes no writes.`,
-    advice: 'Free space there, or write at another node.',
+    message: `The disk of ${dir} is almost full, so this node rejects writes.`,
+    advice: 'Free disk space, or write through another node.',
   });
 
-/** A write waits in the log, and all later ones behind it, because no copy can apply it. */
+/** No replica can apply a write, which blocks all later ones. */
 export const waiting = (cause: ClusterError, entry: number): ClusterError =>
   new ClusterError({
     code: 'SQL_WRITES_WAIT',
     fault: 'environment',
-    message: `No node can apply the write in entry ${entry} of the log, and later ones wait for it. ${cause.message}`,
-    advice: `Free space on the disks: then the nodes go on by themselves. If the write needs more than they have, stop all nodes, and start them with \`skipEntries: [${entry}]\`.`,
+    message: `No replica can apply the write in Raft log entry ${entry}, which blocks later writes. ${cause.message}`,
+    advice: `Free disk space, and the nodes resume automatically. If the write needs more space than they have, stop all nodes, and start them with \`skipEntries: [${entry}]\`.`,
     cause,
   });
 
@@ -55,6 +56,6 @@ export function accepted(result: SqlResult): StatementResult {
   return { columns, rows, rowsAffected, lastInsertRowid };
 }
 
-/** What SQLite has said about a statement. Null for other errors. */
+/** SQLite's message for a rejected statement. Null for other errors. */
 export const statementFailure = ({ code, message }: ClusterError): string | null =>
   code === 'SQL_REJECTED' && message.startsWith(refused) ? message.slice(refused.length, -1) : null;

@@ -8,7 +8,7 @@ import { checkedValue, givenName, pathOf } from '@cluster/transactions/database'
 import { sqlTokens } from '@cluster/transactions/thread';
 import { checkCount, parseStatements } from './statements.ts';
 
-/** The driver binds larger whole numbers as fractions: 4937380689 would be '4937380689.0' in a text. */
+/** The driver binds larger integers as REAL: 4937380689 would become '4937380689.0' in a TEXT column. */
 const wholeMax = 2 ** 31 - 1;
 /** The driver binds positive numbers below this as 0. */
 const fractionMin = Number.EPSILON;
@@ -18,7 +18,7 @@ export function withExactValues({ sql, params }: Statement): Statement {
   const statements = parseStatements(sql);
   checkCount(statements, params);
   if (statements.some(({ hasNames }) => hasNames))
-    throw invalid('params must be an object with a value for each name, because the statement has names');
+    throw invalid('params must be an object, because the statement has named parameters');
   /** Numbers of the parameters whose value is bound with the other sign. */
   const turned = new Set<number>();
   const values = [...params].map((given, at) => {
@@ -26,8 +26,8 @@ export function withExactValues({ sql, params }: Statement): Statement {
     const value = checkedValue(given, 'params', name);
     if (typeof value === 'string' && value.includes('\0'))
       throw invalid(
-        `${pathOf('params', name)} has the character 0, at which a text would end`,
-        'Give it as bytes.',
+        `${pathOf('params', name)} contains a NUL character, which would truncate the string`,
+        'Pass it as a Uint8Array.',
       );
     if (typeof value !== 'number') return value;
     if (Number.isSafeInteger(value)) return Math.abs(value) > wholeMax ? BigInt(value) : value;

@@ -1,4 +1,4 @@
-/** A write as a command in the log holds it. */
+/** A write, as a command in the Raft log holds it. */
 import type { Statement } from '@cluster/transactions';
 import type { Settings } from './settings.ts';
 
@@ -16,11 +16,11 @@ export interface Write extends Statement, Ruled {
   readonly seed?: number;
   /** For a change that rebuilds a table; since rules 1. */
   readonly settings?: Settings;
-  /** The checksum of the copy at the node that accepted the write; see {@link CopyMark}. */
+  /** The checksum of the replica at the node that accepted the write; see {@link CopyMark}. */
   readonly copy?: CopyMark;
 }
 
-/** A checksum of a part of the data and of the results of a block of commands. Equal copies have equal ones. */
+/** A checksum of a part of the data and of the results of a block of commands. Equal replicas have equal checksums. */
 export interface CopyMark {
   /** The way in which the checksum was computed. Only those of the same method are compared. */
   readonly method: number;

@@ -95,7 +95,7 @@ it('a result that is too large is refused once, with the way out, and that way w
   for (const [sql, why] of [
     ["SELECT load_extension('x')", /not supported/],
     ['SELECT 1; SELECT 2', /one query/],
-    ['DELETE FROM t', /no query/],
+    ['DELETE FROM t', /not read-only/],
     ["SELECT json(a || '{') FROM t", /malformed JSON/],
   ] as const)
     await expect(node.database.rows(sql).next()).rejects.toMatchObject({

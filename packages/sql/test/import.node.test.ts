@@ -95,7 +95,7 @@ it('loads full-text tables with their text, and builds an index over another tab
     [5, 'running dogs'],
   ]);
   await expect(importSql(manager, "CREATE VIRTUAL TABLE e USING fts5(a, content='')")).rejects.toThrow(
-    'no text',
+    'contentless',
   );
 });
 
@@ -107,6 +107,6 @@ it('says at which statement the database has refused a script, and what to do', 
     message: expect.stringMatching(/^After 0 statements .*a\.b/) as string,
     advice: expect.stringContaining('same script') as string,
   });
-  await expect(importSql(manager, 'SQLite format 3\0\u0010')).rejects.toThrow('the file of a database');
+  await expect(importSql(manager, 'SQLite format 3\0\u0010')).rejects.toThrow('a SQLite database file');
   await expect(importSql(manager, 7 as never)).rejects.toMatchObject({ code: 'SQL_ARGUMENT_INVALID' });
 });

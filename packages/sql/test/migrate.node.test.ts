@@ -121,7 +121,7 @@ describe('a change that rebuilds a table', () => {
     await expect(migrate(node, [first, losing])).rejects.toMatchObject({
       code: 'SQL_REJECTED',
       message:
-        'Change 2 of the schema: The database refused the statement: rows of posts refer to rows of people that do not exist.',
+        'Schema migration 2 failed: The database refused the statement: rows of posts refer to rows of people that do not exist.',
     });
     const unkeyed = rebuild.replace('PRIMARY KEY', '');
     await expect(migrate(node, [first, unkeyed])).rejects.toThrow(/foreign key mismatch/);
@@ -207,7 +207,7 @@ describe('changes of the schema', () => {
   it('are made whole or not at all, and those before stay', async () => {
     const failing = "CREATE TABLE half (a); INSERT INTO half VALUES ('x;y'); INSERT INTO absent VALUES (1)";
     await expect(migrate(node, [first, failing])).rejects.toThrow(
-      /^Change 2 of the schema: .*no such table: absent/,
+      /^Schema migration 2 failed: .*no such table: absent/,
     );
     await expect(node.rows('SELECT * FROM half')).rejects.toThrow(/no such table/);
     expect(await migrate(node, [first, 'CREATE TABLE half (a)'])).toBe(1);

@@ -43,10 +43,22 @@ it.each([
   ["SELECT b, names.id FROM names JOIN t USING (id) WHERE name = 'ann'", [['text 5', 5]]],
   ['SELECT max(id) FROM t', [[999]]],
   ["SELECT upper(b), '[1,2]' ->> 1, 1.5 FROM t WHERE id = -1 OR id = 7", [['TEXT 7', 2, 1.5]]],
+  // Joins, filters and aggregates that visit few rows.
+  ["SELECT id FROM t WHERE a = 5 AND b = 'text 5'", [[5]]],
+  ['SELECT count(*), sum(id) FROM t WHERE a = 5', [[100, 50_000]]],
+  ['SELECT id FROM t WHERE a = 5 ORDER BY b DESC LIMIT 1', [[995]]],
+  [
+    'SELECT x.id, y.id FROM t AS x JOIN t AS y ON y.a = x.a WHERE x.a = 5 LIMIT 2',
+    [
+      [5, 5],
+      [5, 15],
+    ],
+  ],
   // A thread reads those that pass over many rows, or do more with a value than to read it.
   ['SELECT count(*) FROM t', null],
   ["SELECT id FROM t WHERE b = 'text 5'", null],
-  ["SELECT id FROM t WHERE a = 5 AND b = 'text 5'", null],
+  ['SELECT count(*) FROM t AS x JOIN t AS y ON y.a = x.a WHERE x.a = 5', null],
+  ['SELECT count(*) FROM main.t AS x JOIN names ON names.id = x.a', null],
   ['SELECT id FROM t LIMIT 1 OFFSET 500', null],
   ['SELECT id FROM t ORDER BY b', null],
   ['SELECT id FROM t', null],

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { SingleCommand } from '../src/commands.ts';
+import { SnapshotWorker } from '../src/node/snapshot-worker.ts';
 import type { SpeculationCall } from '../src/node/speculation.ts';
 import { pack } from '../src/packed.ts';
 import type { SqlResult } from '../src/results.ts';
@@ -149,4 +150,23 @@ it.each([
   [pack([[['SELECT 1', [], false, 1e300, 1]], 0n, 0n, 'on', null, false])],
 ])('a malformed script fails on every replica %#', (script) => {
   expect(append({ sql: writeScriptSql, params: [script] })).toMatchObject({ ok: false });
+});
+
+it('read transactions on the same data share a snapshot, and only the oldest of too many is lost', () => {
+  const snapshots = new SnapshotWorker(own.path);
+  const step = { kind: 'sql', sql: 'SELECT count(*) FROM log', params: [] } as const;
+  const count = (transaction: number): SqlResult =>
+    snapshots.read(transaction, step, initialCounters, 100, false).result;
+  for (let transaction = 1000; transaction < 1300; transaction++) count(transaction);
+  for (let transaction = 1; transaction <= 128; transaction++) {
+    own.apply([entry(++index, { sql: 'INSERT INTO log VALUES (1)', params: [], rules: scriptRules })]);
+    expect(count(1000)).toMatchObject({ rows: [[0n]] });
+    count(transaction);
+  }
+  expect([count(1000), count(1), count(128)]).toMatchObject([
+    { held: true },
+    { rows: [[1n]] },
+    { rows: [[128n]] },
+  ]);
+  snapshots.close();
 });

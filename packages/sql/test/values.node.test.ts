@@ -87,10 +87,10 @@ it.each<readonly [unknown, RegExp]>([
   [undefined, /params\[1\] is undefined/],
   [() => 1, /params\[1\].*a function/],
   [Symbol('x'), /params\[1\].*Symbol\(x\)/],
-  [2n ** 63n, /params\[1\].*64 bits/],
+  [2n ** 63n, /params\[1\].*64-bit/],
   [NaN, /params\[1\] is NaN/],
-  ['a\0b', /params\[1\].*character 0/],
-  ['👍'.slice(0, 1), /params\[1\] has half of a character/],
+  ['a\0b', /params\[1\].*NUL character/],
+  ['👍'.slice(0, 1), /params\[1\] contains a lone surrogate/],
 ])('%o is refused by its place, in every call, and nothing happens', async (given, why) => {
   await apply(database.encodeWrite('CREATE TABLE t (a, b)'));
   await apply(database.encodeWrite('INSERT INTO t VALUES (?, ?)', ['another', 'caller']));

@@ -1,40 +1,40 @@
 import { type ErrorKind, errorMaker } from '@cluster/core';
 import { leasesErrors } from '@cluster/leases';
 
-/** Every code of this package, whose fault it is, and what to do. */
+/** The error codes of this package, each with its fault and advice. */
 export const transactionsErrors = {
   ...leasesErrors,
   MANAGER_TRANSACTION_REFUSED: {
     fault: 'environment',
-    advice: 'Nothing of the transaction happened: repeat it from its beginning, as transactions.run() does.',
+    advice: 'The transaction was rolled back. Retry it from the start, as transactions.run() does.',
     retry: 'safe',
   },
   MANAGER_TRANSACTION_UNKNOWN: {
     fault: 'environment',
-    advice: 'All of the transaction happened or nothing: read back before you repeat it.',
+    advice:
+      'The transaction was either committed or rolled back, atomically. Read the data before you retry it.',
     retry: 'unsafe',
   },
   MANAGER_TRANSACTION_ENDED: {
     fault: 'caller',
-    advice: 'Begin another transaction: one ends with its first commit or abort, or when its time is up.',
+    advice: 'Begin a new transaction. A transaction ends when it commits, aborts or times out.',
   },
   MANAGER_TRANSACTION_TOO_LARGE: {
     fault: 'caller',
-    advice: 'Change many rows with one statement, or do the work in several transactions.',
+    advice: 'Change many rows per statement, or split the work into several transactions.',
   },
   MANAGER_PARTICIPANT_UNKNOWN: {
     fault: 'caller',
-    advice:
-      'Give the database to create(), in `participants` or `shards`, on at least one node that is alive.',
+    advice: 'Pass the database to create(), in `participants` or `shards`, on at least one live node.',
   },
   MANAGER_PARTICIPANT_FAILED: {
     fault: 'environment',
-    advice: 'See the cause, and that the participant answers each of its four calls once, as its port says.',
+    advice: 'Check the cause. Each of the four methods of a participant must complete exactly once.',
   },
   MANAGER_DATA_HELD: {
     fault: 'environment',
     advice:
-      'A transaction is being decided, and nothing was written: repeat the write, with the next sequence if the session is your own.',
+      'A transaction holds the database lock, and nothing was written. Retry the write, with the next sequence number if you manage the session yourself.',
     retry: 'safe',
   },
 } as const satisfies Readonly<Record<string, ErrorKind>>;
@@ -42,5 +42,5 @@ export const transactionsErrors = {
 /** A code of `transactionsErrors`. */
 export type TransactionsErrorCode = keyof typeof transactionsErrors;
 
-/** An error of transactions, e.g. for a database that refuses a write while a transaction holds its data. */
+/** Creates an error of this package, for example when a database rejects a write because a transaction holds its lock. */
 export const transactionsError = errorMaker<TransactionsErrorCode>(transactionsErrors);

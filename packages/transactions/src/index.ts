@@ -1,4 +1,4 @@
-/** @packageDocumentation Transactions over several databases, and the ports of a database. It runs without Node.js, on ports. */
+/** @packageDocumentation Two-phase commit across several databases, and the ports that a database implements. It does not depend on Node.js. */
 export {
   TransactionReconciler,
   type TransactionReconcilerOptions,

@@ -1,16 +1,16 @@
 /**
- * Lines for transactions that were refused because another one was in the way. Each database has a line at this node, and only the first one in it
- * repeats its work. Without lines, of forty transactions on one row each commit refuses all others, and most of them run out of time.
+ * Queues for transactions that were aborted by a conflict. Each database has a queue on this node, and only its head retries. Without them, each commit
+ * among forty transactions on one row aborts all the others, and most of them time out.
  *
- * A transaction enters the lines of all its databases in one step, so no two of them wait for each other. The lines only save work: votes decide what
- * is committed. So whoever takes too long, for example in a body that hangs, holds the others up no longer than `turnMs`.
+ * A transaction enters the queues of all its databases in one step, so they cannot deadlock. The queues only save work: the votes decide what commits.
+ * So a transaction that takes too long, such as one whose callback hangs, delays the others by at most `turnMs`.
  */
 import type { Clock } from '@cluster/core';
 
 const turnMs = 2000;
 
 export class RetryQueues {
-  /** By database: when the last one in the line is over. */
+  /** By database: when the last one in the queue has finished. */
   readonly #last = new Map<string, Promise<void>>();
 
   /**

@@ -1,4 +1,4 @@
-/** `manager.transactions`: promises, deadlines and repetition on top of the engines. */
+/** `manager.transactions`: promises, deadlines and retries on top of the engines. */
 import {
   argumentCheck,
   argumentError,
@@ -29,18 +29,18 @@ import type { QueryResult, SqlParams, StatementResult } from './sql/sql.ts';
 
 /** Options of a statement in a transaction. */
 export interface StatementOptions {
-  /** Values for `?`, as a list, or for `:name`, as an object. */
+  /** Positional parameters as an array, or named parameters as an object. */
   readonly params?: SqlParams;
   /** The database that runs the statement: a name from `participants` or `shards`. Default: the `database` of the cluster. */
   readonly participant?: string;
 }
 
-/** One transaction over several databases. */
+/** A transaction across one or more databases. */
 export interface Transaction {
   readonly id: string;
   /**
    * Runs a statement. Its effects are neither durable nor visible to others before `commit`. Statements run one after the other.
-   * @param options or the values themselves; then `where` names the database.
+   * @param options or the parameters themselves; then `where` names the database.
    */
   query(
     sql: string,
@@ -49,11 +49,11 @@ export interface Transaction {
   ): Promise<QueryResult>;
   /**
    * Resolves when the transaction is certainly committed in all databases.
-   * @throws ClusterError `MANAGER_TRANSACTION_REFUSED` (nothing has happened: repeat the transaction), `MANAGER_TRANSACTION_UNKNOWN` (either all of
-   * the transaction has happened, or nothing), `MANAGER_TRANSACTION_ENDED`, `MANAGER_STOPPED` (nothing has happened)
+   * @throws ClusterError `MANAGER_TRANSACTION_REFUSED` (rolled back: retry it), `MANAGER_TRANSACTION_UNKNOWN` (either committed or
+   * rolled back, atomically), `MANAGER_TRANSACTION_ENDED`, `MANAGER_STOPPED` (rolled back)
    */
   commit(options?: CallOptions): Promise<void>;
-  /** Aborts the transaction. Has no effect if the transaction is over. */
+  /** Aborts the transaction. Has no effect if it has ended. */
   abort(reason?: string): Promise<void>;
 }
 
@@ -66,28 +66,28 @@ export interface TransactionManager {
    */
   begin(options?: CallOptions): Promise<Transaction>;
   /**
-   * Runs `body` in a transaction, which is committed when `body` resolves and aborted when it rejects. After a harmless refusal, `body` runs again
-   * from the start if there is time. So do nothing in it that must not happen twice.
+   * Runs `body` in a transaction, which is committed when `body` resolves and aborted when it rejects. After a conflict, `body` is retried
+   * until the timeout, so its side effects must be idempotent.
    */
   run<T>(body: (transaction: Transaction) => Promise<T>, options?: CallOptions): Promise<T>;
   /** Returns the ids of prepared transactions whose outcome this node does not know. */
   inDoubt(): Promise<readonly string[]>;
 }
 
-/** What the transactions of a node are made of. */
+/** The dependencies of a node's transactions. */
 export interface TransactionParts {
   readonly clock: Clock;
   readonly records: ControlStore;
   readonly lease: NodeLease;
-  /** Makes this node take a lease, and keep one from then on. */
+  /** Makes this node acquire a node lease, and keep one. */
   readonly needLease: () => void;
   readonly engine: TransactionEngine;
   /** All databases known in the cluster. */
   readonly participants: () => readonly string[];
   readonly inDoubt: () => readonly string[];
-  /** Whether nobody has this database now, but a node that has just been connected may have it. */
+  /** Whether no known node hosts this database, but one that has just connected may. */
   readonly mayAppear: (participant: string) => boolean;
-  /** Whether every member of the main database's log can take part. */
+  /** Whether every member of the main database's Raft group supports transactions. */
   readonly mainIsReady: () => boolean;
   readonly nodeId: string;
   readonly timeoutMs: number;
@@ -102,7 +102,7 @@ const check = argumentCheck(invalid);
 /** Details for the error of a node that may not decide transactions in time. */
 const mayNotDecide = {
   advice:
-    'Nothing has happened: this node had no right to decide transactions in that time. Check that a majority of the voters runs, then repeat it with more time.',
+    'Nothing was written: this node could not acquire its node lease in time. Check that a quorum of the voters is running, then retry with a longer timeout.',
   retry: 'safe',
 } as const;
 const callSchema = callOptions(callOptionSchemas);
@@ -115,10 +115,10 @@ const reasonSchema = z.looseObject({ reason: z.string().min(1) });
 const deadlineOf = (parts: TransactionParts, options: CallOptions): Deadline<TransactionsErrorCode> =>
   new Deadline(transactionsError, parts.clock, options.timeoutMs ?? parts.timeoutMs, options.signal);
 
-/** Runs the whole of a transaction, with its repetitions. */
+/** Runs the whole of a transaction, with its retries. */
 type Around = <T>(work: () => Promise<T>) => Promise<T>;
 
-/** Transactions over several databases. Either all of a transaction happens, or nothing. */
+/** Atomic transactions across several databases. */
 export class Transactions implements TransactionManager {
   readonly #parts: (what: string) => TransactionParts;
 
@@ -127,7 +127,7 @@ export class Transactions implements TransactionManager {
   readonly #retryQueues = new RetryQueues();
 
   /**
-   * @param parts throws while the manager does not run, or has no records. @internal
+   * @param parts throws while the manager does not run, or has no control store. @internal
    * @param onCommit called when a commit has ended, before its caller learns the result.
    * @param around runs each `run()`, e.g. in a span.
    */
@@ -169,7 +169,7 @@ export class Transactions implements TransactionManager {
           if (transaction.isOpen) await transaction.commit();
           return result;
         } catch (error) {
-          await transaction.abort('its body failed');
+          await transaction.abort('its callback failed');
           const isOver = (): boolean => deadline.leftMs <= limitMs || deadline.signal?.aborted === true;
           // Only a refusal by the databases is repeated, and no other error that the body has thrown.
           if (error !== transaction.refusal || isOver()) throw error;
@@ -192,7 +192,7 @@ export class Transactions implements TransactionManager {
   }
 
   /**
-   * Decides a transaction that is missing in the records because they were lost or restored. Databases that wait for the outcome then carry it out.
+   * Forces the outcome of an in-doubt transaction whose decision is missing because the control store was lost or restored. Participants then apply it.
    * An existing decision cannot be changed.
    * @throws ClusterError `MANAGER_TRANSACTION_ENDED` when it was decided otherwise, `MANAGER_ARGUMENT_INVALID`, or the store's
    */
@@ -200,7 +200,7 @@ export class Transactions implements TransactionManager {
     check(reasonSchema, options, 'transactions.force(options)');
     const { reason } = options;
     if (typeof id !== 'string' || parseTransactionId(id) === null)
-      throw argumentError(invalid, 'transactions.force(id) must be the id of a transaction', id);
+      throw argumentError(invalid, 'transactions.force(id) must be a transaction ID', id);
     if (outcome !== 'committed' && outcome !== 'aborted')
       throw argumentError(invalid, 'transactions.force(outcome) must be committed or aborted', outcome);
     const { records, participants } = this.#parts('transactions.force');
@@ -214,7 +214,7 @@ export class Transactions implements TransactionManager {
       const decided = await toPromise<TransactionOutcome | null>((done) => settleOnce(records, id, done));
       if (decided === outcome) return;
       if (decided !== null)
-        throw transactionsError('MANAGER_TRANSACTION_ENDED', `Transaction ${id} is ${decided}.`);
+        throw transactionsError('MANAGER_TRANSACTION_ENDED', `Transaction ${id} is already ${decided}.`);
       const { committed } = await toPromise<{ committed: boolean }>((done) => records.commit(forced, done));
       if (committed) return;
     }
@@ -281,7 +281,7 @@ class OpenTransaction implements Transaction {
     this.#assertOpen();
     check(statementSchema, where, 'query(options)');
     if (typeof text !== 'string' || text === '')
-      throw argumentError(invalid, 'query(sql) must be a statement', text);
+      throw argumentError(invalid, 'query(sql) must be a non-empty string', text);
     const options = { ...where, ...(isOptions(text, given) ? given : { params: given }) };
     check(statementSchema, options, 'query(options)');
     const { participant = mainParticipant } = options;
@@ -304,19 +304,19 @@ class OpenTransaction implements Transaction {
     const { timeoutMs, signal } = options;
     this.#isOpen = false;
     const { clock, engine } = this.#parts;
-    const patience = new Deadline(transactionsError, clock, timeoutMs ?? this.#deadline.leftMs, signal);
+    const waiting = new Deadline(transactionsError, clock, timeoutMs ?? this.#deadline.leftMs, signal);
     try {
       await this.#inTurn(async () => {
         if (this.refusal !== null) throw this.refusal;
         const outcome = toPromise<void>((done) => engine.commit(this.id, done));
-        const isIn = await endsWithin(outcome, patience);
+        const isIn = await endsWithin(outcome, waiting);
         // Before the decision, this certainly aborts the transaction. After the decision, it has no effect.
-        if (!isIn) engine.abort(this.id, 'the caller waited no longer');
+        if (!isIn) engine.abort(this.id, 'the commit timed out');
         if (isIn || (await endsWithin(outcome, new Deadline(transactionsError, clock, 0, undefined))))
           return outcome;
         throw transactionsError(
           'MANAGER_TRANSACTION_UNKNOWN',
-          `Transaction ${this.id} is being decided, and the time for it is up.`,
+          `Transaction ${this.id} timed out while its commit decision was in flight.`,
         );
       });
     } catch (error) {
@@ -328,7 +328,7 @@ class OpenTransaction implements Transaction {
     }
   }
 
-  async abort(reason = 'the caller gave it up'): Promise<void> {
+  async abort(reason = 'the caller aborted it'): Promise<void> {
     this.#isOpen = false;
     this.#release();
     this.#parts.engine.abort(this.id, reason);
@@ -354,7 +354,7 @@ class OpenTransaction implements Transaction {
 
   #assertOpen(): void {
     if (!this.#isOpen)
-      throw transactionsError('MANAGER_TRANSACTION_ENDED', `Transaction ${this.id} is over.`);
+      throw transactionsError('MANAGER_TRANSACTION_ENDED', `Transaction ${this.id} has already ended.`);
   }
 
   /**
@@ -363,7 +363,7 @@ class OpenTransaction implements Transaction {
    */
   #errorForCaller(failure: ClusterError): ClusterError {
     if (failure.code !== 'MANAGER_TRANSACTION_ENDED') return failure;
-    const message = `Transaction ${this.id} was aborted before: its time was up, or this node lost its right to decide.`;
+    const message = `Transaction ${this.id} was aborted: it timed out, or this node lost its node lease.`;
     return transactionsError('MANAGER_TRANSACTION_REFUSED', message, { cause: failure });
   }
 
@@ -400,7 +400,7 @@ async function resultOf<T>(
   if (await endsWithin(work, deadline)) return work;
   throwIfAborted(deadline.signal);
   if (!transaction.isOpen) return work;
-  const message = `Transaction ${transaction.id} was aborted: its body has not ended in time.`;
+  const message = `Transaction ${transaction.id} was aborted: its callback timed out.`;
   throw transactionsError('MANAGER_TRANSACTION_REFUSED', message);
 }
 

@@ -1,3 +1,3 @@
-/** @packageDocumentation What the threads of a database use. It is small, because each thread has a copy of what it loads. */
+/** @packageDocumentation A small entry point for a database's worker threads, each of which loads its own copy. */
 export { applyTransactionEntry, type Holder } from './ports/held-data.ts';
 export { type SqlToken, sqlTokens } from './sql/sql-tokens.ts';

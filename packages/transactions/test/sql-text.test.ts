@@ -31,10 +31,10 @@ it.each([
   [[1, undefined], 'params[1] is undefined'],
   // oxlint-disable-next-line no-sparse-arrays -- as a program may make one by a mistake
   [[1, , 2], 'params[1] is undefined'],
-  [{ a: new Date(0) }, 'params.a must be text, a number, a boolean, a Uint8Array or null (it is a Date)'],
-  [{ a: 2n ** 63n }, 'params.a must be a whole number of 64 bits'],
+  [{ a: new Date(0) }, 'params.a must be a string, a number, a boolean, a Uint8Array or null (it is a Date)'],
+  [{ a: 2n ** 63n }, 'params.a must be a 64-bit integer'],
   [{ a: NaN }, 'params.a is NaN'],
-  [['\ud83d'], 'params[0] has half of a character'],
+  [['\ud83d'], 'params[0] contains a lone surrogate'],
   [new Date(0), 'params must be an array of values, or an object'],
   [new Map([['a', 1]]), 'params must be an array'],
   [Promise.resolve([1]), 'params must be an array'],

@@ -8,10 +8,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { ClusterError, toPromise } from '@cluster/core';
 import { simulatedManager } from '@cluster/manager/simulated';
 import { nemesis, type OwnWorld, type World } from '@cluster/sim';
-import type { SqliteDatabase } from '@cluster/sql';
+import { libsqlClient, type SqliteDatabase } from '@cluster/sql';
+import { ClusterAccess, newestRules } from '@cluster/sql/internal';
 import { releasedVersion, today } from './targets/sql-version.ts';
 
 type Manager = ReturnType<typeof simulatedManager>;
@@ -28,6 +30,13 @@ const schema = `
   CREATE TABLE transfers (id INTEGER PRIMARY KEY, name TEXT UNIQUE, at TEXT DEFAULT CURRENT_TIMESTAMP, luck INTEGER DEFAULT (random()))`;
 const pay = "UPDATE accounts SET balance = balance - 1 WHERE name = 'paid'";
 const receive = "UPDATE accounts SET balance = balance + 1 WHERE name = 'received'";
+
+/** Closing aborts the open transactions. The promises of a simulated crashed node then continue, and may open the files again. */
+async function release(database: SqliteDatabase | undefined): Promise<void> {
+  await database?.released();
+  await setImmediate();
+  await database?.released();
+}
 
 class SqlNodes {
   readonly managers = new Map<string, Manager>();
@@ -49,6 +58,7 @@ class SqlNodes {
           const database = this.databases.get(name) as SqliteDatabase;
           const manager = simulatedManager(ports, { database, config: { voters: names, join: seeds } });
           this.managers.set(name, manager);
+          ClusterAccess.of(manager, ports.clock);
           manager.start().catch((error: ClusterError) => world.fail('a node starts', error.line));
           return {};
         },
@@ -58,18 +68,24 @@ class SqlNodes {
 
   /** Virtual time stands still while the files are opened. */
   async start(name: string): Promise<void> {
-    await this.databases.get(name)?.released();
+    // At its end, the nemesis restarts all nodes that are down.
+    if (this.#world.isUp(name)) this.#world.crash(name);
+    await release(this.databases.get(name));
     const version = (this.old.has(name) ? await releasedVersion() : null) ?? today;
     const skips = this.#bug === 'entriesSkipped' && name === 'n1';
     const skipped = skips ? { skipEntries: Array.from({ length: 20 }, (_, at) => 10 + at) } : {};
     const database = version.sqlite({ dir: join(this.#folder, name), worker: null, ...skipped });
     await toPromise((done) => database.stateMachine.restore(done));
+    // Read barriers send this query. The database's own fast path would depend on real time.
+    Object.assign(database, {
+      readNow: (sql: string) => (sql === 'SELECT 1' ? { columns: ['1'], rows: [[1]] } : null),
+    });
     this.databases.set(name, database);
     this.#world.restart(name);
   }
 
   async close(): Promise<void> {
-    for (const database of this.databases.values()) await database.released();
+    for (const database of this.databases.values()) await release(database);
     rmSync(this.#folder, { recursive: true });
   }
 }
@@ -90,6 +106,8 @@ async function transfer(world: World, manager: Manager, name: string, told: Outc
     await manager.query(`${pay}; ${insert}; ${receive}`);
     return void told.committed.add(name);
   }
+  if (manager.database?.rules?.current() === newestRules && prng.chance(0.6))
+    return speculate(world, manager, name, told);
   const transaction = await manager.transactions.begin({ timeoutMs: 2000 });
   try {
     for (const sql of [pay, insert, 'SELECT count(*) FROM transfers', receive]) {
@@ -106,6 +124,37 @@ async function transfer(world: World, manager: Manager, name: string, told: Outc
   await transaction.commit();
   told.committed.add(name);
   counters.add('transactionsCommitted');
+}
+
+/** A transfer through the write queue. It writes absolute balances, so a lost update or a read of a lost commit breaks their sum. */
+async function speculate(world: World, manager: Manager, name: string, told: Outcomes): Promise<void> {
+  const { prng, counters } = world;
+  const acknowledged = told.committed.size;
+  const client = libsqlClient(manager, { transactionMaxMs: 6000 });
+  const transaction = await client.transaction(prng.chance(0.8) ? 'write' : 'deferred');
+  try {
+    const { rows } = await transaction.execute('SELECT balance FROM accounts ORDER BY name');
+    const [paid = 0, count = 0] = rows.map((row) => Number(row[0]));
+    // Rarely for longer than the lock is held.
+    await world.wait(prng.exponential(prng.chance(0.03) ? 2000 : 3));
+    if (prng.chance(0.01)) return counters.add('programsDied');
+    await transaction.execute({
+      sql: "UPDATE accounts SET balance = iif(name = 'paid', ?, ?)",
+      args: [paid - 1, count + 1],
+    });
+    await transaction.execute(`INSERT INTO transfers (name) VALUES ('${name}')`);
+    if (prng.chance(0.1)) return await transaction.rollback();
+    told.undone.delete(name);
+    await transaction.commit();
+    if (count < acknowledged)
+      world.fail('a transaction sees all earlier commits', `${name} saw ${count} of ${acknowledged}`);
+  } catch (error) {
+    if ((error as { readonly code?: string }).code === 'SQLITE_BUSY') told.undone.add(name);
+    await transaction.rollback();
+    throw error;
+  }
+  told.committed.add(name);
+  counters.add('scriptsCommitted');
 }
 
 /** Null when the copies are equal, and right. */
@@ -143,12 +192,14 @@ async function run(world: World, nodes: SqlNodes, bug?: SqlWorldBug): Promise<vo
     if (world.isUp(name) && !world.isPaused(name))
       transfer(world, nodes.managers.get(name) as Manager, `t${++begun}`, told, bug).catch(
         (error: unknown) => {
-          if (!ClusterError.is(error) || error.fault === 'bug')
+          const isBusy = (error as { readonly code?: string }).code === 'SQLITE_BUSY';
+          const cause = ClusterError.is(error) ? error : (error as Error).cause;
+          if (!isBusy && (!ClusterError.is(cause) || cause.fault === 'bug'))
             world.fail('errors are foreseen', String(error));
           else counters.add('transfersFailed');
         },
       );
-    if (world.nowMs < endMs) world.after(prng.exponential(150), begin);
+    if (world.nowMs < endMs) world.after(prng.chance(0.4) ? 0 : prng.exponential(200), begin);
   };
   begin();
   const weights = { crash: 0, crashAtDisk: 0, crashTwice: 0, blackout: 0 };

@@ -6,8 +6,9 @@ it('interactive transactions happen whole or not at all, on equal copies, while 
   const world = new World({ seed: 1 });
   await sqlWorld().run(world);
   expect(world.broke).toBeNull();
-  const { transactionsCommitted, programsDied, crashes } = world.counters.snapshot();
-  for (const count of [transactionsCommitted, programsDied, crashes]) expect(count).toBeGreaterThan(0);
+  const { transactionsCommitted, scriptsCommitted, programsDied, crashes } = world.counters.snapshot();
+  for (const count of [transactionsCommitted, scriptsCommitted, programsDied, crashes])
+    expect(count).toBeGreaterThan(0);
 });
 
 it.each([

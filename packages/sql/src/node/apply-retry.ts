@@ -1,8 +1,8 @@
 /**
- * What a copy does when its node has a fault: a full disk, no free files, no memory.
+ * Retries applying a batch after a failure of this node: a full disk, no file descriptors, no memory.
  *
- * It waits until that is over, and applies the same entries again. It gives up only when another copy has applied them: then the others go on
- * without this one. If no copy can, each would give up, and nobody would be left.
+ * A replica stops only if another replica has applied the same entries, so that the cluster continues without it. If no replica can apply them, all
+ * keep retrying, because otherwise all would stop.
  */
 import type { ClusterError, Done, Outcome } from '@cluster/core';
 
@@ -14,7 +14,7 @@ export interface ApplyRetryOptions<T> {
   /** Whether the work can succeed later. */
   readonly mayPass: () => boolean;
   readonly hasSucceededElsewhere: () => Promise<boolean>;
-  /** Called with the error while no copy can do the work, and with null when that is over. */
+  /** Called with the error while no replica can do the work, and with null when that is over. */
   readonly onObstacle: (error: ClusterError | null) => void;
 }
 
@@ -32,12 +32,12 @@ export function withApplyRetry<T>(
     work((outcome) => {
       if (outcome.ok || !mayPass()) return end(outcome);
       if (++failures === 1)
-        process.emitWarning(`${outcome.error.message} It tries again every second.`, {
+        process.emitWarning(`${outcome.error.message} It is retried every second.`, {
           code: outcome.error.code,
         });
       const decide = async (): Promise<void> => {
         const othersCan = await hasSucceededElsewhere();
-        // At first, others may just not be as far.
+        // At first, the other replicas may only be lagging.
         onObstacle(othersCan || failures === 1 ? null : outcome.error);
         if (othersCan) attemptsLeft--;
         if (attemptsLeft === 0) end(outcome);

@@ -46,6 +46,7 @@ export type Output = 'plain' | 'typed' | 'none';
 /** What the authorizer has seen of a statement and its triggers. */
 interface Effects {
   readonly insertsInto: Set<string>;
+  readonly readsFrom: Set<string>;
   callsLastRowId: boolean;
   readsStatistics: boolean;
   writesData: boolean;
@@ -61,6 +62,7 @@ interface Prepared {
 
 const noEffects = (): Effects => ({
   insertsInto: new Set(),
+  readsFrom: new Set(),
   callsLastRowId: false,
   readsStatistics: false,
   writesData: false,
@@ -173,8 +175,10 @@ export class Connection {
   }
 
   /** Compiles a user's query. Do not run it after a schema change, because SQLite then recompiles it without the authorizer. */
-  prepareQuery(sql: string): PreparedStatement {
-    return this.#compiling('query', () => this.database.prepare(sql));
+  prepareQuery(sql: string): { readonly statement: PreparedStatement; readonly tables: ReadonlySet<string> } {
+    this.#effects = noEffects();
+    const statement = this.#compiling('query', () => this.database.prepare(sql));
+    return { statement, tables: this.#effects.readsFrom };
   }
 
   /** The result columns of a user's statement, which is not executed. @throws Error if it does not compile */
@@ -361,6 +365,7 @@ export class Connection {
     const effects = this.#effects;
     if (action === codes.SQLITE_INSERT) effects.insertsInto.add(first);
     if (action === codes.SQLITE_FUNCTION && second === 'last_insert_rowid') effects.callsLastRowId = true;
+    if (action === codes.SQLITE_READ) effects.readsFrom.add(first);
     if (action === codes.SQLITE_READ && statistics.test(first)) effects.readsStatistics = true;
     if (isWrite(access) && !statistics.test(first)) effects.writesData = true;
     if (changesPlans(access)) this.#plansChanged = true;

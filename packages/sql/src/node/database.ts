@@ -1,4 +1,4 @@
-/** The manager's database port on SQLite, with a thread that writes and others that read. */
+/** The manager's `Database` port on SQLite, with one writer thread and a pool of readers. */
 import { chmodSync, closeSync, existsSync, openSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -135,7 +135,7 @@ const scriptOf = (statements: readonly Write[]): Script => ({
   foreignKeys: 'on',
 });
 
-/** The database that `sqlite()` makes. */
+/** The database that `sqlite()` creates. */
 export class SqliteDatabase implements Database {
   readonly logDir: string;
   readonly #dir: string;
@@ -167,9 +167,9 @@ export class SqliteDatabase implements Database {
     readonly statements: readonly Statement[];
     readonly results: readonly StatementResult[];
   } | null = null;
-  /** The rules of the commands that are written now; see {@link newestRules}. */
+  /** The version of the commands that are written now; see {@link newestRules}. */
   #rules = 0;
-  /** The highest that this copy has applied. */
+  /** The highest command version that this replica has applied. */
   #appliedRules = 0;
   /** Commands that may share an entry are known by their blocks. To remember each of them would slow down the garbage collector. */
   readonly #sharableBlocks = new WeakSet<ArrayBufferLike>();
@@ -400,7 +400,7 @@ export class SqliteDatabase implements Database {
     holder: () => this.#open?.writer.holder ?? null,
   };
 
-  /** @returns a ClusterError `SQL_WRITES_WAIT` or `SQL_DISK_FULL` while writes would only wait, or fill the disk */
+  /** @returns a ClusterError `SQL_WRITES_WAIT` or `SQL_DISK_FULL` while writes would block, or fill the disk */
   obstacle(): ClusterError | null {
     return this.#obstacle ?? (this.#open !== null && this.#disk.isUsedUp ? diskFull(this.#dir) : null);
   }
@@ -417,6 +417,7 @@ export class SqliteDatabase implements Database {
     const open = await opening?.catch(() => null);
     if (open === undefined || open === null) return;
     this.#open = null;
+    this.#local.closed();
     await Promise.all([this.#dryRuns?.close(), open.writer.close(), open.reading.close()]);
     await open.lock.release();
   }

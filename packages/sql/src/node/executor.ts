@@ -192,6 +192,7 @@ export class Executor {
       )
       .filter(({ sql }) => /date|time|julianday|unixepoch/i.test(sql));
     if (tables.length === 0) return null;
+    connection.output = 'plain';
     this.#functions.set(inputs);
     return this.#atomically(() => {
       for (const table of new Set(tables.map(({ name }) => name)))

@@ -64,6 +64,6 @@ const withoutText = (name: string): ClusterError =>
   new ClusterError({
     code: 'SQL_NOT_ALLOWED',
     fault: 'caller',
-    message: `The full-text table ${name} has an index and no text, so it cannot be built anew.`,
-    advice: 'Drop it before you make the dump, and fill it again afterwards.',
+    message: `The full-text table ${name} is contentless, so its index cannot be rebuilt.`,
+    advice: 'Drop it before you create the dump, and populate it again afterwards.',
   });

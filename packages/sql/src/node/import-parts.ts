@@ -75,8 +75,8 @@ export class ImportParts {
       throw new ClusterError({
         code: 'SQL_NOT_ALLOWED',
         fault: 'caller',
-        message: 'The script ends with ROLLBACK: its writer has met errors.',
-        advice: 'Make the dump again, or repair the old database first (`.recover`).',
+        message: 'The script ends with ROLLBACK, so the dump has failed.',
+        advice: 'Create the dump again, or repair the old database first (`.recover`).',
       });
     if (!words.startsWith('pragma')) return false;
     const [, value] = /^pragma\s+foreign_keys\s*[=(]\s*'?(\w+)/.exec(words) ?? [];

@@ -1,4 +1,4 @@
-/** Loads a script of SQL into the cluster, such as the dump of a SQLite database. */
+/** Imports a SQL script into the cluster, such as the dump of a SQLite database. */
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '@cluster/core';
@@ -6,7 +6,7 @@ import { calls } from '../arguments.ts';
 import { type ImportPart, ImportParts } from './import-parts.ts';
 import { type Querying, whenUpToDate } from './migrate.ts';
 
-/** How far an import is. */
+/** The progress of an import. */
 export interface ImportProgress {
   /** Number of statements of the script that are done. */
   readonly statements: number;
@@ -16,7 +16,7 @@ export interface ImportProgress {
 
 /** Options of an import. */
 export interface ImportOptions {
-  /** Called after each part of the script, some hundred kilobytes. */
+  /** Called after each chunk of the script, a few hundred kilobytes. */
   readonly onProgress?: (progress: ImportProgress) => void;
 }
 
@@ -26,10 +26,10 @@ const attemptsMax = 5;
 const pauseMs = 500;
 
 /**
- * Loads a script, such as the output of `sqlite3 old.db .dump`. It takes a text, or a stream of text or bytes, and never holds all of it. After an
- * error or a crash, call it again with the same script: it goes on where it was.
+ * Loads a script, such as the output of `sqlite3 old.db .dump`. It takes a string or a stream, and holds only a chunk in memory. After an
+ * error or a crash, call it again with the same script to resume.
  * @param cluster a manager or a client
- * @throws ClusterError the error of the database for a statement; it says how far the import is.
+ * @throws ClusterError the error of the database for a statement; its message states the progress.
  */
 export async function importSql(
   cluster: Querying,
@@ -137,11 +137,11 @@ const binary = (): ClusterError =>
   new ClusterError({
     code: 'SQL_ARGUMENT_INVALID',
     fault: 'caller',
-    message: 'This is the file of a database, and no script.',
-    advice: 'Give what `sqlite3 old.db .dump` writes.',
+    message: 'The input is a SQLite database file, not a SQL script.',
+    advice: 'Pass the output of `sqlite3 old.db .dump`.',
   });
 
-const goesOn = 'Call it again with the same script: it goes on there.';
+const resumeAdvice = 'Call it again with the same script to resume.';
 
 function failedAt(error: unknown, { statements }: ImportProgress): unknown {
   if (!ClusterError.is(error)) return error;
@@ -150,7 +150,7 @@ function failedAt(error: unknown, { statements }: ImportProgress): unknown {
     code,
     fault,
     message: `After ${statements} statements of the script: ${message}`,
-    advice: `What came before is loaded. ${error.advice} ${goesOn}`,
+    advice: `The earlier statements are imported. ${error.advice} ${resumeAdvice}`,
     stateChanged: statements > 0,
     retry,
     cause: error,
@@ -161,6 +161,6 @@ const changed = ({ statements }: ImportProgress): ClusterError =>
   new ClusterError({
     code: 'SQL_ARGUMENT_INVALID',
     fault: 'caller',
-    message: `The script differs after ${statements} statements from what an earlier call has loaded.`,
-    advice: `Give the same script, or \`DROP TABLE ${table}\` to begin from its start.`,
+    message: `The script differs after ${statements} statements from the one that an earlier call imported.`,
+    advice: `Pass the same script, or run \`DROP TABLE ${table}\` to start over.`,
   });

@@ -1,7 +1,4 @@
-/**
- * Hides the tables of the cluster from queries about the schema. Tools show every table that they find there, and their migrations drop what they do
- * not know.
- */
+/** Hides the internal tables from schema queries. Tools show every table that they find, and their migrations drop the ones that they do not know. */
 import { sqlTokens } from '@cluster/transactions/thread';
 import { reserved } from './authorizer.ts';
 
@@ -17,33 +14,42 @@ export function withoutInternalTables(sql: string): string {
   if (!/sqlite_master|sqlite_schema|pragma_table_list/i.test(sql)) return sql;
   const tokens = Array.from(sqlTokens(sql), ({ start, end }) => {
     const word = sql.slice(start, end).toLowerCase();
-    return { start, end, word: word.replace(/^["`[](.*)["`\]]$/, '$1') };
+    return { start, word: word.replace(/^["`[](.*)["`\]]$/, '$1') };
   });
   const used = new Set<string>();
-  /** Where something is cut out of the text. */
-  const cuts: { readonly from: number; readonly to: number }[] = [];
+  let [text, copied] = ['', 0];
   for (const [at, { start, word }] of tokens.entries()) {
     if (!lists.has(word)) continue;
     used.add(word);
     const [schema, dot] = tokens.slice(Math.max(0, at - 2), at);
-    // `main.sqlite_schema` is always that of SQLite.
-    if (schema?.word === 'main' && dot?.word === '.') cuts.push({ from: schema.start, to: start });
+    if (schema?.word !== 'main' || dot?.word !== '.') continue;
+    // `main.sqlite_schema` could not be shadowed.
+    text += sql.slice(copied, schema.start);
+    copied = start;
   }
-  // Before it, there can be `EXPLAIN`.
-  const first = tokens.findIndex(({ word }) => /^(?:select|values|with)$/.test(word));
-  if (used.size === 0 || first === -1) return sql;
-  const own = Array.from(
+  const shadows = Array.from(
     used,
     (name) =>
       `${name} AS (SELECT * FROM main.${name} WHERE substr(${lists.get(name)}, 1, ${reserved.length}) <> '${reserved}')`,
-  ).join(', ');
-  const hasWith = tokens[first]?.word === 'with';
-  const last = hasWith && tokens[first + 1]?.word === 'recursive' ? first + 1 : first;
-  const at = (hasWith ? tokens[last]?.end : tokens[first]?.start) ?? 0;
-  let [text, copied] = [`${sql.slice(0, at)}${hasWith ? ` ${own},` : `WITH ${own} `}`, at];
-  for (const { from, to } of cuts) {
-    text += sql.slice(copied, from);
-    copied = to;
+  );
+  return withCommonTables(text + sql.slice(copied), shadows);
+}
+
+/** The query with further common table expressions, which shadow the tables of the same names. */
+export function withCommonTables(sql: string, definitions: readonly string[]): string {
+  if (definitions.length === 0) return sql;
+  const list = definitions.join(', ');
+  let withEnd: number | null = null;
+  // `EXPLAIN` can come first.
+  for (const { start, end } of sqlTokens(sql)) {
+    const word = sql.slice(start, end).toLowerCase();
+    if (withEnd !== null) {
+      const at = word === 'recursive' ? end : withEnd;
+      return `${sql.slice(0, at)} ${list},${sql.slice(at)}`;
+    }
+    if (word === 'with') withEnd = end;
+    else if (word === 'select' || word === 'values')
+      return `${sql.slice(0, start)}WITH ${list} ${sql.slice(start)}`;
   }
-  return text + sql.slice(copied);
+  return sql;
 }

@@ -7,3 +7,4 @@ export { isPacked, packWrite } from '../packed.ts';
 export type { Querying } from './migrate.ts';
 export type { SqlResult } from '../results.ts';
 export { DatabaseFile, resultCodeOf } from './driver.ts';
+export { ClusterAccess } from './clients/cluster.ts';

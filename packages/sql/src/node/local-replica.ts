@@ -38,6 +38,7 @@ export class LocalReplica {
   readonly #sealed = new Map<number, number>();
   readonly #sealedIds = new Set<number>();
   readonly #applyListeners = new Set<() => void>();
+  readonly #open = new Map<number, () => void>();
   #transactions = 0;
 
   constructor(parts: LocalReplicaParts) {
@@ -56,8 +57,10 @@ export class LocalReplica {
     return this.#parts.lockHolder();
   }
 
-  newTransaction(): number {
-    return ++this.#transactions;
+  /** @param abort is called if the database closes before {@link end}. */
+  newTransaction(abort: () => void): number {
+    this.#open.set(++this.#transactions, abort);
+    return this.#transactions;
   }
 
   /** @throws ClusterError `SQL_REJECTED` for a statement that does not compile. */
@@ -115,9 +118,17 @@ export class LocalReplica {
     return this.#sealedIds.has(id);
   }
 
-  end(transaction: number, isCommitted: boolean): void {
+  /** @param speculation how it has ended on the writer thread; null: it has not run there. */
+  end(transaction: number, speculation: 'committed' | 'aborted' | null): void {
+    this.#open.delete(transaction);
     this.#unseal(transaction);
-    this.#parts.callWriter('endSpeculation', [transaction, isCommitted], () => undefined);
+    if (speculation !== null)
+      this.#parts.callWriter('endSpeculation', [transaction, speculation === 'committed'], () => undefined);
+  }
+
+  /** Rolls back the open transactions, whose timers would keep the process alive. */
+  closed(): void {
+    for (const abort of this.#open.values()) abort();
   }
 
   /** Calls the listener after each batch that this replica applies. @returns a function that removes it. */

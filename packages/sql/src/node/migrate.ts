@@ -1,4 +1,4 @@
-/** Applies changes of the schema, each once in the whole cluster. */
+/** Applies schema migrations, each exactly once in the cluster. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '@cluster/core';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
@@ -16,17 +16,16 @@ export interface Querying {
 
 const table = 'schema_migrations';
 /** After its start, a cluster finds out within a second that all its nodes can apply a change. */
-const patienceMs = 10_000;
+const upgradeWaitMs = 10_000;
 const againMs = 100;
 
 /**
- * Applies all changes of the schema that have not been applied yet, in order. Each is applied with all its statements, or not at all. Call
- * it on every node after the start; the first node applies them. Add new changes at the end, and never edit an applied one. Line ends, a
- * byte-order mark and space at the end do not matter.
+ * Applies the pending schema migrations in order, each atomically. Call it on every node after startup; the first node applies them. Append new
+ * migrations, and never edit an applied one. Line endings, a byte order mark and trailing whitespace are ignored.
  *
- * A change that drops a table may rebuild it: rows that refer to it stay, and all foreign keys are checked at the end of the change.
- * @returns how many changes this call has applied.
- * @throws ClusterError `SQL_MIGRATION_CHANGED`, `SQL_NODES_OUTDATED`, or the error of the database for a change.
+ * A migration that drops a table runs with foreign keys off, so it can rebuild the table. All foreign keys are checked at its end.
+ * @returns how many migrations this call has applied.
+ * @throws ClusterError `SQL_MIGRATION_CHANGED`, `SQL_NODES_OUTDATED`, or the error of the database for a migration.
  */
 export async function migrate(cluster: Querying, changes: readonly string[]): Promise<number> {
   calls.check('migrate', { changes });
@@ -58,7 +57,7 @@ async function apply(cluster: Querying, version: number, sql: string): Promise<v
 }
 
 /**
- * Repeats a write with settings while the cluster finds out whether all nodes can apply it.
+ * Retries a write while the cluster agrees on the command version that it needs.
  * @throws ClusterError `SQL_NODES_OUTDATED`, or the error of the write
  */
 export async function whenUpToDate<T>(write: () => Promise<T>): Promise<T> {
@@ -67,7 +66,7 @@ export async function whenUpToDate<T>(write: () => Promise<T>): Promise<T> {
       return await write();
     } catch (error) {
       if (!isOutdated(error)) throw error;
-      if (waitedMs >= patienceMs) throw outdated();
+      if (waitedMs >= upgradeWaitMs) throw outdated();
       await sleep(againMs);
     }
   }
@@ -83,7 +82,7 @@ const isOutdated = (error: unknown): boolean =>
 function ofChange(error: unknown, version: number): unknown {
   if (!ClusterError.is(error)) return error;
   const { code, fault, advice, stateChanged, retry } = error;
-  const message = `Change ${version} of the schema: ${error.message}`;
+  const message = `Schema migration ${version} failed: ${error.message}`;
   return new ClusterError({ code, fault, message, advice, stateChanged, retry, cause: error });
 }
 
@@ -108,8 +107,8 @@ function checkUnchanged(known: readonly string[], changes: readonly string[]): v
   throw new ClusterError({
     code: 'SQL_MIGRATION_CHANGED',
     fault: 'caller',
-    message: `Change ${at + 1} of the schema was made with another text.`,
-    advice: 'Leave it as it was made, and add a new change at the end.',
+    message: `Schema migration ${at + 1} differs from the SQL that was applied.`,
+    advice: 'Restore its original SQL, and append a new migration.',
     retry: 'useless',
   });
 }

@@ -1,4 +1,4 @@
-/** The threads for short queries: usually one, and more while queries have to wait for it. */
+/** The pool of threads for short queries: usually one, and more while queries have to wait. */
 import { aborted, type ClusterError, type Done, FairQueue, onAbort, toPromise } from '@cluster/core';
 import type { ReaderCalls } from './messages.ts';
 import { failed, Thread, type ThreadPort } from './thread.ts';
@@ -6,9 +6,9 @@ import { failed, Thread, type ThreadPort } from './thread.ts';
 const threadsMax = 4;
 /**
  * How long a query waits before a further thread is started for it. To start one takes about as long, and costs 9 MB. On a machine that is short of
- * processors, queries wait although none is long, and a further thread would not help.
+ * CPUs, queries wait although none is long, and a further thread would not help.
  */
-const patienceMs = 100;
+const growAfterMs = 100;
 const closed = (): ClusterError => failed('it is closed');
 
 export type ReaderThread = Thread<ReaderCalls>;
@@ -22,7 +22,7 @@ export class ReadPool {
   readonly #start: () => ThreadPort;
   readonly #idle: ReaderThread[] = [];
   readonly #all = new Set<ReaderThread>();
-  /** Queries without a thread. Callers take turns. */
+  /** Queries without a thread. Callers are served round-robin. */
   readonly #waiting = new FairQueue<Waiting>();
   /** Since when queries have waited without any being served; null: none waits. */
   #stuckSinceMs: number | null = null;
@@ -64,7 +64,7 @@ export class ReadPool {
 
   /**
    * A thread for one query. It must be a short one: a thread inside a statement cannot be ended.
-   * @param signal aborts when the caller has gone: then the query leaves the line.
+   * @param signal aborts when the caller cancels, which removes the query from the queue.
    */
   take(caller = '', signal?: AbortSignal): Promise<ReaderThread> {
     if (this.#isClosed) return Promise.reject(closed());
@@ -85,7 +85,7 @@ export class ReadPool {
           done({ ok: false, error: aborted(signal as AbortSignal, { retry: 'safe' }) });
       });
       if (this.#all.size === 0) this.#add();
-      this.#growTimer ??= setTimeout(this.#grow, patienceMs);
+      this.#growTimer ??= setTimeout(this.#grow, growAfterMs);
     });
   }
 
@@ -127,8 +127,8 @@ export class ReadPool {
     if (this.#waiting.size === 0 || this.#all.size >= threadsMax) return;
     const oldestMs = Math.min(...[...this.#waiting.heads()].map(({ sinceMs }) => sinceMs));
     const waitedMs = performance.now() - Math.max(oldestMs, this.#readyMs);
-    const isDue = this.#starting === 0 && waitedMs >= patienceMs;
+    const isDue = this.#starting === 0 && waitedMs >= growAfterMs;
     if (isDue) this.#add();
-    this.#growTimer = setTimeout(this.#grow, isDue ? patienceMs : Math.max(1, patienceMs - waitedMs));
+    this.#growTimer = setTimeout(this.#grow, isDue ? growAfterMs : Math.max(1, growAfterMs - waitedMs));
   };
 }

@@ -1,5 +1,5 @@
 /**
- * Runs point reads, such as a row by its key, on the main thread. A round trip to a worker thread would take ten times as long.
+ * Runs point reads and small joins on the main thread. A round trip to a worker thread would take ten times as long.
  *
  * The SQLite binding cannot interrupt a statement, so its bytecode is checked first: see `endsAtOnce` of `plans.ts`. A query that turns out to be longer,
  * or to need a lock, goes to a worker thread.
@@ -12,12 +12,18 @@ import type { SqlColumn, SqlSuccess } from '../results.ts';
 import { parseStatements } from '../statements.ts';
 import { bound, Connection } from './connection.ts';
 import type { PreparedStatement } from './driver.ts';
-import { withoutInternalTables } from './internal-tables.ts';
+import { withCommonTables, withoutInternalTables } from './internal-tables.ts';
+import { rowMeter } from './plans.ts';
+import { quotedName, rowIdOf } from './row-ids.ts';
 import { RowCollector } from './rows.ts';
 
 /** Answers that always come at once would keep timers and sockets waiting. */
 const turnMs = 1;
 const rowsMax = 100;
+/** Rows that a join or an aggregate may visit. */
+const visitsMax = 500;
+/** A query that has visited more goes to a thread so many times, before it is tried again. */
+const skipsAfterExcess = 32;
 /** To read a larger value takes too long. */
 const valueBytesMax = 1024 * 1024;
 const textLengthMax = 16 * 1024;
@@ -37,6 +43,7 @@ interface ShortQuery {
   readonly columns: readonly SqlColumn[];
   /** Whether it has so few rows that they can all be read at once. */
   readonly isWhole: boolean;
+  skipsLeft: number;
 }
 
 export class ShortReads {
@@ -51,19 +58,33 @@ export class ShortReads {
   /** As of the last slow turn: on a busy machine, a turn is slow without any. */
   #diskReads = diskReads();
   #waiting: (() => void)[] = [];
+  #visits = 0;
 
   constructor(path: string) {
     this.#connection = new Connection(path, 'query', valueBytesMax);
     // Never waits for a lock.
     this.#connection.database.exec('PRAGMA busy_timeout = 0');
     this.#version = this.#connection.database.prepare('PRAGMA schema_version');
+    const visit = (): number => {
+      if (++this.#visits > visitsMax) throw new Error('the query visits too many rows');
+      return 1;
+    };
+    this.#connection.database.define(rowMeter, visit, false);
   }
 
   read(query: Statement, resultBytesMax: number, isTyped = false): ShortResult | Promise<ShortResult> {
     const nowMs = performance.now();
     if (this.#beganMs !== null && nowMs > this.#beganMs + turnMs)
       return this.#inNextTurn(query, resultBytesMax, isTyped);
-    return this.#ifShort(query.sql, nowMs, (short) => run(short, query, resultBytesMax, isTyped));
+    return this.#ifShort(query.sql, nowMs, (short) => {
+      if (short.skipsLeft-- > 0) return null;
+      this.#visits = 0;
+      try {
+        return run(short, query, resultBytesMax, isTyped);
+      } finally {
+        if (this.#visits > visitsMax) short.skipsLeft = skipsAfterExcess;
+      }
+    });
   }
 
   /** Null: a thread has to tell them. */
@@ -130,9 +151,34 @@ export class ShortReads {
     const [query, ...others] = parseStatements(text);
     if (query === undefined || others.length > 0 || !query.readOnly || query.verb === 'explain') return null;
     const sql = withoutInternalTables(query.sql);
-    const statement = this.#connection.prepareQuery(sql);
+    const { statement, tables } = this.#connection.prepareQuery(sql);
+    const columns = statement.typedColumns;
     const reach = this.#connection.comesAtOnceTo(sql);
-    return reach && { statement, columns: statement.typedColumns, isWhole: reach === 'end' };
+    if (reach !== null) return { statement, columns, isWhole: reach === 'end', skipsLeft: 0 };
+    const metered = this.#metered(sql, tables);
+    return metered && { statement: metered, columns, isWhole: false, skipsLeft: 0 };
+  }
+
+  /**
+   * A join or an aggregate is short if it visits few rows, which only running it shows. So each table is shadowed by one that counts its visited rows.
+   * @returns null unless the bytecode shows that every loop is counted.
+   */
+  #metered(sql: string, tables: ReadonlySet<string>): PreparedStatement | null {
+    // The shadows have no rowids.
+    if (/rowid|\boid\b/i.test(sql) || sql.includes(rowMeter)) return null;
+    const shadows = [...tables].flatMap((table) => {
+      const [name, id] = [quotedName(table), rowIdOf(this.#connection, table)];
+      return id === null
+        ? []
+        : `${name} AS NOT MATERIALIZED (SELECT * FROM main.${name} WHERE ${rowMeter}(${id}))`;
+    });
+    try {
+      const counting = withCommonTables(sql, shadows);
+      return this.#connection.comesAtOnceTo(counting) && this.#connection.prepareQuery(counting).statement;
+    } catch {
+      // For example, the query has a common table expression with the name of a table.
+      return null;
+    }
   }
 
   #inNextTurn(query: Statement, resultBytesMax: number, isTyped: boolean): Promise<ShortResult> | null {

@@ -1,4 +1,4 @@
-/** Copies the whole database as a file from one replica to another, so that the log can be short. */
+/** Raft snapshots: a copy of the whole database file, which allows log compaction and brings a lagging replica up to date. */
 import { readdirSync, rmSync } from 'node:fs';
 import { type FileHandle, open, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -12,7 +12,7 @@ import { failed } from './thread.ts';
 type ByteSource = Parameters<StateImages['install']>[1];
 
 const pollMs = 2;
-const pieceBytes = 256 * 1024;
+const chunkBytes = 256 * 1024;
 
 export interface SnapshotsOptions {
   /** The database file. */
@@ -49,14 +49,15 @@ export class Snapshots implements StateImages {
       const { appliedIndex } = await toPromise<{ readonly appliedIndex: number }>((done) =>
         this.#options.install(path, index, done),
       );
-      if (appliedIndex > index) throw failed(`an image is of entry ${appliedIndex} and not of ${index}`);
+      if (appliedIndex > index)
+        throw failed(`a snapshot for Raft log entry ${index} contains the later entry ${appliedIndex}`);
     } finally {
       await rm(path, { force: true });
     }
   }
 }
 
-/** Images that a process left behind when it was killed. */
+/** Removes the snapshot files that a killed process has left behind. */
 export function removeSnapshotFiles(path: string): void {
   const folder = dirname(path);
   for (const name of readdirSync(folder))
@@ -102,7 +103,7 @@ class FileSource implements ByteSource {
   async #next(): Promise<Uint8Array | null> {
     await this.#copied;
     this.#file ??= await open(this.#path);
-    const { buffer, bytesRead } = await this.#file.read(Buffer.allocUnsafe(pieceBytes), 0, pieceBytes, null);
+    const { buffer, bytesRead } = await this.#file.read(Buffer.allocUnsafe(chunkBytes), 0, chunkBytes, null);
     return bytesRead === 0 ? null : buffer.subarray(0, bytesRead);
   }
 }

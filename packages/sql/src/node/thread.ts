@@ -50,7 +50,7 @@ export function startProcess(program: URL, data: ThreadData): ThreadPort {
   };
 }
 
-/** What may take long leaves the processors to what does not. That includes its start, which a client can cause again and again. */
+/** Long-running work yields the CPU to short work. That includes its start, which a client can cause again and again. */
 function lowerPriority(pid: number): void {
   try {
     setPriority(pid, Math.min(getPriority() + 10, constants.priority.PRIORITY_LOW));
@@ -85,7 +85,7 @@ export const failed = (why: string): ClusterError =>
     code: 'SQL_DATABASE_FAILED',
     fault: 'environment',
     message: `The database of this node failed: ${why}.`,
-    advice: 'Check the data folder and its free space, then restart the node.',
+    advice: 'Check the data directory and its free space, then restart the node.',
     retry: 'unsafe',
   });
 
@@ -104,7 +104,7 @@ export class Thread<C extends Calls> {
     port.unref();
     port.on('message', (reply) => this.#take(reply));
     port.on('error', (error) => this.#fail(error.message));
-    port.on('exit', () => this.#fail('its thread has ended'));
+    port.on('exit', () => this.#fail('its worker thread has exited'));
   }
 
   /** The transaction that holds the data, as of the last answer. */

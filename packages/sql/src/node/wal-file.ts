@@ -1,10 +1,8 @@
 /**
- * Keeps the write-ahead file of SQLite short.
+ * Keeps SQLite's WAL file small.
  *
- * SQLite begins the file anew only when nobody reads from it. While queries overlap, somebody always does, and the file grows without end. So
- * when it is large, the writer waits for a moment: queries that begin then read from the database itself.
- *
- * Nor does it give back what a transaction has taken that was undone.
+ * SQLite resets the WAL only when no reader uses it. While queries overlap, one always does, and the file grows without bound. So when it is large, the
+ * writer runs a blocking checkpoint with a short timeout. SQLite also does not free the space of a rolled-back transaction.
  */
 import { statSync, truncateSync } from 'node:fs';
 import type { DatabaseFile } from './driver.ts';
@@ -14,7 +12,7 @@ const bytesMax = 16 * 1024 * 1024;
 /** How often the size is looked up. Meanwhile, no disk writes more than some times `bytesMax`. */
 const everyMs = 50;
 /** Writes wait as long. A query that takes longer keeps the file, until the next attempt. */
-const patienceMs = 100;
+const checkpointWaitMs = 100;
 // https://sqlite.org/fileformat2.html#the_write_ahead_log
 const fileHeaderBytes = 32;
 const frameHeaderBytes = 24;
@@ -40,7 +38,7 @@ export class WalFile {
     if (nowMs - this.#checkedMs < everyMs) return;
     this.#checkedMs = nowMs;
     if (this.#bytes < this.#nextBytes) return;
-    this.#database.exec(`PRAGMA busy_timeout = ${patienceMs}`);
+    this.#database.exec(`PRAGMA busy_timeout = ${checkpointWaitMs}`);
     try {
       this.#database.exec('PRAGMA wal_checkpoint(TRUNCATE)');
     } catch (error) {

@@ -1,7 +1,4 @@
-/**
- * Threads or processes for work that may take long. Each serves one caller at a time, and is started when it is needed. The places are shared
- * among the callers, so that one cannot take them all.
- */
+/** A pool of threads or processes for long-running work. Each serves one caller at a time and starts on demand. Callers get fair shares of the pool. */
 import { aborted, FairQueue, onAbort, Shares } from '@cluster/core';
 import type { Calls } from './messages.ts';
 import { failed, Thread, type ThreadPort } from './thread.ts';
@@ -11,7 +8,7 @@ const idleMs = 30_000;
 
 export interface PooledWorker<C extends Calls> {
   readonly thread: Thread<C>;
-  /** Gives the place back. */
+  /** Returns the worker to the pool. */
   readonly leave: () => void;
 }
 
@@ -40,19 +37,19 @@ export class WorkerPool<C extends Calls> {
     this.#heavyShares = new Shares(heavyMax);
   }
 
-  /** @throws ClusterError `MANAGER_ABORTED` when the signal aborts before there is a place. */
+  /** @throws ClusterError `MANAGER_ABORTED` when the signal aborts before a worker is free. */
   async take(caller = '', signal?: AbortSignal, isHeavy = false): Promise<PooledWorker<C>> {
     if (this.#fits(caller, isHeavy)) this.#add(caller, isHeavy);
-    else if (!this.#isClosed) await this.#turn(caller, signal, isHeavy);
+    else if (!this.#isClosed) await this.#waitForWorker(caller, signal, isHeavy);
     if (this.#isClosed) throw failed('it is closed');
     const thread = this.#next();
     return { thread, leave: () => this.#leave(thread, caller, isHeavy) };
   }
 
-  /** Ends what can be ended at once, and waits for the rest. */
+  /** Kills the processes, and waits for the threads. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const line of [this.#waiting, this.#heavyWaiting]) while (line.size > 0) line.shift()?.go();
+    for (const queue of [this.#waiting, this.#heavyWaiting]) while (queue.size > 0) queue.shift()?.go();
     await Promise.all([...this.#all].map((thread) => this.#end(thread)));
   }
 
@@ -82,15 +79,15 @@ export class WorkerPool<C extends Calls> {
     if (thread.hasFailed || this.#isClosed) void this.#end(thread);
     else this.#idle.set(thread, setTimeout(() => void this.#end(thread), idleMs).unref());
     this.#add(caller, isHeavy, -1);
-    // Heavy work comes first: there is always a place that it may not take.
+    // Heavy work comes first: there is always a worker that it may not take.
     const next = (): Waiting | undefined =>
       this.#heavyWaiting.shift((one) => this.#fits(one, true)) ??
       this.#waiting.shift((one) => this.#fits(one, false));
     for (let waiting = next(); waiting !== undefined; waiting = next()) waiting.go();
   }
 
-  #turn(caller: string, signal: AbortSignal | undefined, isHeavy: boolean): Promise<void> {
-    const line = isHeavy ? this.#heavyWaiting : this.#waiting;
+  #waitForWorker(caller: string, signal: AbortSignal | undefined, isHeavy: boolean): Promise<void> {
+    const queue = isHeavy ? this.#heavyWaiting : this.#waiting;
     return new Promise((resolve, reject) => {
       const waiting: Waiting = {
         go: () => {
@@ -99,9 +96,9 @@ export class WorkerPool<C extends Calls> {
           resolve();
         },
       };
-      line.push(caller, waiting);
+      queue.push(caller, waiting);
       const stopWaiting = onAbort(signal, () => {
-        if (line.remove(caller, waiting)) reject(aborted(signal as AbortSignal, { retry: 'safe' }));
+        if (queue.remove(caller, waiting)) reject(aborted(signal as AbortSignal, { retry: 'safe' }));
       });
     });
   }

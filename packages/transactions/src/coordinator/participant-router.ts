@@ -19,18 +19,18 @@ export interface RemoteParticipants {
   finish(to: string, key: PartKey, outcome: TransactionOutcome, done: Done<void>): void;
 }
 
-/** Which nodes can act for a participant, and how they are reached. */
+/** Which nodes host a participant, and how they are reached. */
 export interface ParticipantRouterOptions {
   readonly nodeId: string;
   readonly local: ParticipationEngine;
   readonly remote: RemoteParticipants;
-  /** Whether this node can act for the participant now. */
+  /** Whether this node hosts the participant now. */
   readonly isHere: (participant: string) => boolean;
-  /** Other nodes that can act for the participant, the most likely ones first. */
+  /** Other nodes that host the participant, the preferred ones first. */
   readonly hosts: (participant: string) => readonly string[];
 }
 
-/** Finds a node that can act for a participant, and calls it there. */
+/** Routes each call to a node that hosts the participant. */
 export class ParticipantRouter implements ParticipantCalls {
   readonly #options: ParticipantRouterOptions;
   /** The node that runs the statements of a transaction, by transaction and participant. The coordinator's `forget` removes the entries. */
@@ -116,5 +116,5 @@ export class ParticipantRouter implements ParticipantCalls {
 const nowhere = (participant: string): ClusterError =>
   transactionsError(
     'MANAGER_PARTICIPANT_UNKNOWN',
-    `No node that can be reached has a participant ${JSON.stringify(participant)}.`,
+    `No reachable node hosts the participant ${JSON.stringify(participant)}.`,
   );

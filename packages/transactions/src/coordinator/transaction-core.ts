@@ -81,7 +81,7 @@ interface Checkpoint {
 type Out = Sink<TransactionEffect>;
 
 /** How long the coordinator tries to tell participants of an abort. A participant that was not reached settles the transaction by itself. */
-const abortPatienceMs = 10_000;
+const abortNotifyMs = 10_000;
 const deadline = 'deadline/';
 const stepper = new Stepper(transactionMachine);
 
@@ -235,7 +235,7 @@ export class TransactionCore implements ProtocolCore<TransactionInput, Transacti
         row.awaited = [...participants];
         row.isCommitted = outcome === 'committed';
         if (outcome === 'aborted')
-          out.emit({ type: 'setTimer', timer: deadline + id, delayMs: abortPatienceMs });
+          out.emit({ type: 'setTimer', timer: deadline + id, delayMs: abortNotifyMs });
         else out.emit({ type: 'cancelTimer', timer: deadline + id });
         if (participants.length === 0) return this.#states.send(id, { type: 'ALL_ACKNOWLEDGED' }, nowMs, out);
         return out.emit({ type: 'tellParticipants', id, participants: [...participants], outcome });

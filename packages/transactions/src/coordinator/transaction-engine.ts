@@ -30,7 +30,7 @@ import { RetryTimers } from '../retry-timers.ts';
 import type { StatementResult } from '../sql/sql.ts';
 import { TransactionCore, type TransactionEffect, type TransactionInput } from './transaction-core.ts';
 
-/** Calls to participants by their names, at whichever node they are. Their answers have been checked. */
+/** Calls to participants by their names, at whichever node they are. Their responses are validated. */
 export interface ParticipantCalls {
   work(
     participant: string,
@@ -46,18 +46,18 @@ export interface ParticipantCalls {
   forget(id: string, participants: readonly string[]): void;
 }
 
-/** What the coordinator needs from outside. */
+/** The dependencies of the coordinator. */
 export interface TransactionEngineOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly records: ControlStore;
   readonly lease: NodeLease;
-  /** The era of the records. Null: not known yet. */
+  /** The era of the control store. Null: not known yet. */
   readonly era: () => number | null;
-  /** The name of the records, for the ids of transactions. Without it, another cluster may take them for its own. */
+  /** The name of the control store, for transaction IDs. Without it, a different cluster may mistake them for its own. */
   readonly recordsName?: () => string | null;
   readonly participants: ParticipantCalls;
-  /** How many transactions may be open. Further ones are refused. */
+  /** Maximum number of open transactions. */
   readonly openMax: number;
   /** How often the engine looks for leftover records of finished transactions. Default: a minute. */
   readonly sweepMs?: number;
@@ -140,11 +140,18 @@ export class TransactionEngine {
     const { lease, openMax } = this.#options;
     const era = this.#options.era();
     if (!this.mayDecide || lease.id === null || era === null)
-      throw transactionsError('MANAGER_LIFE_LOST', 'This node has no right to decide transactions now.', {
-        retry: 'safe',
-      });
+      throw transactionsError(
+        'MANAGER_LIFE_LOST',
+        'This node cannot coordinate transactions: it holds no node lease.',
+        {
+          retry: 'safe',
+        },
+      );
     if (this.open >= openMax)
-      throw transactionsError('MANAGER_OVERLOADED', `${openMax} transactions are open at this node already.`);
+      throw transactionsError(
+        'MANAGER_OVERLOADED',
+        `This node has reached its limit of ${openMax} open transactions.`,
+      );
     this.#count = (this.#count + 1) % transactionNumbers;
     const records = this.#options.recordsName?.() ?? null;
     const id = formatTransactionId({ era, lease: lease.id, records, number: this.#count });
@@ -168,8 +175,8 @@ export class TransactionEngine {
   }
 
   /**
-   * Completes when the outcome is certain. Errors: `MANAGER_TRANSACTION_REFUSED` (nothing has happened, so the transaction may be repeated),
-   * `MANAGER_TRANSACTION_UNKNOWN`, `MANAGER_TRANSACTION_ENDED`, `MANAGER_STOPPED` (nothing has happened).
+   * Completes when the outcome is certain. Errors: `MANAGER_TRANSACTION_REFUSED` (rolled back, so it may be retried),
+   * `MANAGER_TRANSACTION_UNKNOWN`, `MANAGER_TRANSACTION_ENDED`, `MANAGER_STOPPED` (rolled back).
    */
   commit(id: string, done: Done<void>): void {
     if (this.#core.state(id) !== 'working') return done({ ok: false, error: over(id) });
@@ -183,12 +190,12 @@ export class TransactionEngine {
     this.#driver.dispatch({ type: 'COMMIT', id });
   }
 
-  /** Aborts a transaction. Has no effect once its commit has been sent to the records. */
+  /** Aborts a transaction. Has no effect once its commit decision has been sent to the control store. */
   abort(id: string, reason: string): void {
     this.#driver.dispatch({ type: 'ABORT', id, reason });
   }
 
-  /** Stops at once. Participants settle the open transactions by themselves. Callers that wait for an outcome learn what is certain of it. */
+  /** Stops immediately. Participants resolve the open transactions themselves. Callers that wait for an outcome get what is known of it. */
   stop(): void {
     if (this.#stopped) return;
     this.#stopped = true;
@@ -372,13 +379,28 @@ const settled = <T>(start: (done: Done<T>) => void): Task<Outcome<T>> =>
   wait<Outcome<T>>((done) => start((outcome) => done({ ok: true, value: outcome })));
 
 const over = (id: string): ClusterError =>
-  transactionsError('MANAGER_TRANSACTION_ENDED', `Transaction ${id} is over or being ended.`);
+  transactionsError(
+    'MANAGER_TRANSACTION_ENDED',
+    `Transaction ${id} has ended, or is committing or aborting.`,
+  );
 const stopped = (id: string): ClusterError =>
   transactionsError('MANAGER_STOPPED', `This node stopped before transaction ${id} was committed.`, {
-    advice: 'Nothing of the transaction has happened: repeat it at another node, or with a new manager.',
+    advice: 'The transaction was rolled back. Retry it at another node, or with a new manager.',
     retry: 'safe',
   });
+/** The core's reasons are recorded in traces, which must replay unchanged. */
+const reasonTexts = new Map([
+  ['its time was up', 'it timed out'],
+  ['this node lost its right to decide', 'this node lost its node lease'],
+  ['a participant waited too long and had it aborted', 'a participant timed out waiting for the decision'],
+]);
 const refused = (id: string, reason: string): ClusterError =>
-  transactionsError('MANAGER_TRANSACTION_REFUSED', `Transaction ${id} was aborted: ${reason}.`);
+  transactionsError(
+    'MANAGER_TRANSACTION_REFUSED',
+    `Transaction ${id} was aborted: ${reasonTexts.get(reason) ?? reason}.`,
+  );
 const unknown = (id: string): ClusterError =>
-  transactionsError('MANAGER_TRANSACTION_UNKNOWN', `This node could not learn how transaction ${id} ended.`);
+  transactionsError(
+    'MANAGER_TRANSACTION_UNKNOWN',
+    `The outcome of transaction ${id} is unknown to this node.`,
+  );

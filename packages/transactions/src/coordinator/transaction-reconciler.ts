@@ -21,14 +21,14 @@ import { transactionRecord } from '../outcome/transaction-record.ts';
 import type { TransactionOutcome } from '../ports/participant.ts';
 import type { ParticipantCalls } from './transaction-engine.ts';
 
-/** What finishing needs from outside. */
+/** The dependencies of the reconciler. */
 export interface TransactionReconcilerOptions {
   readonly clock: Clock;
   readonly records: ControlStore;
   readonly calls: Pick<ParticipantCalls, 'finish'>;
 }
 
-/** How long a failover waits for participants that are away. After that they still get the outcomes, but the failover goes on without them. */
+/** How long a failover waits for participants that are down. They still get the outcomes later, but the failover continues without them. */
 const failoverWaitsMs = 30_000;
 /** How long one pass waits for answers. The lease controller's other reconcilers wait meanwhile. */
 const passWaitsMs = 500;

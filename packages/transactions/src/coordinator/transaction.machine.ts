@@ -10,22 +10,22 @@ import { setup } from 'xstate';
 export type TransactionEvent =
   /** The caller wants to commit. */
   | { readonly type: 'PREPARE' }
-  /** The caller gives up. */
+  /** The caller aborts. */
   | { readonly type: 'ABORT' }
   | { readonly type: 'ALL_YES' }
   /** A participant voted no, or its answer was lost. */
   | { readonly type: 'REFUSED' }
-  /** The time for the transaction is up. */
+  /** The transaction has timed out. */
   | { readonly type: 'DEADLINE' }
-  /** The commit is in the records. */
+  /** The commit decision is in the control store. */
   | { readonly type: 'DECIDED' }
-  /** The records have an abort that another node has written. */
+  /** The control store has an abort that another node has written. */
   | { readonly type: 'OVERRULED' }
   /** This node has lost its lease, and may decide nothing any more. */
   | { readonly type: 'LIFE_LOST' }
   | { readonly type: 'ALL_ACKNOWLEDGED' };
 
-/** One transaction at the node that decides it. */
+/** One transaction at its coordinator. */
 export const transactionMachine = setup({
   types: { events: {} as TransactionEvent },
   actions: {
@@ -40,12 +40,13 @@ export const transactionMachine = setup({
   initial: 'working',
   states: {
     working: {
-      description: 'Statements run at the participants. Nothing of them lasts, and nobody else sees them.',
+      description:
+        'Statements run at the participants. Their effects are neither durable nor visible to other transactions.',
       on: { PREPARE: 'preparing', ABORT: 'aborting', DEADLINE: 'aborting', LIFE_LOST: 'aborting' },
     },
     preparing: {
       description:
-        'Every participant is asked once whether it can commit. Until all have said yes, the transaction is aborted if this node dies.',
+        'Phase one: each participant is asked for its vote. If this node crashes now, the transaction aborts.',
       entry: 'askForVotes',
       on: {
         ALL_YES: 'deciding',
@@ -57,12 +58,13 @@ export const transactionMachine = setup({
     },
     deciding: {
       description:
-        'The commit is on its way to the records. Only they know the outcome now, so neither a deadline nor the caller ends this.',
+        'The commit decision is being written to the control store. It may already be durable, so neither a timeout nor the caller can abort.',
       entry: 'writeDecision',
       on: { DECIDED: 'committing', OVERRULED: 'aborting', LIFE_LOST: 'unknown' },
     },
     committing: {
-      description: 'Committed, for ever. Participants are told until each has acknowledged it.',
+      description:
+        'Phase two: the transaction is committed. The outcome is resent until every participant acknowledges it.',
       entry: [
         { type: 'tellCaller', params: { outcome: 'committed' } },
         { type: 'tellParticipants', params: { outcome: 'committed' } },
@@ -72,7 +74,7 @@ export const transactionMachine = setup({
     },
     aborting: {
       description:
-        'Aborted. No record says so: whoever finds none, and no lease of this node, takes it for aborted. Telling the participants frees them sooner.',
+        'The transaction is aborted. No record is written (presumed abort). Notifying the participants releases their locks sooner.',
       entry: [
         { type: 'tellCaller', params: { outcome: 'aborted' } },
         { type: 'tellParticipants', params: { outcome: 'aborted' } },
@@ -82,11 +84,11 @@ export const transactionMachine = setup({
     },
     unknown: {
       description:
-        'The lease of this node ended while its commit was on the way. All of the transaction happened or nothing; the participants find out.',
+        'The node lease expired while the commit decision was in flight. The participants read the outcome from the control store.',
       entry: [{ type: 'tellCaller', params: { outcome: 'unknown' } }, 'forget'],
     },
     ended: {
-      description: 'Nothing is left to do here.',
+      description: 'The coordinator has finished with the transaction.',
       entry: 'forget',
     },
   },

@@ -7,15 +7,15 @@
  */
 import { hashOf } from '../sql/digest.ts';
 
-/** What the id of a transaction says. */
+/** The fields of a transaction ID. */
 export interface TransactionId {
-  /** The era of the records. A transaction of an older era is never presumed aborted. */
+  /** The era of the control store. A transaction of an older era is never presumed aborted. */
   readonly era: number;
   /** The node that coordinates the transaction. */
   readonly node: string;
   /** The lease by which the node coordinates it: `<node>.<random>`. */
   readonly lease: string;
-  /** The name of the records that decide the transaction, from {@link recordsNameOf}. Null: the id is from an older node, which did not name them. */
+  /** The name of the control store that decides the transaction, from {@link recordsNameOf}. Null: the id is from an older node, which did not name them. */
   readonly records: string | null;
   readonly number: number;
 }
@@ -35,11 +35,11 @@ export interface RecordsHistory {
   readonly id: string;
 }
 
-/** The name of records in ids of transactions. */
+/** The name of a control store, as transaction IDs contain it. */
 export const recordsNameOf = ({ era, id }: RecordsHistory): string =>
   String(hashOf(`${era}.${id}`) % 1e5).padStart(5, '0');
 
-/** The id of a transaction as text. */
+/** Formats a transaction ID. */
 export const formatTransactionId = ({
   era,
   lease,
@@ -56,7 +56,7 @@ export const formatTransactionId = ({
 export const isDecidedBy = (history: RecordsHistory, id: TransactionId, isLeaseKnown: boolean): boolean =>
   history.era === id.era && (id.records === null ? isLeaseKnown : id.records === recordsNameOf(history));
 
-/** Null: the id is from no cluster. An operator may have prepared a transaction by hand in the same database, for example. */
+/** Parses a transaction ID. Null if no cluster has generated it, as for a transaction that an operator has prepared by hand. */
 export function parseTransactionId(id: string): TransactionId | null {
   const [, era, lease, node, records = null, number] = pattern.exec(id) ?? [];
   if (era === undefined || node === undefined || lease === undefined) return null;
@@ -64,8 +64,8 @@ export function parseTransactionId(id: string): TransactionId | null {
 }
 
 /**
- * The id under which a transaction holds data during its turn, while it still works. It looks like the id of another transaction, so that older nodes
- * can read it. Null for an id that no coordinator has made.
+ * The ID under which a transaction holds the database lock after `BEGIN IMMEDIATE`, before it is prepared. It has the form of a transaction ID, so that
+ * older nodes can parse it. Null for an ID that no coordinator has generated.
  */
 export function turnOf(id: string): string | null {
   const name = parseTransactionId(id);

@@ -12,7 +12,7 @@ export interface AsyncParticipant {
   inDoubt(): Promise<readonly string[]>;
 }
 
-/** Makes a participant of transactions from calls that return promises, for a database of your own. */
+/** Creates a participant for your own database from async functions. */
 export function participant(calls: AsyncParticipant): Participant {
   const complete = async <T>(call: () => Promise<T>, done: Done<T>): Promise<void> => {
     let outcome: Parameters<Done<T>>[0];
@@ -33,8 +33,10 @@ export function participant(calls: AsyncParticipant): Participant {
 }
 
 /**
- * The error that `work` should throw when another transaction is in the way, for example for PostgreSQL's errors of class 40.
- * `transactions.run` repeats the transaction after this error, and after no other.
+ * The error that `work` should throw after a conflict with another transaction, for example for PostgreSQL's errors of class 40.
+ * `transactions.run` retries the transaction after this error, and after no other.
  */
 export const transactionRefused = (reason: string, cause?: unknown): ClusterError =>
-  transactionsError('MANAGER_TRANSACTION_REFUSED', `The participant refused it: ${reason}.`, { cause });
+  transactionsError('MANAGER_TRANSACTION_REFUSED', `The participant aborted the transaction: ${reason}.`, {
+    cause,
+  });

@@ -17,7 +17,7 @@ import type { Participant, Statement, TransactionOutcome, Vote } from '../ports/
 import { isSqlValue } from '../sql/sql-values.ts';
 import type { StatementResult } from '../sql/sql.ts';
 
-/** Which participant is checked, and how long it may take. */
+/** The participant to wrap, and its timeout. */
 export interface CheckedParticipantOptions {
   readonly name: string;
   readonly participant: Participant;
@@ -26,7 +26,7 @@ export interface CheckedParticipantOptions {
   readonly callTimeoutMs: number;
 }
 
-/** Wraps a participant of the application, so that each call is answered once, in time, and with a valid value. */
+/** Wraps a participant of the application, so that each call completes once, within the timeout, and with a valid value. */
 export class CheckedParticipant implements Participant {
   readonly #options: CheckedParticipantOptions;
   /** The calls of each transaction, in order. The first call of a list is under way. */
@@ -44,7 +44,7 @@ export class CheckedParticipant implements Participant {
       (outcome) => {
         if (!outcome.ok) return done(outcome);
         if (isStatementResult(outcome.value)) return done({ ok: true, value: outcome.value });
-        done(this.#failed('answered a statement with something that is no result'));
+        done(this.#failed('returned an invalid result from work'));
       },
     );
   }
@@ -58,7 +58,7 @@ export class CheckedParticipant implements Participant {
         if (!outcome.ok) return done(outcome);
         const { value } = outcome;
         if (value === 'yes' || value === 'no') return done({ ok: true, value });
-        done(this.#failed('answered neither yes nor no when it was asked for its vote'));
+        done(this.#failed("returned neither 'yes' nor 'no' from prepare"));
       },
     );
   }
@@ -76,7 +76,7 @@ export class CheckedParticipant implements Participant {
         const { value } = outcome;
         if (Array.isArray(value) && value.every((id) => typeof id === 'string'))
           return done({ ok: true, value });
-        done(this.#failed('did not answer with the ids of what is prepared'));
+        done(this.#failed('did not return an array of transaction IDs from inDoubt'));
       },
     );
   }
@@ -110,7 +110,7 @@ export class CheckedParticipant implements Participant {
     };
     timer = clock.setTimer(callTimeoutMs, () =>
       // Repeating the call is safe, and the participant may be faster next time.
-      end(this.#failed(`did not complete ${what} in ${callTimeoutMs} ms`, { retry: 'safe' })),
+      end(this.#failed(`did not complete ${what} within ${callTimeoutMs} ms`, { retry: 'safe' })),
     );
     const threw = (error: unknown): void =>
       end(
@@ -121,9 +121,9 @@ export class CheckedParticipant implements Participant {
     try {
       const returned: unknown = start((outcome) => {
         if (typeof outcome !== 'object' || outcome === null)
-          return end(this.#failed(`completed ${what} with nothing`));
+          return end(this.#failed(`completed ${what} without an outcome`));
         if (outcome.ok || ClusterError.is(outcome.error)) return end(outcome);
-        end(this.#failed(`failed ${what}: ${describeError(outcome.error)}`, { cause: outcome.error }));
+        end(this.#failed(`failed in ${what}: ${describeError(outcome.error)}`, { cause: outcome.error }));
       });
       if (isPromise(returned)) returned.then(undefined, threw);
     } catch (error) {

@@ -6,18 +6,18 @@ import { transactionOfTurn } from '../outcome/transaction-id.ts';
 import type { HolderWatch } from './holder-watch.ts';
 import type { ParticipationEngine } from './participation-engine.ts';
 
-/** The database that is watched, and who settles its transactions. */
+/** The database to watch, and the engine that resolves its transactions. */
 export interface HolderSettlingOptions {
   readonly participant: string;
   readonly watch: HolderWatch;
   readonly participations: ParticipationEngine;
-  /** Whether this node leads the log. */
+  /** Whether this node is the Raft leader. */
   readonly isLeader: () => boolean;
   /** Whether the coordinator is reachable, and can be expected to finish the transaction itself. */
   readonly isCoordinated: (id: string) => boolean;
 }
 
-/** Asks for the outcome of a transaction that holds data for too long. */
+/** Resolves a transaction that holds the database lock for too long. */
 export class HolderSettling {
   readonly #options: HolderSettlingOptions;
 

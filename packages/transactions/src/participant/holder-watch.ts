@@ -13,7 +13,7 @@ type Holding = DatabaseTransactions['holder'];
 /** @param wereRefused whether one transaction held the data all the time. */
 type EntryListener = (entries: readonly AppliedEntry[], wereRefused: boolean) => void;
 
-/** Knows which transaction holds the data of a replica, and tells when that changes. */
+/** Tracks which transaction holds the lock of a replica, and reports changes. */
 export class HolderWatch {
   readonly #holder: Holding;
   readonly #clock: Clock;
@@ -37,7 +37,7 @@ export class HolderWatch {
     return this.holder?.id ?? null;
   }
 
-  /** The transaction that waits for its outcome here. One that holds the data for its turn does not: nothing of it lasts yet. */
+  /** The prepared transaction that holds the lock. One that only holds it to write, after `BEGIN IMMEDIATE`, does not count. */
   get preparedId(): string | null {
     const id = this.holderId;
     return id === null || transactionOfTurn(id) !== null ? null : id;
@@ -48,7 +48,7 @@ export class HolderWatch {
     return this.#appliedEntries;
   }
 
-  /** The listener is called when another transaction, or none, holds the data of this replica. */
+  /** The listener is called when the holder of the lock changes. */
   onChange(listener: (id: string | null, before: string | null) => void): void {
     this.#listeners.add(listener);
   }
@@ -93,29 +93,34 @@ export class HolderWatch {
 
   /** Completes when this replica has applied the log up to `index`. */
   applied(index: number, timeoutMs: number, done: Done<void>): void {
-    this.#waitUntil(() => this.#appliedIndex >= index, `has not applied entry ${index}`, timeoutMs, done);
-  }
-
-  /** Completes when the transaction that holds the data now has ended, or at once if there is none. Another one may hold the data by then. */
-  released(timeoutMs: number, done: Done<void>): void {
-    const id = this.holderId;
     this.#waitUntil(
-      () => id === null || this.holderId !== id,
-      `is held by transaction ${id}`,
+      () => this.#appliedIndex >= index,
+      `has not applied Raft log entry ${index}`,
       timeoutMs,
       done,
     );
   }
 
-  /** Completes when the transaction that is being decided has its outcome, or at once if there is none. */
+  /** Completes when the current holder has released the lock, or immediately if there is none. Another transaction may hold it by then. */
+  released(timeoutMs: number, done: Done<void>): void {
+    const id = this.holderId;
+    this.#waitUntil(
+      () => id === null || this.holderId !== id,
+      `is locked by transaction ${id}`,
+      timeoutMs,
+      done,
+    );
+  }
+
+  /** Completes when the transaction that is being decided has its outcome, or immediately if there is none. */
   decided(timeoutMs: number, done: Done<void>): void {
     if (this.preparedId === null) done({ ok: true, value: undefined });
     else this.released(timeoutMs, done);
   }
 
-  /** Completes when the condition holds after a batch, or with an error when the time is up. */
+  /** Completes when the condition holds after a batch, or with an error at the timeout. */
   until(condition: () => boolean, timeoutMs: number, done: Done<void>): void {
-    this.#waitUntil(condition, 'has not applied what was awaited', timeoutMs, done);
+    this.#waitUntil(condition, 'has not reached the awaited state', timeoutMs, done);
   }
 
   #applied(index: number, entries: number): void {

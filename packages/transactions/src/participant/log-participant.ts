@@ -31,11 +31,11 @@ export interface ParticipantLog {
   propose(command: Uint8Array, timeoutMs: number, done: Done<number>): void;
   /** Completes when this replica has applied everything that was acknowledged before the call. */
   barrier(timeoutMs: number, done: Done<void>): void;
-  /** Whether this node is the writer that the log knows by this id. */
+  /** Whether this Raft client session belongs to this node. */
   isOwn?(clientId: number): boolean;
 }
 
-/** The log and the database of the participant, and its time limits. */
+/** The Raft log and the database of the participant, and its timeouts. */
 export interface LogParticipantOptions {
   readonly log: ParticipantLog;
   readonly transactions: DatabaseTransactions;
@@ -60,7 +60,7 @@ interface OpenWork {
   isRolledBack: boolean;
   /** The id under which it holds the data for its turn; null while it has none. */
   turn: string | null;
-  /** It is the first in the line of this node. */
+  /** It is the first in the queue of this node. */
   isFirst: boolean;
   /** The transaction has been asked for its vote. */
   isVoting: boolean;
@@ -138,7 +138,7 @@ export class LogParticipant implements Participant {
     if (work.statements.length >= statementsMax)
       throw transactionsError(
         'MANAGER_TRANSACTION_TOO_LARGE',
-        `A transaction runs ${statementsMax} statements in one database.`,
+        `Transaction exceeds the limit of ${statementsMax} statements per database.`,
       );
     // The first statement sees everything that was acknowledged before. So do the later ones, and the digests reveal changes since then.
     if (work.statements.length === 0 && work.turn === null)
@@ -314,5 +314,5 @@ const rolledBack = (id: string): ClusterError =>
 const outdated = (id: string): ClusterError =>
   transactionsError(
     'MANAGER_TRANSACTION_REFUSED',
-    `What transaction ${id} has read was changed by others meanwhile.`,
+    `A concurrent write changed data that transaction ${id} has read.`,
   );

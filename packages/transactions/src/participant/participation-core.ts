@@ -68,7 +68,7 @@ const deadline = 'deadline/';
 const lost = 'lost/';
 const stepper = new Stepper(participationMachine);
 
-/** The part of a transaction at one participant, as text. */
+/** Names a transaction's branch at one participant: `<transaction>/<participant>`. */
 export const partName = ({ id, participant }: PartKey): string => `${id}/${participant}`;
 
 export class ParticipationCore implements ProtocolCore<ParticipationInput, ParticipationEffect> {

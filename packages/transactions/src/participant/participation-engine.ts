@@ -26,7 +26,7 @@ import {
   partName,
 } from './participation-core.ts';
 
-/** The databases that take part, and where outcomes are recorded. */
+/** The participants, and the control store that records outcomes. */
 export interface ParticipationEngineOptions {
   readonly nodeId: string;
   readonly clock: Clock;
@@ -39,11 +39,11 @@ export interface ParticipationEngineOptions {
    */
   readonly lookFor: readonly string[];
   readonly lookMs: number;
-  /** The name of the records. Null: not known yet. What names other records is left alone. Without it, everything prepared counts as this cluster's. */
+  /** The name of the control store; null if not known yet. Transactions of a different cluster are ignored. Without it, all count as this cluster's. */
   readonly recordsName?: () => string | null;
   /** A coordinator whose connection is lost counts as lost after this time. Default 500. */
   readonly coordinatorLostMs?: number;
-  /** Called when a transaction was settled from the records, without its coordinator. */
+  /** Called when a transaction was resolved from the control store, without its coordinator. */
   readonly onSettled: (key: PartKey, outcome: TransactionOutcome) => void;
   readonly tracer: Tracer | undefined;
   readonly onBug: (error: unknown) => void;
@@ -54,7 +54,7 @@ const carriedOutMs = 5000;
 /** The pause between two attempts. It doubles each time, up to the longest. */
 const retryMs = { first: 100, longest: 5000 };
 
-/** Takes part in transactions for the databases of this node. */
+/** Runs the participant side of two-phase commit for the databases of this node. */
 export class ParticipationEngine {
   readonly #options: ParticipationEngineOptions;
   readonly coordinatorLostMs: number;
@@ -88,7 +88,7 @@ export class ParticipationEngine {
     this.#lookForPrepared(this.coordinatorLostMs);
   }
 
-  /** Stops at once. What has not voted is undone, so that the databases hold nothing for it. What has voted is settled after the next start. */
+  /** Stops immediately. Unprepared transactions are rolled back, and prepared ones are resolved after the next start. */
   stop(): void {
     if (this.#stopped) return;
     this.#stopped = true;
@@ -153,7 +153,7 @@ export class ParticipationEngine {
     this.#whenCarriedOut(partName(key), done);
   }
 
-  /** Handles an outcome from a node that is not the coordinator. The records decide what the outcome is. Completes as `finish` does. */
+  /** Handles an outcome from a node that is not the coordinator. The control store decides the outcome. Completes as `finish` does. */
   settleNow(key: PartKey, done: Done<void>): void {
     const participant = this.#options.participants.get(key.participant);
     if (participant === undefined) return done({ ok: false, error: absent(key) });
@@ -256,17 +256,17 @@ export class ParticipationEngine {
     this.#retries.set(pauseMs, () => run(Math.min(pauseMs * 2, retryMs.longest)));
   }
 
-  /** @param patienceMs how long the coordinators of the found transactions have to finish them. */
-  #lookForPrepared(patienceMs: number): void {
+  /** @param graceMs how long the coordinators of the found transactions have to finish them. */
+  #lookForPrepared(graceMs: number): void {
     const { participants, lookFor, lookMs, clock, recordsName } = this.#options;
     if (lookFor.length === 0) return;
     if (recordsName?.() === null) {
-      this.#lookTimer = clock.setTimer(retryMs.first, () => this.#lookForPrepared(patienceMs));
+      this.#lookTimer = clock.setTimer(retryMs.first, () => this.#lookForPrepared(graceMs));
       return;
     }
     for (const name of lookFor)
       participants.get(name)?.inDoubt((answer) => {
-        if (!this.#stopped && answer.ok) this.#compare(name, new Set(answer.value), patienceMs);
+        if (!this.#stopped && answer.ok) this.#compare(name, new Set(answer.value), graceMs);
       });
     this.#lookTimer = clock.setTimer(lookMs, () => this.#lookForPrepared(lookMs * 2));
   }
@@ -291,27 +291,27 @@ export class ParticipationEngine {
 const absent = ({ participant }: PartKey): ClusterError =>
   transactionsError(
     'MANAGER_PARTICIPANT_UNKNOWN',
-    `This node has no participant ${JSON.stringify(participant)}.`,
+    `This node does not host the participant ${JSON.stringify(participant)}.`,
   );
 const over = ({ id }: PartKey): ClusterError =>
-  transactionsError('MANAGER_TRANSACTION_ENDED', `Transaction ${id} is over or being ended.`);
-const undecided = ({ id }: PartKey): ClusterError =>
   transactionsError(
-    'MANAGER_TRANSACTION_UNKNOWN',
-    `The records do not know the outcome of transaction ${id}.`,
+    'MANAGER_TRANSACTION_ENDED',
+    `Transaction ${id} has ended, or is committing or aborting.`,
   );
+const undecided = ({ id }: PartKey): ClusterError =>
+  transactionsError('MANAGER_TRANSACTION_UNKNOWN', `The control store has no outcome for transaction ${id}.`);
 const unfinished = (name: string): ClusterError =>
   transactionsError(
     'MANAGER_PARTICIPANT_FAILED',
-    `The participant has not carried out the outcome of ${name} yet.`,
+    `The participant has not applied the outcome of ${name} yet.`,
   );
 /** The work is lost with this node, but another node may act for the same database. So the coordinator may repeat the transaction. */
 const refusedByStop = ({ id, participant }: PartKey): ClusterError =>
   transactionsError(
     'MANAGER_TRANSACTION_REFUSED',
-    `The node that acts for ${participant} has stopped before ${id}.`,
+    `The node that hosts ${participant} stopped during transaction ${id}.`,
   );
 const stopped = (name: string): ClusterError =>
-  transactionsError('MANAGER_STOPPED', `This node has stopped before ${name} was finished.`, {
+  transactionsError('MANAGER_STOPPED', `This node stopped before ${name} was finished.`, {
     retry: 'safe',
   });

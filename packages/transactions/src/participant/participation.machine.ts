@@ -12,11 +12,11 @@ export type ParticipationEvent =
   | { readonly type: 'PREPARED' }
   /** The connection to the coordinator was lost some time ago, or the coordinator's lease has ended. */
   | { readonly type: 'COORDINATOR_LOST' }
-  /** The time for the transaction is up. */
+  /** The transaction has timed out. */
   | { readonly type: 'DEADLINE' }
   | { readonly type: 'COMMITTED' }
   | { readonly type: 'ABORTED' }
-  /** The participant has carried out the outcome. */
+  /** The participant has applied the outcome. */
   | { readonly type: 'DONE' };
 
 /** One transaction at a database: from its first statement to its outcome. */
@@ -33,7 +33,7 @@ export const participationMachine = setup({
   states: {
     working: {
       description:
-        'Statements have run here and nothing of them lasts, so this node may drop them at any time.',
+        'Statements have run provisionally. The participant has not voted, so it may abort at any time.',
       on: {
         PREPARED: 'prepared',
         ABORTED: 'aborting',
@@ -44,7 +44,7 @@ export const participationMachine = setup({
     },
     prepared: {
       description:
-        'The participant holds what the transaction touched. Only the coordinator and the records know the outcome.',
+        'The transaction is in doubt, and the participant holds its locks. Only the coordinator and the control store know the outcome.',
       on: {
         COMMITTED: 'committing',
         ABORTED: 'aborting',
@@ -54,22 +54,24 @@ export const participationMachine = setup({
     },
     settling: {
       description:
-        'The coordinator is silent: the outcome comes from the records, however long they cannot be reached.',
+        'The coordinator is unresponsive. The node reads the outcome from the control store, and retries until that is reachable.',
       entry: 'settle',
       on: { COMMITTED: 'committing', ABORTED: 'aborting' },
     },
     committing: {
-      description: 'Committed; the participant is told until it has carried that out.',
+      description:
+        'The transaction is committed. The commit is retried until the participant has applied it.',
       entry: { type: 'finish', params: { outcome: 'committed' } },
       on: { DONE: 'finished' },
     },
     aborting: {
-      description: 'Aborted; the participant is told until it has carried that out.',
+      description:
+        'The transaction is aborted. The rollback is retried until the participant has applied it.',
       entry: { type: 'finish', params: { outcome: 'aborted' } },
       on: { DONE: 'finished' },
     },
     finished: {
-      description: 'Nothing is held here any more.',
+      description: 'The participant has released its locks.',
       entry: 'forget',
     },
   },

@@ -1,20 +1,20 @@
 /**
- * What the manager needs from an application: a database, or any state machine.
+ * The ports through which the manager replicates a database or any other state machine.
  *
- * The manager never looks into SQL or into a command. The database says which statements only read, turns a write into bytes
- * that every replica applies with the same result, and applies them in log order.
+ * The manager never inspects SQL or commands. The database classifies statements, encodes a write as a deterministic command, and applies commands in
+ * log order.
  */
 import type { ClusterError, Done } from '@cluster/core';
 import type { QueryRows, SqlValue, StatementResult } from '../sql/sql.ts';
 import type { DatabaseTransactions } from './held-data.ts';
 
-/** A proposal's exactly-once mark: `clientId` from `openSession`, `sequence` rising by one from 1. */
+/** Identifies a proposal for deduplication: `clientId` from `openSession`, and `sequence` counting from 1. */
 export interface SessionMark {
   readonly clientId: number;
   readonly sequence: number;
 }
 
-/** A command of the replicated log. */
+/** A command in the Raft log. */
 export interface AppliedEntry {
   readonly index: number;
   readonly term: number;
@@ -36,13 +36,13 @@ export interface SessionChange {
   readonly type: 'open' | 'close';
   readonly clientId: number;
   readonly index: number;
-  /** The owner of a session that opens. Store it with the session and return it from `restore`, or nobody may use the session after a restart. */
+  /** The owner of a session that opens. Store it with the session and return it from `restore`, or no client can use the session after a restart. */
   readonly owner?: string;
 }
 
 /**
- * Applies the log, in order, one batch at a time. Applied index, sessions and data must become durable together, or all be
- * volatile together: what `restore` reports is where the log goes on.
+ * Applies the Raft log in order, one batch at a time. The applied index, the sessions and the data must become durable atomically, or all be
+ * volatile: the log resumes where `restore` says.
  */
 export interface StateMachine {
   /** Reports what the state machine holds when the node starts. */
@@ -57,23 +57,23 @@ export interface StateMachine {
     },
     done: Done<readonly Uint8Array[]>,
   ): void;
-  /** Without it the log is never shortened. */
+  /** Snapshots. Without them the Raft log is never compacted. */
   readonly images?: StateImages | undefined;
 }
 
-/** Bytes in order, one piece at a time. */
+/** A stream of bytes, read one chunk at a time. */
 export interface ByteSource {
-  /** The next piece; null at the end. After an error, the earlier pieces are useless, too. */
+  /** The next chunk; null at the end. An error also invalidates the earlier chunks. */
   next(done: Done<Uint8Array | null>): void;
-  /** The remaining pieces are not needed. Called once, also after the end and after an error. */
+  /** The remaining chunks are not needed. Called once, also after the end and after an error. */
   close(): void;
 }
 
-/** The whole state at one index, out of a state machine and into another, so that old entries of the log can be deleted. */
+/** Takes and installs snapshots of the whole state, for log compaction. */
 export interface StateImages {
-  /** Completes as soon as a further batch cannot change the image any more; no batch comes before. */
+  /** Completes as soon as a further batch cannot change the snapshot. No batch is applied until then. */
   take(done: Done<ByteSource>): void;
-  /** Replaces the whole state by an image, completely or not at all; `meta.index` is the applied index then. */
+  /** Atomically replaces the whole state with a snapshot. `meta.index` becomes the applied index. */
   install(
     meta: { readonly index: number; readonly sessions: readonly SessionRecord[] },
     image: ByteSource,
@@ -82,31 +82,28 @@ export interface StateImages {
 }
 
 /**
- * How several releases apply one log alike. Each command says by which rules it is to be applied, as a whole number that rises with every
- * change of how a release applies commands, and of the commands that it can read. A command that says nothing has the rules 0.
+ * Command versions, which let several releases apply one log identically. Each command states its version: an integer that rises whenever a release
+ * adds a command or changes how one is applied. A command without one has version 0.
  */
 export interface DatabaseRules {
-  /** The newest rules that this release knows. */
+  /** The newest command version that this release supports. */
   readonly newest: number;
   /**
-   * The rules of the commands that `encodeWrite` makes now: at least the highest that a command in this copy had, so that they never go back,
-   * also after a restart. 0 in a new copy.
+   * The version of the commands that `encodeWrite` creates now. It is at least the highest that this replica has applied, so it never decreases, even
+   * across a restart. 0 in a new replica.
    */
   current(): number;
-  /** Called when every member of the log knows these rules. */
+  /** Called when every member of the Raft group supports this version. */
   raise(rules: number): void;
 }
 
-/**
- * Lets several writes share an entry of the log, which costs little more than an entry of one. Each keeps a result of its own, and one that
- * fails changes nothing about the others.
- */
+/** Batches several writes into one Raft log entry. Each keeps its own result, and a failed one does not affect the others. */
 export interface WriteSharing {
   /** Whether this command of `encodeWrite` may share an entry now. */
   mayShare(command: Uint8Array): boolean;
-  /** The command that stands for all of them, in this order. */
+  /** One command that stands for all of them, in this order. */
   join(commands: readonly Uint8Array[]): Uint8Array;
-  /** What `decodeResult` takes for each of them, out of the result of the joined command. */
+  /** Splits the result of a joined command into the input of `decodeResult` for each. */
   split(result: Uint8Array): readonly Uint8Array[];
 }
 

@@ -8,7 +8,7 @@ import type { ClusterError, Done } from '@cluster/core';
 import type { StatementResult } from '../sql/sql.ts';
 import type { Statement, TransactionOutcome } from './participant.ts';
 
-/** The prepared transaction that holds all data of a database. */
+/** The prepared transaction that holds the lock of a database. */
 export interface Holder {
   readonly id: string;
   readonly statements: readonly Statement[];
@@ -16,12 +16,12 @@ export interface Holder {
   readonly timeoutMs: number;
 }
 
-/** An entry of the log that belongs to a transaction. */
+/** A Raft log entry of two-phase commit. */
 export type TransactionEntry =
   | ({ readonly kind: 'prepare' } & Holder)
   | { readonly kind: 'finish'; readonly id: string; readonly outcome: TransactionOutcome };
 
-/** The calls by which a database takes part in transactions over several databases. */
+/** The methods through which a database participates in two-phase commit. */
 export interface DatabaseTransactions {
   /**
    * Called once for each statement, when it arrives. Adds what its result depends on besides the data, such as the time and a seed for random
@@ -37,7 +37,7 @@ export interface DatabaseTransactions {
   isRollback?(error: ClusterError): boolean;
   /** Encodes an entry as a command for the log. Every replica applies it by {@link applyTransactionEntry}. */
   encode(entry: TransactionEntry): Uint8Array;
-  /** The transaction that holds the data of this replica. It must be known when `restore`, `apply` or `install` of the state machine completes. */
+  /** The transaction that holds the lock of this replica. It must be known when `restore`, `apply` or `install` of the state machine completes. */
   holder(): Pick<Holder, 'id' | 'timeoutMs'> | null;
 }
 
@@ -49,7 +49,7 @@ export interface HoldingStore {
   execute(statement: Statement): void;
 }
 
-/** Applies an entry of a transaction. While there is a holder, ordinary writes must be refused with `MANAGER_DATA_HELD` as their result. */
+/** Applies an entry of a transaction. While there is a holder, ordinary writes must be rejected with `MANAGER_DATA_HELD` as their result. */
 export function applyTransactionEntry(store: HoldingStore, entry: TransactionEntry): void {
   const holder = store.holder();
   if (entry.kind === 'prepare') {

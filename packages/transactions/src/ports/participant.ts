@@ -6,7 +6,7 @@
 import type { Done } from '@cluster/core';
 import type { SqlValue, StatementResult } from '../sql/sql.ts';
 
-/** A statement with its values. */
+/** A SQL statement with its parameters. */
 export interface Statement {
   readonly sql: string;
   readonly params: readonly SqlValue[];
@@ -17,16 +17,16 @@ export type Vote = 'yes' | 'no';
 /** How a transaction was decided. */
 export type TransactionOutcome = 'committed' | 'aborted';
 
-/** One database, whichever node acts for it. Nodes that use the same name must reach the same database. */
+/** One database, whichever node hosts it. Nodes that use the same name must reach the same database. */
 export interface Participant {
   /** Runs a statement within the transaction. Its effects are neither durable nor visible to others before `finish`. */
   work(id: string, statement: Statement, done: Done<StatementResult>): void;
   /**
-   * Asks whether the transaction can be committed. Before the answer is yes, everything must be durable, and no other transaction may be able to
-   * change what this one has read or written. Called once for each id. A lost answer counts as no.
+   * Asks whether the transaction can be committed. Before it votes yes, everything must be durable, and no other transaction may be able to
+   * change what this one has read or written. Called once for each id. A lost response counts as no.
    */
   prepare(id: string, done: Done<Vote>): void;
-  /** Carries out the outcome. May be repeated: an id that is not prepared here is finished already, which is a success. */
+  /** Commits or rolls back. It must be idempotent: an ID that is not prepared here has already finished, which is a success. */
   finish(id: string, outcome: TransactionOutcome, done: Done<void>): void;
   /** Returns the ids of transactions that have voted yes and are not finished. */
   inDoubt(done: Done<readonly string[]>): void;

@@ -7,7 +7,7 @@ import type { SqlParams, SqlValue } from './sql.ts';
 /** The names of values that have numbers now. */
 const names = new WeakMap<readonly SqlValue[], readonly string[]>();
 
-/** The name or the position that the caller gave to a value, for errors of the database, which sees numbers only. */
+/** The name or position by which the caller passed a parameter, for error messages. The database sees only positions. */
 export const givenName = (params: readonly SqlValue[], at: number): string | number =>
   names.get(params)?.[at] ?? at;
 
@@ -15,7 +15,7 @@ export const givenName = (params: readonly SqlValue[], at: number): string | num
  * The statement with numbers in place of names: `WHERE id = :id` becomes `WHERE id = ?1`. The values are copied, because the caller may reuse
  * the array or a buffer before the statement runs.
  * @param argument where the values come from, for errors.
- * @throws ClusterError `MANAGER_ARGUMENT_INVALID` for a name without a value, a value without a name, and anything that is no value.
+ * @throws ClusterError `MANAGER_ARGUMENT_INVALID` for a missing, unused or invalid parameter.
  */
 export function withNumbers(
   sql: string,

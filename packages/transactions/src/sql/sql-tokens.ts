@@ -1,6 +1,6 @@
 /** The tokens of SQL: where strings, names and parameters begin and end. The database knows what a statement means. */
 
-/** A word, sign, text or parameter of a statement. */
+/** A token of a SQL statement. */
 export interface SqlToken {
   /** `quoted`: a string or a quoted name. `parameter`: `?`, `?1`, `:name`, `@name` or `$name`. */
   readonly kind: 'word' | 'number' | 'quoted' | 'parameter' | 'sign';
@@ -14,7 +14,7 @@ const numberPattern = /\d[\w.]*/y;
 const parameterPattern = /\?\d*|[:@$][A-Za-z_\u0080-\uffff][\w$\u0080-\uffff]*/y;
 
 /**
- * Yields all tokens but spaces and comments. The time is proportional to the length of the text, whatever it contains.
+ * Yields all tokens except whitespace and comments, in linear time.
  * @param from where to begin.
  */
 export function* sqlTokens(sql: string, from = 0): Generator<SqlToken> {

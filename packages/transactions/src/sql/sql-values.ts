@@ -3,10 +3,10 @@ import { argumentError, rules } from '@cluster/core';
 import type { SqlParams, SqlValue } from './sql.ts';
 
 const code = 'MANAGER_ARGUMENT_INVALID';
-/** What can be a value, for errors. */
-export const sqlValueTypes = 'text, a number, a boolean, a Uint8Array or null';
+/** The valid parameter types, for error messages. */
+export const sqlValueTypes = 'a string, a number, a boolean, a Uint8Array or null';
 
-/** Whether a database can take this value. */
+/** Whether this is a valid SQL parameter. */
 export const isSqlValue = (value: unknown): value is SqlValue =>
   value === null ||
   value instanceof Uint8Array ||
@@ -26,11 +26,12 @@ export function checkParams(params: unknown, name: string): asserts params is Sq
 const isParams = (value: unknown): boolean =>
   Array.isArray(value) || Object.prototype.toString.call(value) === '[object Object]';
 
-/** `params[1]`, `params.name` */
+/** Names a parameter in an error message: `params[1]` or `params.name`. */
 export const pathOf = (argument: string, at: number | string): string =>
   `${argument}${typeof at === 'number' ? `[${at}]` : `.${at}`}`;
 
 /**
+ * Validates a parameter.
  * @param argument and `at`: where the value is, for errors.
  * @throws ClusterError `MANAGER_ARGUMENT_INVALID`
  */
@@ -42,15 +43,15 @@ export function checkedValue(value: unknown, argument: string, at?: number | str
       return value;
     case 'number':
       if (!Number.isNaN(value)) return value;
-      throw refuse('is NaN', 'Give null for no value.');
+      throw refuse('is NaN', 'Pass null for a missing value.');
     case 'string':
       if (value.isWellFormed()) return value;
-      throw refuse('has half of a character', 'Cut texts between characters, or give bytes.');
+      throw refuse('contains a lone surrogate', 'Call toWellFormed() on it, or pass a Uint8Array.');
     case 'bigint':
       if (BigInt.asIntN(64, value) === value) return value;
-      throw refuse('must be a whole number of 64 bits', 'Give it as text.', value);
+      throw refuse('must be a 64-bit integer', 'Pass it as a string.', value);
     case 'undefined':
-      throw refuse('is undefined', 'Give null for no value.');
+      throw refuse('is undefined', 'Pass null for a missing value.');
     case 'object':
     case 'function':
     case 'symbol':
@@ -62,7 +63,7 @@ export function checkedValue(value: unknown, argument: string, at?: number | str
 }
 
 function insteadOf(value: unknown): string | undefined {
-  if (value instanceof Date) return 'Give its toISOString() or its getTime().';
-  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return 'Give its bytes as a Uint8Array.';
-  return typeof value === 'object' ? 'Give text, such as that of JSON.stringify().' : undefined;
+  if (value instanceof Date) return 'Pass its toISOString() or getTime().';
+  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return 'Pass its bytes as a Uint8Array.';
+  return typeof value === 'object' ? 'Pass a string, such as the result of JSON.stringify().' : undefined;
 }

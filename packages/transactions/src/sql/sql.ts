@@ -1,9 +1,9 @@
 /** Parameters and results of statements. */
 
-/** A boolean parameter is for databases that have them; SQLite kinds store 0 or 1. */
+/** A parameter or column value. SQLite stores a boolean as 0 or 1. */
 export type SqlValue = null | number | bigint | string | boolean | Uint8Array;
 
-/** Values by place, for `?` and `?1`, or by name, for `:name`, `@name` and `$name`. */
+/** Positional parameters, for `?` and `?1`, or named ones, for `:name`, `@name` and `$name`. */
 export type SqlParams = readonly SqlValue[] | Readonly<Record<string, SqlValue>>;
 
 /** The rows of a query. */
@@ -21,13 +21,13 @@ export interface StatementResult extends QueryRows {
 
 /** The result of `query`. */
 export interface QueryResult extends StatementResult {
-  /** The node that executed the read, or that took the write into the log. */
+  /** The node that executed the read, or that proposed the write. */
   readonly nodeId: string;
   /** Log index of the write, or the index applied when a linearizable read was served; null for a stale read. */
   readonly index: number | null;
 }
 
-/** The result of `query` with `{ rows: 'objects' }`. A column has its name in each row; of several with one name, the last one. */
+/** The result of `query` with `{ rows: 'objects' }`. Of several columns with the same name, the last one is kept. */
 export interface RowObjects<Row> extends Omit<QueryResult, 'rows'> {
   readonly rows: readonly Row[];
 }

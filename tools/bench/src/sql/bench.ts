@@ -30,7 +30,7 @@ export interface SqlBenchOptions {
   readonly profile?: string;
 }
 
-export const sqlCases: readonly SqlWork[] = ['insert', 'read', 'query'];
+export const sqlCases: readonly SqlWork[] = ['insert', 'read', 'query', 'batch', 'transaction'];
 export const sqlDefaults: SqlBenchOptions = { rounds: 5, runMs: 2000, cases: sqlCases, folder: tmpdir() };
 export const sqlQuick: SqlBenchOptions = { ...sqlDefaults, rounds: 1, runMs: 500 };
 
@@ -40,16 +40,20 @@ const names: Readonly<Record<SqlWork, string>> = {
   insert: `INSERT of ${valueBytes} B`,
   read: 'read() of a row by its key, own replica',
   query: 'query() of a row by its key',
+  batch: 'TPC-B as batch()',
+  transaction: 'TPC-B as an interactive transaction',
 };
 const clientsOf: Readonly<Record<SqlWork, readonly number[]>> = {
   insert: [1, 32, 256],
   read: [1, 64],
   query: [1, 64],
+  batch: [1, 32],
+  transaction: [1, 32],
 };
 
 interface Sample extends Pick<SqlRun, 'perSecond'> {
   readonly lateMs?: number;
-  /** Processor time of all nodes for one operation: less shaken than time when others are at work. */
+  /** CPU time of all nodes per operation. It varies less than throughput on a busy machine. */
   readonly cpuUs?: number;
 }
 

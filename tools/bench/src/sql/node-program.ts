@@ -6,11 +6,12 @@ import { pathToFileURL } from 'node:url';
 import { DatabaseSync } from '@photostructure/sqlite';
 import { formatAddress, silentLogger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
-import { sqlite } from '@cluster/sql';
+import { libsqlClient, sqlite } from '@cluster/sql';
 import type { ManagerOrder } from '../manager/session-program.ts';
 import { serveParent } from '../process/remote.ts';
+import { tpcbSchema, tpcbTransaction } from './tpcb.ts';
 
-export type SqlWork = 'insert' | 'read' | 'query';
+export type SqlWork = 'insert' | 'read' | 'query' | 'batch' | 'transaction';
 
 export interface SqlRunOrder {
   readonly work: SqlWork;
@@ -44,10 +45,17 @@ async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
   const database = sqlite({ dir: join(options.dataDir ?? '', 'sql'), worker });
   const node = await ClusterNetworkManager.create({ ...options, database, logger: silentLogger });
   manager = node;
+  const client = libsqlClient(node);
   works = {
     insert: () => node.query(insert, { params: [value] }),
     read: () => node.read(select, { params: [anyId()], consistency: 'stale' }),
     query: () => node.query(select, { params: [anyId()] }),
+    batch: () => client.batch(tpcbTransaction(), 'write'),
+    transaction: async () => {
+      const transaction = await client.transaction('write');
+      for (const statement of tpcbTransaction()) await transaction.execute(statement);
+      await transaction.commit();
+    },
   };
   await node.start();
   if (seeds.length > 0) await node.joinCluster([...seeds]);
@@ -57,12 +65,19 @@ async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
 /** SQLite alone, with writes as durable as those of a cluster. */
 function startPlain(path: string): void {
   const database = new DatabaseSync(path);
-  database.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; ${table}`);
+  database.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; ${[table, ...tpcbSchema].join(';')}`);
   database.prepare(fill).run(manyValues);
   // The driver would close a database that nothing refers to.
   process.once('exit', () => database.close());
   const [write, read] = [database.prepare(insert), database.prepare(select)];
-  works = { insert: () => write.run(value), read: () => read.get(anyId()), query: () => read.get(anyId()) };
+  const prepared = tpcbTransaction().map(({ sql }) => database.prepare(sql));
+  const transaction = (): void => {
+    database.exec('BEGIN');
+    for (const [at, { args }] of tpcbTransaction().entries()) prepared[at]?.all(...args);
+    database.exec('COMMIT');
+  };
+  const query = (): unknown => read.get(anyId());
+  works = { insert: () => write.run(value), read: query, query, batch: transaction, transaction };
 }
 
 async function run({ work, clients, runMs }: SqlRunOrder): Promise<SqlRun> {
@@ -92,7 +107,7 @@ serveParent({
   run,
   waitForLeader: () => manager?.leadership.waitForLeader({ timeoutMs: 30_000 }),
   fill: async () => {
-    await manager?.query(table);
+    for (const sql of [table, ...tpcbSchema]) await manager?.query(sql);
     await manager?.query(fill, { params: [manyValues] });
   },
 });

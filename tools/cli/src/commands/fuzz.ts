@@ -12,7 +12,10 @@ export const fuzzCommand: MakeCommand = ({ out, err }, done) =>
     .description(
       'fuzz every decoder and engine: malformed input must not crash, hang, leak memory or change state',
     )
-    .argument('[targets...]', 'swim, transport, raft, raft-snapshots, manager, sql; default: all')
+    .argument(
+      '[targets...]',
+      'swim, transport, raft, raft-snapshots, manager, sql, sql-guards, sql-differential; default: all',
+    )
     .option('--inputs <n>', 'number of inputs for each target', integer(1, 1_000_000_000), 100_000)
     .option('--seed <n>', 'random seed; the same seed generates the same inputs', integer(0, 0xffff_ffff), 1)
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')

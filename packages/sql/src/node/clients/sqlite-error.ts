@@ -68,6 +68,7 @@ export class SqliteError extends Error {
 
   /** The error for a failed statement. */
   static of(failure: SqlFailure): SqliteError {
+    if (failure.held === true) return new SqliteError('SQLITE_BUSY', failure.error);
     const cause = errorOf(failure);
     return failure.tooLarge === true
       ? SqliteError.from(cause)

@@ -51,7 +51,8 @@ export class LocalTransaction implements OpenTransaction {
   readonly #counters: Counters;
   #timer: TimerHandle | null = null;
   readonly #cancel = new AbortController();
-  #isTimedOut = false;
+  /** Why it was rolled back without the client asking; null: it was not. */
+  #loss: SqliteError | null = null;
   #isCommitting = false;
   /** The data version of its snapshot; null: it has not read from one. */
   #version: number | null = null;
@@ -67,17 +68,23 @@ export class LocalTransaction implements OpenTransaction {
     this.#access = access;
     this.#replica = replica;
     this.#options = options;
-    this.#id = replica.newTransaction();
+    this.#id = replica.newTransaction(() => this.#abort('its node has stopped'));
     this.#counters = options.state.counters;
   }
 
   /** Starts the time limit. @param isImmediate whether it first waits for the write lock. */
   async begin(isImmediate: boolean): Promise<void> {
-    if (isImmediate) await this.#lock();
-    this.#timer = this.#access.clock.setTimer(this.#options.timeoutMs, () => {
-      this.#isTimedOut = true;
-      if (!this.#isCommitting) this.#end(false);
-    });
+    try {
+      if (isImmediate) await this.#lock();
+      this.#checkOpen();
+    } catch (error) {
+      this.#end(false);
+      throw error;
+    }
+    const { timeoutMs } = this.#options;
+    this.#timer = this.#access.clock.setTimer(timeoutMs, () =>
+      this.#abort(`it exceeded the limit of ${timeoutMs} ms`),
+    );
   }
 
   async run(step: Step): Promise<SqlSuccess> {
@@ -96,7 +103,7 @@ export class LocalTransaction implements OpenTransaction {
       if (this.#grant === null && timed.kind === 'sql' && isRead(timed)) return await this.#read(timed);
       return await this.#execute(timed);
     } catch (error) {
-      if (this.#isTimedOut) throw this.#timedOut();
+      if (this.#loss !== null) throw this.#loss;
       // After a failure of the writer thread, it is unknown how much of the statement has run.
       if (ClusterError.is(error) && error.code === 'SQL_DATABASE_FAILED') this.#end(false);
       throw error;
@@ -115,7 +122,7 @@ export class LocalTransaction implements OpenTransaction {
       isCommitted = violation === null;
     } finally {
       this.#isCommitting = false;
-      if (violation === null || this.#isTimedOut) this.#end(isCommitted);
+      if (violation === null || this.#loss !== null) this.#end(isCommitted);
     }
     if (violation !== null) throw violation;
   }
@@ -175,7 +182,7 @@ export class LocalTransaction implements OpenTransaction {
       }
       // Nothing was applied. The statements run again on the current data, under a new lock.
       grant.end('conflict');
-      if (this.#isTimedOut) throw this.#timedOut();
+      if (this.#loss !== null) throw this.#loss;
       await this.#access.barrier();
       await this.#lock();
     }
@@ -212,21 +219,19 @@ export class LocalTransaction implements OpenTransaction {
     this.#timer?.cancel();
     if (this.#hasSnapshot) this.#cancel.abort();
     this.#endSnapshot();
-    if (this.#isSpeculating) this.#replica.end(this.#id, isCommitted);
+    this.#replica.end(this.#id, this.#isSpeculating ? (isCommitted ? 'committed' : 'aborted') : null);
     this.#grant?.end();
   }
 
   #checkOpen(): void {
-    if (this.#isTimedOut) throw this.#timedOut();
+    if (this.#loss !== null) throw this.#loss;
     if (!this.isOpen) throw new SqliteError('TRANSACTION_CLOSED', 'the transaction is closed');
   }
 
-  #timedOut(): SqliteError {
-    const { timeoutMs } = this.#options;
-    return new SqliteError(
-      'SQLITE_BUSY',
-      `the transaction exceeded the limit of ${timeoutMs} ms and was rolled back`,
-    );
+  /** A commit that is in flight keeps its outcome. */
+  #abort(reason: string): void {
+    this.#loss ??= new SqliteError('SQLITE_BUSY', `the transaction was rolled back: ${reason}`);
+    if (!this.#isCommitting) this.#end(false);
   }
 
   #conflict(): SqliteError {

@@ -1,0 +1,224 @@
+// A connection behaves like a connection to one SQLite file, at any node of a cluster.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { silentLogger } from '@cluster/core';
+import { ClusterNetworkManager } from '@cluster/manager/node';
+import { createClient } from '@libsql/client';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { type LibsqlClient, libsqlClient, sqlite } from '../src/node.ts';
+import { serveSql, type SqlServer } from '../src/node/server.ts';
+import { programOfSources } from './support/worker-program.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'sql-connections-'));
+const voters = ['a', 'b', 'c'];
+const patient = { transactionMaxMs: 60_000 };
+const nodes: ClusterNetworkManager[] = [];
+const servers: SqlServer[] = [];
+/** Of node a, whose statements run in threads. */
+let client: LibsqlClient;
+beforeAll(async () => {
+  for (const nodeId of [...voters, 'gateway']) {
+    const worker = nodeId === 'a' ? programOfSources(folder) : null;
+    const database = sqlite({ dir: join(folder, nodeId), worker, writeTimeMaxMs: 2000 });
+    const node = await ClusterNetworkManager.create({
+      nodeId,
+      voters,
+      database,
+      logger: silentLogger,
+      queryTimeoutMs: 30_000,
+    });
+    await node.start();
+    const [first] = nodes;
+    if (first !== undefined)
+      await node.joinCluster(`${first.gossipAddress.host}:${first.gossipAddress.port}`);
+    nodes.push(node);
+    servers.push(await serveSql(node, { bind: '127.0.0.1:0', token: 't', ...patient }));
+  }
+  client = libsqlClient(nodes[0] as ClusterNetworkManager, patient);
+  const isUpgraded = ({ database }: ClusterNetworkManager): boolean =>
+    database?.rules?.current() === database?.rules?.newest;
+  await vi.waitUntil(() => nodes.slice(0, 3).every(isUpgraded), { timeout: 50_000 });
+  // A gateway asks again after a second.
+  await vi.waitUntil(
+    () =>
+      libsqlClient(nodes[3] as ClusterNetworkManager)
+        .execute('VACUUM')
+        .catch(() => false),
+    { timeout: 50_000 },
+  );
+}, 120_000);
+afterAll(async () => {
+  await Promise.all(servers.map((server) => server.close()));
+  await Promise.all(nodes.map((node) => node.stop()));
+  rmSync(folder, { recursive: true });
+});
+beforeEach(() =>
+  client.executeMultiple('DROP TABLE IF EXISTS t; CREATE TABLE t (id INTEGER PRIMARY KEY, a UNIQUE)'),
+);
+
+const column = async (sql: string): Promise<unknown[]> =>
+  (await client.execute(sql)).rows.map((row) => row[0]);
+
+/** One Hrana stream whose requests go round-robin to the servers, as behind a load balancer. */
+function balanced(among: readonly SqlServer[] = servers) {
+  let [baton, turn]: [unknown, number] = [null, 0];
+  return async (sql: string, ...args: object[]): Promise<unknown> => {
+    const body = JSON.stringify({ baton, requests: [{ type: 'execute', stmt: { sql, args } }] });
+    const url = `${among[turn++ % among.length]?.url}/v3/pipeline`;
+    const response = await fetch(url, { method: 'POST', headers: { authorization: 'Bearer t' }, body });
+    type Result = { error?: { code: string }; response?: { result: { rows: unknown[][] } } };
+    const answer = (await response.json()) as { baton: unknown; code?: string; results?: Result[] };
+    ({ baton } = answer);
+    return (
+      answer.code ?? answer.results?.[0]?.error?.code ?? answer.results?.[0]?.response?.result.rows[0]?.[0]
+    );
+  };
+}
+const integer = (value: number): object => ({ type: 'integer', value: String(value) });
+
+it('behind a load balancer, a stream reads its own writes, and keeps its counters and its transaction', async () => {
+  const run = balanced();
+  for (let id = 1; id <= 8; id++) {
+    await run('INSERT INTO t (a) VALUES (?)', integer(id));
+    expect([await run('SELECT max(id) FROM t'), await run('SELECT last_insert_rowid()')]).toEqual([
+      integer(id),
+      integer(id),
+    ]);
+  }
+  for (const sql of [
+    'BEGIN',
+    'DELETE FROM t',
+    '/* nested */ SAVEPOINT s',
+    'INSERT INTO t VALUES (50, 1)',
+    '-- undo\nROLLBACK TO s',
+    'INSERT INTO t VALUES (60, 1)',
+    'COMMIT',
+  ])
+    expect([sql, await run(sql)]).toEqual([sql, undefined]);
+  expect(await column('SELECT id FROM t')).toEqual([60]);
+});
+
+it('keeps REAL and INTEGER apart, and writes blobs without padding', async () => {
+  const run = balanced();
+  expect(await run('SELECT 1999 / ?', { type: 'float', value: 100 })).toEqual({
+    type: 'float',
+    value: 19.99,
+  });
+  expect(await run('INSERT INTO t (a) VALUES (?) RETURNING a', { type: 'float', value: 2 })).toEqual({
+    type: 'float',
+    value: 2,
+  });
+  expect(await run("SELECT x'ff'")).toEqual({ type: 'blob', base64: '/w' });
+  expect((await client.execute('SELECT :a, :a + ?', [1, 2])).columns).toEqual([':a', ':a + ?']);
+});
+
+it('write transactions at all nodes are serializable, with foreign keys on or off', async () => {
+  await client.execute('INSERT INTO t VALUES (1, 0)');
+  const increment = async (server: SqlServer, keys: string): Promise<number> => {
+    const run = balanced([server]);
+    await run(`PRAGMA foreign_keys = ${keys}`);
+    let committed = 0;
+    for (let attempt = 0; attempt < 5; attempt++) {
+      if ((await run('BEGIN IMMEDIATE')) !== undefined) continue;
+      const { value = 0 } = (await run('SELECT a FROM t')) as { value?: string };
+      await run(`UPDATE t SET a = ${Number(value) + 1}`);
+      if ((await run('COMMIT')) === undefined) committed++;
+    }
+    return committed;
+  };
+  const counts = await Promise.all(
+    servers.slice(0, 3).flatMap((server) => ['ON', 'ON', 'OFF'].map((keys) => increment(server, keys))),
+  );
+  expect(counts).not.toContain(0);
+  expect(await column('SELECT a FROM t')).toEqual([counts.reduce((sum, count) => sum + count)]);
+});
+
+it('a batch is one entry of the Raft log, and a large result makes it an interactive transaction', async () => {
+  const position = async (): Promise<number> => (await nodes[0]?.query('DELETE FROM t WHERE 0'))?.index ?? 0;
+  const before = await position();
+  await client.batch(
+    Array.from({ length: 3000 }, (_, at) => ({ sql: 'INSERT INTO t (a) VALUES (?)', args: [at] })),
+    'write',
+  );
+  expect(await position()).toBe(before + 2);
+  const results = await client.batch(
+    ['DELETE FROM t WHERE a = 0', 'SELECT a, zeroblob(500) FROM t', 'SELECT name FROM sqlite_schema'],
+    'write',
+  );
+  expect(results.map(({ rows, rowsAffected }) => rows.length + rowsAffected)).toEqual([1, 2999, 2]);
+  expect((await client.execute('DELETE FROM t RETURNING zeroblob(500)')).rows).toHaveLength(2999);
+});
+
+it('a read transaction keeps its snapshot, and cannot write once its reads are outdated', async () => {
+  const [reading, deferred] = [await client.transaction('read'), await client.transaction('deferred')];
+  for (const transaction of [reading, deferred]) await transaction.execute('SELECT count(*) FROM t');
+  await client.execute('INSERT INTO t (a) VALUES (1)');
+  expect((await reading.execute('SELECT * FROM t AS x, t AS y')).rows).toEqual([]);
+  await reading.commit();
+  await expect(deferred.execute('INSERT INTO t (a) VALUES (2)')).rejects.toMatchObject({
+    code: 'SQLITE_BUSY',
+  });
+  await expect(deferred.commit()).rejects.toMatchObject({ code: 'SQLITE_BUSY' });
+});
+
+it('no statement runs outside a transaction that OR ROLLBACK has ended', async () => {
+  const transaction = await client.transaction();
+  const statements = [
+    'INSERT INTO t (a) VALUES (1)',
+    'INSERT OR ROLLBACK INTO t (a) VALUES (1)',
+    'INSERT INTO t (a) VALUES (2)',
+  ];
+  const settled = await Promise.allSettled(statements.map((sql) => transaction.execute(sql)));
+  expect(settled).toMatchObject([
+    {},
+    { reason: { code: 'SQLITE_CONSTRAINT' } },
+    { reason: { code: 'TRANSACTION_CLOSED' } },
+  ]);
+  const twoPhase = await (nodes[1] as ClusterNetworkManager).transactions.begin();
+  for (const sql of statements) await twoPhase.query(sql).catch(() => undefined);
+  await expect(twoPhase.commit()).rejects.toThrow('rolled back');
+  expect(await column('SELECT a FROM t')).toEqual([]);
+});
+
+it('captures parameters when the call is made', async () => {
+  const bytes = Uint8Array.of(1);
+  const writes = [
+    client.execute('INSERT INTO t VALUES (1, ?)', [bytes]),
+    (nodes[1] as ClusterNetworkManager).query('INSERT INTO t VALUES (2, hex(?))', { params: [bytes] }),
+  ];
+  bytes[0] = 2;
+  await Promise.all(writes);
+  expect(await column('SELECT quote(a) FROM t ORDER BY id')).toEqual(["X'01'", "'01'"]);
+});
+
+it('stops a query that only uncommitted rows make endless, and the transaction continues', async () => {
+  const endless =
+    'WITH RECURSIVE up (id) AS (SELECT 1 UNION ALL SELECT a FROM t JOIN up USING (id)) SELECT count(*) FROM up';
+  const cycle = 'INSERT INTO t VALUES (1, 2), (2, 1)';
+  await expect(client.batch([cycle, endless], 'write')).rejects.toMatchObject({
+    code: 'SQL_WRITE_TOO_LONG',
+    statementIndex: 1,
+  });
+  const twoPhase = await (nodes[0] as ClusterNetworkManager).transactions.begin();
+  await twoPhase.query(cycle);
+  await expect(twoPhase.query(endless)).rejects.toMatchObject({ code: 'SQL_WRITE_TOO_LONG' });
+  await twoPhase.commit();
+  expect(await column('SELECT count(*) FROM t')).toEqual([2]);
+}, 120_000);
+
+it("serves libSQL's WebSocket client, and rolls back when its socket closes", async () => {
+  const url = (servers[1] as SqlServer).url.replace('http', 'ws');
+  const socket = createClient({ url, authToken: 't' });
+  onTestFinished(() => socket.close());
+  const insert = { sql: 'INSERT INTO t (a) VALUES (?) RETURNING id', args: ['x'] };
+  expect(
+    (await socket.batch([insert, 'SELECT count(*) FROM t'], 'write')).map(({ rows }) => rows[0]?.[0]),
+  ).toEqual([1, 1]);
+  await expect(socket.execute(insert)).rejects.toMatchObject({ code: 'SQLITE_CONSTRAINT' });
+  await (await socket.transaction('write')).execute('DELETE FROM t');
+  socket.close();
+  await client.execute('INSERT INTO t (a) VALUES (2)');
+  expect(await column('SELECT a FROM t ORDER BY id')).toEqual(['x', 2]);
+  await expect(createClient({ url, authToken: 'wrong' }).execute('SELECT 1')).rejects.toThrow('token');
+});

@@ -1,0 +1,18 @@
+import { runFuzz } from '@cluster/fuzz';
+import { expect, it } from 'vitest';
+import { sqlDifferentialTarget } from '../src/targets/sql-differential.ts';
+import { sqlGuardsTarget } from '../src/targets/sql-guards.ts';
+
+const options = { inputs: 150, seed: 2026, inputMsMax: 50_000 };
+
+it('no statement gets around the authorizer, or stops or splits the replicas', async () => {
+  const { failures, targets } = await runFuzz([sqlGuardsTarget], options);
+  expect(failures).toEqual([]);
+  expect(Object.values(targets[0]?.reached ?? {})).not.toContain(0);
+}, 120_000);
+
+it('scripts have the same results as in plain SQLite', async () => {
+  const { failures, targets } = await runFuzz([sqlDifferentialTarget], options);
+  expect(failures).toEqual([]);
+  expect(Object.values(targets[0]?.reached ?? {})).not.toContain(0);
+}, 120_000);
