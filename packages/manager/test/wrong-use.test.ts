@@ -294,6 +294,8 @@ describe('a client', () => {
     paths: [(c, options) => c.paths(options), (c) => c.paths(wrong)],
     changes: [(c, options) => c.changes(options), (c) => c.changes(wrong)],
     rotate: [(c) => c.rotate()],
+    explainRoute: [(c) => c.explainRoute('SELECT 1'), (c) => c.explainRoute(wrong)],
+    setRoutingStrategy: [(c) => c.setRoutingStrategy('adaptive'), (c) => c.setRoutingStrategy(wrong)],
     'sessions.call': [
       (c, options) => c.sessions.call('s', encode('x'), options),
       (c) => c.sessions.call('s', wrong),
@@ -310,7 +312,8 @@ describe('a client', () => {
     messenger.requestPlan = () => expect.unreachable();
     const timeouts = { queryTimeoutMs: 100, attemptTimeoutMs: 100 };
     const client = new ClusterClient({ clock: new ManualClock(), messenger, nodes: ['n1'], ...timeouts });
-    const listed = [...Object.keys(uses), 'assertOpen', 'stop', 'close', String(Symbol.asyncDispose)];
+    const inAnyState = ['getAllMetrics', 'prometheus', 'stop', 'close', String(Symbol.asyncDispose)];
+    const listed = [...Object.keys(uses), ...inAnyState, 'assertOpen', 'connected'];
     expect(namesOf(client)).toEqual(listed.sort());
     const invalid = each(withArguments(uses), 'MANAGER_ARGUMENT_INVALID');
     const { signal } = new AbortController();

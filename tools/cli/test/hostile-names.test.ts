@@ -97,7 +97,7 @@ it('of a member, of its metadata, and in the log', () => {
     value: hostile,
     at: 0,
   };
-  expect(eventText(event)).toContain('says n1\\u001b[2J');
+  expect(eventText(event)).toContain('set metadata key n1\\u001b[2J');
   expect(isHarmless(eventText(event))).toBe(true);
   const lines: string[] = [];
   lineLogger((line) => lines.push(line)).log('warn', hostile, { [hostile]: hostile, value: { a: hostile } });
