@@ -28,6 +28,7 @@ async function startNode(nodeId: string, seed?: ClusterNetworkManager) {
 /** Waits to become the only worker, and then runs the open jobs each time a node announces new ones. */
 async function becomeWorker(manager: ClusterNetworkManager) {
   const lock = await manager.leases.acquire('worker');
+  lock.signal.addEventListener('abort', () => void lock.release()); // the lock is lost, or this node is leaving
   const runJobs = async () => {
     if (!lock.isHeld()) throw new Error('This node is no longer the worker.');
     await manager.query('UPDATE jobs SET worker = ? WHERE worker IS NULL', {
@@ -54,7 +55,7 @@ await becomeWorker(a);
 const standby = becomeWorker(b);
 await submit(c, 'resize');
 
-await a.leave(); // releases the lock, and transfers leadership if a is the leader
+await a.leave(); // hands over the lock, and transfers leadership if a is the leader
 await a.stop();
 await standby;
 await submit(c, 'upload');

@@ -634,7 +634,8 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Leaves gracefully: migrates this node's sessions, transfers leadership, finishes the calls in flight and announces
+   * Leaves gracefully: migrates this node's sessions, gives lock holders 5 s to release,
+   * transfers leadership, finishes the calls in flight and announces
    * the leave. Later calls are rejected. Call `stop()` afterwards, also after an error. Takes at most
    * `leaveTimeoutMs`.
    *

@@ -71,6 +71,8 @@ export interface SessionEngineOptions {
   readonly tracer: Tracer | undefined;
   /** Receives the errors of `close()` handlers. */
   readonly logger?: Logger | undefined;
+  /** Called when an `async` `close()` starts. The returned function is called when it ends. */
+  readonly beginClose?: (() => () => void) | undefined;
   readonly controlStore: Pick<ControlStore, 'read'>;
   readonly records: RecordsView;
   readonly lease: NodeLease;

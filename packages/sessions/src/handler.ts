@@ -29,10 +29,10 @@ export interface SessionHandler {
    */
   save?(): Uint8Array;
   /**
-   * Called when the session closes on this node: after the idle timeout, a migration or a failure. It is not awaited;
-   * errors are logged.
+   * Called when the session closes on this node: after the idle timeout, a migration or a failure. It may be `async`:
+   * a graceful leave waits for it, but nothing else does. Errors are logged.
    */
-  close?(): void;
+  close?(): unknown;
   /**
    * Allows a request to run while another request of this session waits for it, in a call cycle through other
    * sessions. Otherwise such a call fails with `MANAGER_SESSION_CIRCLE`.

@@ -14,7 +14,7 @@ import {
 } from '@cluster/core';
 import { leasesError } from '../errors.ts';
 import { nodeOfLease } from '../store/keys.ts';
-import { Claims, type ClaimsOptions } from './claims.ts';
+import { type Claim, Claims, type ClaimsOptions } from './claims.ts';
 import { type Line, readQueue } from './lock-queues.ts';
 
 /** The holder of a lock. */
@@ -34,11 +34,17 @@ export interface HeldLease extends AsyncDisposable {
    * token lower than the highest it has seen. Only this is safe against process pauses.
    */
   readonly fence: number;
-  /** Aborts when the lock is lost, but not when it is released. After a process pause, it aborts as soon as the process resumes. */
+  /**
+   * Aborts when the lock is lost or this node starts to leave, but not when it is released. After a process pause, it
+   * aborts as soon as the process resumes.
+   */
   readonly signal: AbortSignal;
   /** Whether the lock is held now, by this node's clock. Check it immediately before each protected action. */
   isHeld(): boolean;
-  /** Releases the lock. Resolves when the next waiter can acquire it. Idempotent. */
+  /**
+   * Releases the lock. Resolves when the next waiter can acquire it or, without a quorum, when this node's lease
+   * lapses. Idempotent.
+   */
   release(): Promise<void>;
 }
 
@@ -85,6 +91,11 @@ export class Leases implements NamedLeases {
   readonly claims: Claims;
   /** Wake the readers of `watch`. */
   readonly #readers = new Set<() => void>();
+  /** One entry per claim that is waiting or held. It cancels the wait, or asks the holder to release. */
+  readonly #interrupts = new Set<() => void>();
+  /** Set while `drain` waits for the holders. */
+  #onAllReleased: (() => void) | null = null;
+  #isDraining = false;
   #isStopped = false;
 
   constructor(options: ClaimsOptions) {
@@ -103,8 +114,14 @@ export class Leases implements NamedLeases {
   async tryAcquire(name: string, options: Pick<CallOptions, 'signal'> = {}): Promise<HeldLease | null> {
     leaseCalls.check('leases.tryAcquire', { name }, options);
     // A name that is taken costs a read, and no claim.
-    if ((await this.holder(name)) !== null) return null;
-    return this.#claim(name, { signal: options.signal }, false);
+    const { signal } = options;
+    throwIfAborted(signal);
+    const holder = await new Promise((resolve, reject) => {
+      const stopWaiting = onAbort(signal, () => reject(aborted(signal as AbortSignal)));
+      void this.holder(name).then(resolve, reject).finally(stopWaiting);
+    });
+    if (holder !== null) return null;
+    return this.#claim(name, { signal }, false);
   }
 
   async holder(name: string): Promise<LeaseHolder | null> {
@@ -117,6 +134,23 @@ export class Leases implements NamedLeases {
     return interruptible(options.signal, (signal) => this.#watch(name, signal));
   }
 
+  /**
+   * Prepares a graceful leave: rejects waiting and later claims, aborts the signal of each held lock, and resolves when
+   * all are released, or after `timeoutMs`. The locks stay held until then, so that a holder can finish its current step.
+   */
+  async drain(timeoutMs: number): Promise<void> {
+    this.#isDraining = true;
+    for (const interrupt of this.#interrupts) interrupt();
+    if (this.#interrupts.size === 0) return;
+    await new Promise<void>((resolve) => {
+      const timer = this.#options.clock.setTimer(timeoutMs, resolve);
+      this.#onAllReleased = () => {
+        timer.cancel();
+        resolve();
+      };
+    });
+  }
+
   /** Rejects pending calls. Locks held here become free when this node's lease ends. */
   stop(): void {
     this.#isStopped = true;
@@ -126,14 +160,23 @@ export class Leases implements NamedLeases {
 
   #claim(name: string, { signal, timeoutMs }: CallOptions, waits: boolean): Promise<HeldLease | null> {
     throwIfAborted(signal);
-    if (this.#isStopped) throw leasesError('MANAGER_STOPPED', 'This node has left or stopped.');
+    if (this.#isStopped || this.#isDraining) throw stopped();
     const lost = new AbortController();
     return new Promise((resolve, reject) => {
+      let [isQueued, isAcquired] = [false, false];
+      const interrupt = (): void => {
+        if (!isAcquired) return cancel(stopped());
+        lost.abort(leasesError('MANAGER_LEASE_LOST', `Lock ${name} must be released: this node is leaving.`));
+      };
+      const forget = (): void => {
+        this.#interrupts.delete(interrupt);
+        if (this.#interrupts.size === 0) this.#onAllReleased?.();
+      };
       const end = (): void => {
         timer?.cancel();
         stopWaiting();
+        if (!isAcquired) forget();
       };
-      let isQueued = false;
       const cancel = (error: unknown): void => {
         end();
         claim.release();
@@ -141,18 +184,21 @@ export class Leases implements NamedLeases {
       };
       const claim = this.claims.claim(name, {
         held: (fence) => {
+          isAcquired = true;
           end();
-          const release = (): Promise<void> => new Promise((done) => claim.release(done));
+          const release = (): Promise<void> => this.#release(claim).then(forget);
           const isHeld = (): boolean => claim.isHeld();
           resolve({ name, fence, signal: lost.signal, isHeld, release, [Symbol.asyncDispose]: release });
         },
-        lost: () =>
+        lost: () => {
+          forget();
           lost.abort(
             leasesError(
               'MANAGER_LEASE_LOST',
               `Lock ${name} may be lost: this node's lease was not renewed in time.`,
             ),
-          ),
+          );
+        },
         failed: (error) => {
           end();
           reject(error);
@@ -172,7 +218,24 @@ export class Leases implements NamedLeases {
               cancel(isQueued ? waitTimedOut(name, timeoutMs) : storeTimedOut(name, timeoutMs)),
             );
       const stopWaiting = onAbort(signal, () => cancel(aborted(signal as AbortSignal)));
+      this.#interrupts.add(interrupt);
       claim.begin();
+    });
+  }
+
+  /** Without a quorum the claim cannot be removed. The removal then continues in the background. */
+  #release(claim: Claim): Promise<void> {
+    const { lease } = this.#options;
+    return new Promise((resolve) => {
+      const finish = (): void => {
+        watch.cancel();
+        resolve();
+      };
+      const watch = lease.onChange(({ type }) => {
+        if (type !== 'held') finish();
+      });
+      claim.release(finish);
+      if (!lease.isHeld()) finish();
     });
   }
 
@@ -205,6 +268,8 @@ export class Leases implements NamedLeases {
     }
   }
 }
+
+const stopped = (): ClusterError => leasesError('MANAGER_STOPPED', 'This node has left or stopped.');
 
 const waitTimedOut = (name: string, timeoutMs: number): ClusterError =>
   leasesError('MANAGER_LEASE_TIMEOUT', `Timed out after ${timeoutMs} ms waiting for lock ${name}.`);

@@ -27,6 +27,8 @@ import type { LeaveSteps } from './graceful-leave.ts';
 const namedMax = 20;
 /** How often a leaving node polls for the end of its transactions. */
 const transactionsPollMs = 20;
+/** How long the holder of a lock has to finish its current step and release the lock. */
+const lockReleaseMs = 5000;
 
 export interface LeavingNode {
   readonly context: NodeContext;
@@ -107,9 +109,10 @@ async function transferLeadership(
 }
 
 async function finishCalls(node: LeavingNode, deadline: Deadline): Promise<void> {
-  const { inFlight, lifecycle, queries, transactions } = node;
-  // Message handlers in flight may make further calls, so new calls are rejected only after they have ended.
+  const { coordination, inFlight, lifecycle, queries, transactions } = node;
+  // Message handlers and lock holders may make further calls, so new calls are rejected only after they have ended.
   await inFlight.ended(deadline);
+  await coordination?.leases.drain(Math.min(lockReleaseMs, deadline.leftMs));
   lifecycle.refuseCalls();
   queries.redirect();
   await inFlight.ended(deadline);

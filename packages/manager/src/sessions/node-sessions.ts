@@ -93,6 +93,7 @@ export class NodeSessions {
       ...shared,
       wallClock: options.wallClock,
       logger: options.logger,
+      beginClose: options.beginCall,
       running: options.running,
       markShared: options.markShared,
       channel,

@@ -30,8 +30,12 @@ test('a name goes to the next manager within the time of a failover when its hol
   expect(lease.fence).toBeGreaterThan(first.lease.fence);
 });
 
-test('a name goes to the next manager at once when its holder leaves', async () => {
+test.each([
+  { holder: 'releases it when its signal aborts', releases: true, minMs: 0 },
+  { holder: 'ignores its signal', releases: false, minMs: 5000 },
+])('a lock passes on when its node leaves and the holder $holder', async ({ releases, minMs }) => {
   const first = await held(cluster.manager('b').leases.acquire('report'));
+  if (releases) first.lease.signal.addEventListener('abort', () => void first.lease.release());
   const next = cluster.manager('c').leases.acquire('report');
   const waiting = cluster
     .manager('b')
@@ -40,7 +44,8 @@ test('a name goes to the next manager at once when its holder leaves', async () 
   await cluster.clock.advance(100);
   const left = cluster.manager('b').leave();
   const { lease, tookMs } = await held(next);
-  expect(tookMs).toBeLessThan(3000);
+  expect(tookMs).toBeGreaterThanOrEqual(minMs);
+  expect(tookMs).toBeLessThan(minMs + 3000);
   expect([first.lease.signal.aborted, lease.isHeld()]).toEqual([true, true]);
   await cluster.ended(left);
   expect(await waiting).toBe('MANAGER_STOPPED');

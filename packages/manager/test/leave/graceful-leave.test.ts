@@ -151,3 +151,49 @@ it('a node that crashed while it was being added can be removed', async () => {
   expect(rosters.length).toBeGreaterThan(1);
   expect(rosters.at(-1)).toMatchObject({ voters: ['n1', 'n2', 'n3'], learners: [] });
 });
+
+it('a lock passes on only after its holder has finished the current step', async () => {
+  const lock = await world.settle(node('n2').leases.acquire('job'));
+  const steps: string[] = [];
+  const localWaiter = node('n2')
+    .leases.acquire('job')
+    .catch((error: unknown) => error);
+  void node('n3')
+    .leases.acquire('job')
+    .then(() => steps.push('next holder'));
+  leave('n2');
+  await world.pass(2000);
+  expect([lock.signal.aborted, lock.isHeld(), steps]).toEqual([true, true, []]);
+  expect(await localWaiter).toMatchObject({ code: 'MANAGER_STOPPED' });
+  await world.settle(node('n2').query('ADD x 1'));
+  await world.settle(lock.release());
+  await world.pass(2000);
+  expect([steps, node('n2').state]).toEqual([['next holder'], 'left']);
+});
+
+it('without a quorum, release() ends when the lease lapses, and tryAcquire when its signal aborts', async () => {
+  const lock = await world.settle(node('n1').leases.acquire('job'));
+  for (const name of ['n2', 'n3']) world.pause(name);
+  const cancel = new AbortController();
+  const attempt = node('n1').leases.tryAcquire('other', { signal: cancel.signal });
+  cancel.abort();
+  await expect(attempt).rejects.toMatchObject({ code: 'MANAGER_ABORTED' });
+  const startMs = world.nowMs;
+  await world.settle(lock.release());
+  expect(world.nowMs - startMs).toBeLessThan(5000);
+  for (const name of ['n2', 'n3']) world.resume(name);
+  expect((await world.settle(node('n3').leases.acquire('job'))).fence).toBeGreaterThan(lock.fence);
+});
+
+it('a leave waits for the async close() of its sessions', async () => {
+  const close = async (): Promise<void> => {
+    await world.wait(1500);
+    await node('n2').query('ADD closed 1');
+  };
+  node('n2').sessions.serve(() => ({ handle: (request) => request, close }));
+  await world.settle(node('n2').sessions.call('room', new Uint8Array(0)));
+  node('n3').sessions.serve(() => ({ handle: (request) => request }));
+  await world.pass(1000);
+  await world.settle(node('n2').leave());
+  expect((await world.settle(node('n1').read('GET closed'))).rows).toEqual([[1]]);
+});

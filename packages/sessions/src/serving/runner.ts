@@ -53,6 +53,7 @@ export interface RunnerOptions {
   readonly clock: Clock;
   readonly wallClock: WallClock;
   readonly logger?: Logger | undefined;
+  readonly beginClose?: (() => () => void) | undefined;
   readonly running: RunningRequests;
   readonly limits: SessionLimits;
   /** What all sessions of this node take. */
@@ -487,7 +488,11 @@ export class SessionRunner {
   #closeHandler(session: Session): void {
     const { handler } = session;
     session.handler = null;
-    if (handler) callUser(this.#options.logger, 'session close()', () => handler.close?.());
+    if (!handler) return;
+    callUser(this.#options.logger, 'session close()', () => {
+      const result: unknown = handler.close?.();
+      return isPromise(result) ? Promise.resolve(result).finally(this.#options.beginClose?.()) : undefined;
+    });
   }
 
   /** Fails the request if a callback returned a promise. Its rejection is logged, because nothing awaits it. */

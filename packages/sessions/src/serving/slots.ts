@@ -27,7 +27,7 @@ import type { Reply, SessionRequest } from '../wire/call-wire.ts';
 import { BackupSender, type BackupSenderOptions, type CopyTrack } from './backup-sender.ts';
 import { OwnedSlot } from './owned-slot.ts';
 import type { RunningRequests } from './running-requests.ts';
-import { SessionRunner } from './runner.ts';
+import { type RunnerOptions, SessionRunner } from './runner.ts';
 import type { SessionStore } from './session-store.ts';
 import type { Session } from './session.ts';
 
@@ -36,6 +36,7 @@ export interface SlotsOptions {
   readonly clock: Clock;
   readonly wallClock: WallClock;
   readonly logger?: Logger | undefined;
+  readonly beginClose?: RunnerOptions['beginClose'];
   readonly running: RunningRequests;
   readonly tracer: Tracer | undefined;
   readonly controlStore: Pick<ControlStore, 'read'>;
@@ -119,6 +120,7 @@ export class Slots {
       clock,
       wallClock: options.wallClock,
       logger: options.logger,
+      beginClose: options.beginClose,
       running: options.running,
       limits,
       usage,
