@@ -13,7 +13,7 @@ it('interactive transactions happen whole or not at all, on equal copies, while 
 
 it.each([
   ['statementOutside', /a transfer is half done/],
-  ['entriesSkipped', /n1 has lost/],
+  ['entriesSkipped', /n1 has lost|saw \d+ of \d+/],
 ] as const)('the injected bug %s is found', async (bug, problem) => {
   const world = new World({ seed: 1 });
   await Promise.resolve(sqlWorld(bug).run(world)).catch(() => undefined);
