@@ -6,40 +6,44 @@ groups:
         expr: up{job="db"} == 0
         for: 5m
         annotations:
-          summary: '{{ $labels.instance }} does not answer. If it never returns: cluster remove'
+          summary: '{{ $labels.instance }} is down. If it will not return, run cluster remove'
       - alert: NodeNotReady
         expr: cluster_ready == 0
         for: 1m
         annotations:
-          summary: '{{ $labels.instance }} cannot do its work: cluster status says why'
+          summary: '{{ $labels.instance }} is not ready: cluster status shows why'
       - alert: VoterMissing
         expr: cluster_raft_is_leader{group="0"} == 1 and on (instance) cluster_check_failed{check="followers"} == 1
         for: 10m
         annotations:
-          summary: 'A voter is far behind or away. The cluster survives one failure less'
+          summary: 'A voter is down or has a large replication lag. The cluster tolerates one failure less'
       - alert: ReplicaStands
         expr: delta(cluster_raft_applied_index{group="0"}[5m]) == 0 and delta(cluster_raft_commit_index{group="0"}[5m]) > 0
         for: 5m
         annotations:
-          summary: '{{ $labels.instance }} applies no writes any more'
+          summary: '{{ $labels.instance }} has stopped applying writes'
       - alert: SlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(cluster_raft_flush_duration_seconds_bucket[5m]))) > 0.5
         for: 5m
         annotations:
-          summary: 'The disk of {{ $labels.instance }} takes half a second for a flush: every write waits for it'
+          summary: 'The disk of {{ $labels.instance }} takes half a second to flush, which delays every write'
       - alert: ManyElections
         expr: sum(increase(cluster_raft_elections_total{group="0"}[15m])) > 4
         annotations:
-          summary: 'The leader changes again and again: look at the network, and at processes without processor time'
+          summary: 'Frequent leader elections: check the network and for CPU starvation'
       - alert: TransactionInDoubt
         expr: cluster_oldest_transaction_in_doubt_seconds > 300
         annotations:
-          summary: 'A transaction waits for its outcome at {{ $labels.instance }}, and holds its locks'
+          summary: 'An in-doubt transaction holds locks at {{ $labels.instance }}'
       - alert: CertificateExpires
         expr: min by (instance) (cluster_certificate_expires_seconds) < 7 * 86400
         annotations:
           summary: 'The certificate of {{ $labels.instance }} expires within a week'
+      - alert: AuthorityExpires
+        expr: min by (instance) (cluster_authority_expires_seconds) < 90 * 86400
+        annotations:
+          summary: 'A CA certificate of {{ $labels.instance }} expires within 90 days'
       - alert: CopiesDiffer
         expr: increase(cluster_copies_differ_total[1h]) > 0
         annotations:
-          summary: 'The data of {{ $labels.instance }} differs from that of another node'
+          summary: 'The replica at {{ $labels.instance }} has diverged'

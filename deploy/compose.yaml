@@ -2,6 +2,7 @@
 #   cluster certs certs --cluster shop --nodes db-0,db-1,db-2 --clients web
 #   sudo chown -R 1000 certs   # only their owner can read the keys, and the nodes run as user 1000
 #   docker compose up
+# Clients connect to 127.0.0.1:7950, 7951 and 7952. Health probes and metrics are at 7960, 7961 and 7962.
 x-node: &node
   image: db:1 # built from deploy/Dockerfile
   stop_grace_period: 30s
@@ -9,6 +10,7 @@ x-settings: &settings
   CLUSTER_NAME: shop
   CLUSTER_BIND: ':7946'
   CLUSTER_TRANSPORT_BIND: ':7947'
+  CLUSTER_ADMIN_BIND: ':7948'
   CLUSTER_JOIN: db-0:7946,db-1:7946,db-2:7946
   CLUSTER_VOTERS_EXPECT: 3
   CLUSTER_TLS_CA: /certs/authority.crt
@@ -26,6 +28,7 @@ services:
         CLUSTER_TLS_KEY: /certs/db-0.key,
       }
     volumes: ['./certs:/certs:ro', 'db-0:/data']
+    ports: ['127.0.0.1:7950:7947', '127.0.0.1:7960:7948']
   db-1:
     <<: *node
     environment:
@@ -36,6 +39,7 @@ services:
         CLUSTER_TLS_KEY: /certs/db-1.key,
       }
     volumes: ['./certs:/certs:ro', 'db-1:/data']
+    ports: ['127.0.0.1:7951:7947', '127.0.0.1:7961:7948']
   db-2:
     <<: *node
     environment:
@@ -46,4 +50,5 @@ services:
         CLUSTER_TLS_KEY: /certs/db-2.key,
       }
     volumes: ['./certs:/certs:ro', 'db-2:/data']
+    ports: ['127.0.0.1:7952:7947', '127.0.0.1:7962:7948']
 volumes: { db-0: {}, db-1: {}, db-2: {} }

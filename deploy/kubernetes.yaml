@@ -1,7 +1,7 @@
-# Three database nodes. Before it, make the certificates as a Secret:
+# Three database nodes. First create the certificates as a Secret:
 #   cluster certs certs --cluster shop --nodes db-0,db-1,db-2 --clients web --hosts db
 #   kubectl create namespace shop
-#   rm certs/authority.key   # keep it in a safe place
+#   mv certs/authority.key .   # the CA key stays out of the Secret: store it offline
 #   kubectl create secret generic db-certs --namespace shop --from-file=certs
 # Once the pods are ready, rule out a second bootstrap, even by three pods with new volumes:
 #   kubectl set env statefulset/db --namespace shop CLUSTER_BOOTSTRAP=never
@@ -51,7 +51,12 @@ spec:
       # Above CLUSTER_SPARE_MS and the time to hand over sessions.
       terminationGracePeriodSeconds: 120
       enableServiceLinks: false
-      securityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -64,14 +69,15 @@ spec:
       containers:
         - name: node
           image: db:1 # built from deploy/Dockerfile
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           env:
             - { name: CLUSTER_NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: CLUSTER_NAME, value: shop }
-            - { name: CLUSTER_BIND, value: ':7946' }
-            - { name: CLUSTER_ADVERTISE, value: '$(POD_IP)' }
+            # IPv4 or IPv6, with the default ports 7946 and 7948.
+            - { name: CLUSTER_BIND, value: '$(POD_IP)' }
             - { name: CLUSTER_TRANSPORT_BIND, value: ':7947' }
-            - { name: CLUSTER_ADMIN_BIND, value: ':7948' }
+            - { name: CLUSTER_ADMIN_BIND, value: '$(POD_IP)' }
             - { name: CLUSTER_JOIN, value: 'db:7946' }
             - { name: CLUSTER_VOTERS_EXPECT, value: '3' }
             - { name: CLUSTER_DATA_DIR, value: /data }
@@ -83,7 +89,7 @@ spec:
             - { name: gossip, containerPort: 7946, protocol: UDP }
             - { name: messages, containerPort: 7947 }
             - { name: admin, containerPort: 7948 }
-          # A long replay of the log is no hang.
+          # Replaying a long Raft log takes time.
           startupProbe:
             httpGet: { path: /startupz, port: admin }
             periodSeconds: 5

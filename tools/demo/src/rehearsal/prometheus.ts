@@ -97,7 +97,7 @@ export async function rehearsePrometheus(
 
 /** Those of the dashboard, and what the alerts compare with their limits. */
 function queriesOf(dashboard: string, alerts: string): readonly string[] {
-  const { panels } = JSON.parse(dashboard.replaceAll(/\[\d+m\]/g, '[20s]')) as {
+  const { panels } = JSON.parse(dashboard.replaceAll(/\[(\d+m|\$__rate_interval)\]/g, '[20s]')) as {
     readonly panels: readonly { readonly targets: readonly { readonly expr: string }[] }[];
   };
   const compared = [...alerts.matchAll(/expr: (.*)/g)].flatMap(([, expr = '']) =>
