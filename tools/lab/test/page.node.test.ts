@@ -387,9 +387,17 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     b[0]?.write(encodeTrace([liveStep('b', 2, 4, { type: 'CONFIRMED' })]));
     a[0]?.write(encodeTrace([liveStep('a', 9, 5, { type: 'READ' })]));
     await expect.poll(details).toContain('b confirmed');
+    // The page stops following at a breakpoint.
+    await page.fill('#breakpoint', 'node=a event=STALL');
+    await page.press('#breakpoint', 'Enter');
+    a[0]?.write(encodeTrace([liveStep('a', 10, 5.1, { type: 'STALL' }), liveStep('a', 11, 5.2, { type: 'READ' })]));
+    b[0]?.write(encodeTrace([liveStep('b', 3, 5.2, { type: 'READ' })]));
+    await page.locator('.breakpoints .hit').waitFor();
+    expect(await details()).toContain('a stall');
+    await page.press('body', 'End');
     // A node that was killed does not go on looking like what it was.
     for (const reader of a) reader.destroy();
-    b[0]?.write(encodeTrace([liveStep('b', 3, 6, { type: 'CONFIRMED' })]));
+    b[0]?.write(encodeTrace([liveStep('b', 4, 6, { type: 'CONFIRMED' })]));
     const table = (): Promise<string> => page.innerText('.nodes');
     await expect.poll(table).toMatch(/a\s+no data since \d\d:\d\d:\d\d/);
     expect(await table()).not.toMatch(/b\s+no data/);

@@ -57,7 +57,7 @@ export function explainTransaction(id: string, { says }: TraceBreak, steps: read
   return { deciding: chosen.map(lineOf), related: seqsOf(moves) };
 }
 
-/** How each named node acquired the lock, and what became of the earlier holder's node lease. */
+/** How each named node acquired the lock, and how the earlier holder lost its node lease, if it did. */
 export function explainLock(name: string, { nodes }: TraceBreak, steps: readonly TraceStep[]): Findings {
   const moves = movesOf(name, steps);
   const grants = moves.filter((move) => changesState(move) && move.machine.to === 'held');
@@ -68,10 +68,11 @@ export function explainLock(name: string, { nodes }: TraceBreak, steps: readonly
   const holders = ofNamed.length > 1 ? ofNamed.toSorted((a, b) => a.step.seq - b.step.seq) : grants.slice(-2);
   const [earlier] = holders;
   const leaseChange = steps
-    .filter(({ node, seq }) => node === earlier?.step.node && seq > earlier.step.seq)
+    .filter(({ node }) => node === earlier?.step.node)
     .flatMap((step) => step.machines.map((machine) => ({ step, machine })))
-    .findLast((move) => move.machine.machine === 'life' && changesState(move) && move.machine.to !== 'held');
-  return { deciding: [...holders, leaseChange].map(lineOf), related: seqsOf(moves) };
+    .findLast((move) => move.machine.machine === 'life' && changesState(move));
+  const lapse = leaseChange?.machine.to === 'held' ? undefined : leaseChange;
+  return { deciding: [...holders, lapse].map(lineOf), related: seqsOf(moves) };
 }
 
 /** What the observer last recorded about a member, the member's later refutation, and a claim that the observer ignored. */

@@ -36,9 +36,9 @@ export function renderHappening(view: StepView, position: string, palette: Palet
   return [
     `${bold(`step ${position}`)}  seq ${bold(String(view.seq))}  t ${formatNumber(view.t)} ms  ${cyan(placeOf(view))}${at === undefined ? '' : dim(`  at ${showShared(at)}`)}`,
     `${label('input')}${bold(input.type)} ${formatRest(input, 'type')}`.trimEnd(),
-    `${label('cause')}${cause === null ? dim('none: external input') : reference(cause, view.t)}`,
+    `${label('cause')}${cause === null ? dim('none: external input') : reference(cause, at ?? view.t)}`,
     ...(message === undefined ? [] : [`${label('via')}message ${message}`]),
-    ...references(label('leads to'), consequences, view.t),
+    ...references(label('leads to'), consequences, at ?? view.t),
     ...(changes.length === 0 ? [] : [`${label('changes')}${palette.yellow(changes.join('  '))}`]),
     ...view.machines.flatMap((machine) => ['', ...renderMachine(machine, palette)]),
     '',
@@ -144,7 +144,7 @@ const nameOf = ({ machine, instance }: { readonly machine: string; readonly inst
 
 function reference(step: StepReference, fromMs: number): string {
   const { seq, input } = step;
-  const apart = step.t - fromMs;
+  const apart = (step.at ?? step.t) - fromMs;
   return `seq ${seq}  ${placeOf(step)}  ${input}  (${apart > 0 ? '+' : ''}${formatNumber(apart)} ms)`;
 }
 

@@ -30,6 +30,7 @@ export interface StepFilter {
 export interface StepReference {
   readonly seq: number;
   readonly t: number;
+  readonly at?: number;
   readonly node: string;
   readonly core: string;
   readonly input: string;
@@ -234,8 +235,8 @@ export class TraceCursor {
   }
 
   #reference(index: number): StepReference {
-    const { seq, t, node, core, input } = this.step(index) as TraceStep;
-    return { seq, t, node, core, input: input.type };
+    const { seq, t, at, node, core, input } = this.step(index) as TraceStep;
+    return { seq, t, ...(at === undefined ? {} : { at }), node, core, input: input.type };
   }
 
   #textOf(record: number): string {
