@@ -390,7 +390,9 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     // The page stops following at a breakpoint.
     await page.fill('#breakpoint', 'node=a event=STALL');
     await page.press('#breakpoint', 'Enter');
-    a[0]?.write(encodeTrace([liveStep('a', 10, 5.1, { type: 'STALL' }), liveStep('a', 11, 5.2, { type: 'READ' })]));
+    a[0]?.write(
+      encodeTrace([liveStep('a', 10, 5.1, { type: 'STALL' }), liveStep('a', 11, 5.2, { type: 'READ' })]),
+    );
     b[0]?.write(encodeTrace([liveStep('b', 3, 5.2, { type: 'READ' })]));
     await page.locator('.breakpoints .hit').waitFor();
     expect(await details()).toContain('a stall');

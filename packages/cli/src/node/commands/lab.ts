@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import { ClusterError } from '@cluster/core';
@@ -25,7 +26,9 @@ function findLab(): string {
     for (const name of ['@cluster/lab', '@cluster/manager']) {
       try {
         const manifest = require.resolve(`${name}/package.json`);
-        const script = (require(manifest) as { readonly bin?: Record<string, string> }).bin?.['cluster-lab'];
+        const script = (
+          JSON.parse(readFileSync(manifest, 'utf8')) as { readonly bin?: Record<string, string> }
+        ).bin?.['cluster-lab'];
         if (script !== undefined) return join(dirname(manifest), script);
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error;
