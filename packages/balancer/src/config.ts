@@ -144,13 +144,10 @@ export const balancerConfigSchema = z.strictObject({
     description: 'Name of this balancer in traces.',
     advice: 'Set it if you merge the traces of several nodes.',
   }),
-  datacenter: z
-    .string()
-    .optional()
-    .meta({
-      description: 'Datacenter of this balancer.',
-      advice: 'Without it, every endpoint counts as local.',
-    }),
+  datacenter: z.string().optional().meta({
+    description: 'Datacenter of this balancer.',
+    advice: 'Without it, every endpoint counts as local.',
+  }),
   rack: z.string().optional().meta({
     description: 'Rack of this balancer.',
     advice: 'Set it if bandwidth between racks is limited.',

@@ -35,6 +35,7 @@ export function openEnvelope<
 /** A handler may return a result that it got from `sendMessage`. The ID in it is not sent. */
 export function withoutId(response: ClusterMessageInput | ClusterMessage): ClusterMessageInput {
   if (response.kind !== 'QueryResult' || !('id' in response)) return response;
-  const { id: _id, ...result } = response;
+  const result = { ...response };
+  delete result.id;
   return result;
 }

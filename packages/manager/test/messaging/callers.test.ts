@@ -1,15 +1,18 @@
 import { expect, it } from 'vitest';
-import type { ClientGuard } from '../../src/queries/client-permissions.ts';
 import type { PeerContext } from '../../src/messaging/ports.ts';
 import { type Caller, Callers } from '../../src/messaging/callers.ts';
 import { querySchema } from '../../src/messaging/messages.ts';
 
 it('only a handler of the application runs in a context, which slows all promises of a process', () => {
   const entered: Caller[] = [];
-  const callers = new Callers('n1', { refusalOf: () => null } as unknown as ClientGuard, {
-    getStore: () => undefined,
-    run: (caller, work) => (entered.push(caller), work()),
-  });
+  const callers = new Callers(
+    'n1',
+    { refusalOf: () => null },
+    {
+      getStore: () => undefined,
+      run: (caller, work) => (entered.push(caller), work()),
+    },
+  );
   const query = querySchema.parse({ kind: 'Query', sql: 'SELECT 1' });
   const peer = { role: 'client', from: 'web' } as PeerContext;
   const answer = { kind: 'QueryResult', nodeId: 'n1' } as const;
