@@ -36,7 +36,7 @@ const node: ValueRule = {
   accepts: (value) => rules.name.accepts((value as { readonly id?: unknown } | null | undefined)?.id),
   expected: '{ id } of a node',
 };
-const topic: ValueRule = {
+const shortText: ValueRule = {
   accepts: (value) => typeof value === 'string' && value !== '' && value.length <= 256,
   expected: 'a string of 1 to 256 characters',
 };
@@ -54,6 +54,7 @@ const querying = {
   consistency: rules.oneOf(['read-your-writes', 'linearizable', 'stale']),
   minIndex: rules.whole(0),
   session,
+  idempotencyKey: shortText,
   key: rules.text,
   sessionId: rules.text,
   priority,
@@ -118,7 +119,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     explainRoute: routing,
     query: querying,
     rows: { signal: rules.signal, params: rules.any },
-    onMessage: { topic },
+    onMessage: { topic: shortText },
     sendMessage: sending,
     broadcastMessage: sending,
     propose: { ...waitRules, group, session },

@@ -39,6 +39,7 @@ import type { ProposeOptions, ProposeResult, ReadOptions, RouteOptions } from '.
 import type { Route } from './queries/ports.ts';
 import type { QueryOptions } from './queries/query-service.ts';
 import type { SqlStreams } from './queries/sql-streams.ts';
+import { endingPromptly } from './queries/row-iterator.ts';
 import type { RowsOptions } from './queries/row-streams.ts';
 import type { QuorumView } from './quorum/ports.ts';
 import { backupOf } from './replication/backup.ts';
@@ -432,7 +433,11 @@ export class PortableManager implements AsyncDisposable {
    * @throws ClusterError `MANAGER_DATABASE_REQUIRED`, `MANAGER_NO_ENDPOINT`, `MANAGER_QUERY_FAILED` if the remote node
    * fails during the read, or the database's own.
    */
-  async *rows(text: string, options: RowsOptions = {}): AsyncGenerator<readonly SqlValue[]> {
+  rows(text: string, options: RowsOptions = {}): AsyncGenerator<readonly SqlValue[]> {
+    return endingPromptly(this.#rows(text, options), options);
+  }
+
+  async *#rows(text: string, options: RowsOptions): AsyncGenerator<readonly SqlValue[]> {
     calls.check('rows', { sql: text }, options);
     const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
     yield* this.#runtime.running('rows').queries.reads.rows(sql, params, options);

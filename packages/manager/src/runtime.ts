@@ -275,7 +275,7 @@ export class Runtime {
         ? null
         : new Autopilot({ ...shared, members, replicas, isOpen, onBug }, expected),
     );
-    const changes = this.#own(new NodeChanges({ ...shared, replicas, isOpen }));
+    const changes = this.#own(new NodeChanges({ ...shared, own, replicas, isOpen }));
     this.sqlStreams.attach(messenger);
     const queries = this.#own(
       new NodeQueries({

@@ -23,7 +23,7 @@ export type { CopyMark, Write } from './write.ts';
  * - 1: commands state their version. Writes cannot call `percentile()`, create an R-Tree or count the rows of `sqlite_schema`. They can have
  *   {@link Settings}.
  * - 2: writes are packed (see packed.ts), and several can share an entry. The settings can leave foreign keys unchecked.
- * - 3: scripts (see script.ts), deferred foreign keys, `last_insert_rowid()`, `changes()` and more forms of `ALTER TABLE`. The authorizer also covers
+ * - 3: scripts (see script.ts), deferred foreign keys, `last_insert_rowid()`, `changes()`, idempotency keys and more forms of `ALTER TABLE`. The authorizer also covers
  *   the `temp` schema, column defaults and planner statistics.
  */
 export const newestRules = 3;

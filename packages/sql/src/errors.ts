@@ -24,6 +24,15 @@ const tooLarge = (error: string): ClusterError =>
     retry: 'useless',
   });
 
+const reusedKey = (error: string): ClusterError =>
+  new ClusterError({
+    code: 'SQL_IDEMPOTENCY_KEY_REUSED',
+    fault: 'caller',
+    message: `The write was rejected: ${error}.`,
+    advice: 'Give each write its own key, and retry it with the same statement and parameters.',
+    retry: 'useless',
+  });
+
 /** Rejects a write that would use the space reserved for the Raft log. */
 export const diskFull = (dir: string): ClusterError =>
   new ClusterError({
@@ -44,8 +53,9 @@ export const waiting = (cause: ClusterError, entry: number): ClusterError =>
   });
 
 /** The error for a failed statement. */
-export function errorOf({ error, held, tooLarge: isTooLarge }: SqlFailure): ClusterError {
+export function errorOf({ error, held, keyReused, tooLarge: isTooLarge }: SqlFailure): ClusterError {
   if (held === true) return transactionsError('MANAGER_DATA_HELD', `The write was rejected: ${error}.`);
+  if (keyReused === true) return reusedKey(error);
   return isTooLarge === true ? tooLarge(error) : rejected(error);
 }
 

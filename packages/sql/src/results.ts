@@ -18,6 +18,8 @@ export interface SqlFailure {
   /** Other transactions are in the way, for example by holding the database lock. It can be retried. */
   readonly held?: boolean;
   readonly tooLarge?: boolean;
+  /** The idempotency key belongs to a different write. */
+  readonly keyReused?: boolean;
   /** The statement was not started, because its plan does not bound its run time. */
   readonly mayBeLong?: boolean;
 }

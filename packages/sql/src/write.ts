@@ -16,6 +16,8 @@ export interface Write extends Statement, Ruled {
   readonly seed?: number;
   /** For a change that rebuilds a table; since rules 1. */
   readonly settings?: Settings;
+  /** Deduplicates the write; see idempotency-keys.ts. Since command version 3. */
+  readonly idempotencyKey?: string;
   /** The checksum of the replica at the node that accepted the write; see {@link CopyMark}. */
   readonly copy?: CopyMark;
 }

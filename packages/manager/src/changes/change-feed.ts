@@ -8,11 +8,12 @@ import type { AppliedEntry } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, remotePermissionError } from '../errors.ts';
 import type { ClusterMessage } from '../messaging/messages.ts';
+import type { OwnWrites } from '../queries/own-writes.ts';
 import { decodeChange } from './wire.ts';
 
 /** Options of `changes()`. */
 export interface ChangeOptions {
-  /** The first log index to read; to resume, the index of the last change plus one. Default: future changes only. */
+  /** The first log index to read; to resume, the index of the last change plus one. Default: the changes after the call of `changes()`. */
   readonly fromIndex?: number;
   /** The Raft group: 0 for `database` (default), or that of a shard. */
   readonly group?: number;
@@ -28,6 +29,8 @@ export interface ChangeFeedOptions {
     question: { readonly group: number; readonly fromIndex: number },
     signal: AbortSignal | undefined,
   ) => Promise<ClusterMessage | undefined>;
+  /** Learns of each change to the main database before the reader does, so that a query after a change sees it. */
+  readonly own: Pick<OwnWrites, 'observed'>;
   /** False once the manager leaves or stops. */
   readonly isOpen: () => boolean;
 }
@@ -37,48 +40,80 @@ const pauseMs = 100;
 /** Ends when the signal aborts or the manager stops. @throws ClusterError `MANAGER_CHANGES_GONE`, `MANAGER_RIGHT_MISSING` */
 export const followChanges = (
   feed: ChangeFeedOptions,
-  options: ChangeOptions,
+  { fromIndex, group = 0, signal: given }: ChangeOptions,
 ): AsyncGenerator<AppliedEntry, void, undefined> =>
-  interruptible(options.signal, (signal) => readChanges(feed, { ...options, signal }));
+  interruptible(given, (signal) => {
+    const reader = new ChangeReader(feed, group, signal);
+    // The feed starts at this call, not at the first `next()`, which reports the error.
+    const start = fromIndex ?? reader.read(0).then((page) => page?.nextIndex ?? 0);
+    Promise.resolve(start).catch(() => undefined);
+    return reader.from(start);
+  });
 
-async function* readChanges(
-  { clock, sources, ask, isOpen }: ChangeFeedOptions,
-  { fromIndex = 0, group = 0, signal }: ChangeOptions,
-): AsyncGenerator<AppliedEntry, void, undefined> {
-  const isWanted = (): boolean => isOpen() && signal?.aborted !== true;
-  let next = fromIndex;
-  /** Nodes whose log begins later. */
-  const without = new Set<string>();
-  let failed = 0;
-  while (isWanted()) {
-    const nodes = sources(group);
-    const to = nodes[failed % Math.max(1, nodes.length)];
-    try {
-      if (to === undefined)
-        throw managerError('MANAGER_NO_ENDPOINT', 'No replica of the Raft group is connected.');
-      const answer = await ask(to, { group, fromIndex: next }, signal);
-      if (answer?.kind !== 'ReplicationLog')
-        throw managerError(
-          'MANAGER_MESSAGE_REFUSED',
-          `${to} responded with ${answer?.kind ?? 'no message'} instead of ReplicationLog.`,
-        );
-      // Decode all of them before `next` moves on: an invalid change must not skip those after it.
-      const changes = answer.entries.map(decodeChange);
-      without.clear();
-      next = Math.max(next, answer.fromIndex);
-      for (const change of changes) {
-        if (!isWanted()) return;
+interface Page {
+  readonly changes: readonly AppliedEntry[];
+  readonly nextIndex: number;
+}
+
+class ChangeReader {
+  readonly #feed: ChangeFeedOptions;
+  readonly #group: number;
+  readonly #signal: AbortSignal;
+  /** Selects the replica: each failure moves on to the next one. */
+  #failures = 0;
+
+  constructor(feed: ChangeFeedOptions, group: number, signal: AbortSignal) {
+    this.#feed = feed;
+    this.#group = group;
+    this.#signal = signal;
+  }
+
+  async *from(start: number | Promise<number>): AsyncGenerator<AppliedEntry, void, undefined> {
+    for (let page = await this.read(await start); page !== null; page = await this.read(page.nextIndex))
+      for (const change of page.changes) {
+        if (!this.#isWanted()) return;
+        if (this.#group === 0) this.#feed.own.observed(change.index);
         yield change;
       }
-    } catch (error) {
-      if (!isWanted()) return;
-      const refusal = remotePermissionError(error);
-      if (refusal !== undefined) throw refusal;
-      failed++;
-      if (codeOf(error) === 'RAFT_CHANGES_GONE' && to !== undefined) without.add(to);
-      if (nodes.length > 0 && nodes.every((node) => without.has(node))) throw gone(next, error);
-      await new Deadline(clock, pauseMs, signal).sleep(pauseMs);
+  }
+
+  /** Retries until a replica responds. @param fromIndex 0 asks where the log ends. @returns null once the feed has ended. */
+  async read(fromIndex: number): Promise<Page | null> {
+    const { clock, sources } = this.#feed;
+    /** Replicas that have compacted this index. */
+    const without = new Set<string>();
+    while (this.#isWanted()) {
+      const nodes = sources(this.#group);
+      const to = nodes[this.#failures % Math.max(1, nodes.length)];
+      try {
+        return await this.#request(to, fromIndex);
+      } catch (error) {
+        if (!this.#isWanted()) break;
+        const refusal = remotePermissionError(error);
+        if (refusal !== undefined) throw refusal;
+        this.#failures++;
+        if (codeOf(error) === 'RAFT_CHANGES_GONE' && to !== undefined) without.add(to);
+        if (nodes.length > 0 && nodes.every((node) => without.has(node))) throw gone(fromIndex, error);
+        await new Deadline(clock, pauseMs, this.#signal).sleep(pauseMs);
+      }
     }
+    return null;
+  }
+
+  async #request(to: string | undefined, fromIndex: number): Promise<Page> {
+    if (to === undefined)
+      throw managerError('MANAGER_NO_ENDPOINT', 'No replica of the Raft group is connected.');
+    const answer = await this.#feed.ask(to, { group: this.#group, fromIndex }, this.#signal);
+    if (answer?.kind !== 'ReplicationLog')
+      throw managerError(
+        'MANAGER_MESSAGE_REFUSED',
+        `${to} responded with ${answer?.kind ?? 'no message'} instead of ReplicationLog.`,
+      );
+    return { changes: answer.entries.map(decodeChange), nextIndex: Math.max(fromIndex, answer.fromIndex) };
+  }
+
+  #isWanted(): boolean {
+    return this.#feed.isOpen() && !this.#signal.aborted;
   }
 }
 

@@ -2,6 +2,7 @@
 import type { Clock } from '@cluster/core';
 import type { AppliedEntry } from '@cluster/transactions';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
+import type { OwnWrites } from '../queries/own-writes.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { type ChangeOptions, followChanges } from './change-feed.ts';
 import { ChangeSource, patienceMs } from './change-source.ts';
@@ -10,6 +11,7 @@ export interface NodeChangesOptions {
   readonly context: { readonly nodeId: string; readonly clock: Clock };
   readonly dispatcher: Dispatcher;
   readonly replicas: Replicas;
+  readonly own: OwnWrites;
   readonly isOpen: () => boolean;
 }
 
@@ -31,12 +33,14 @@ export class NodeChanges {
       context: { clock, nodeId },
       dispatcher,
       isOpen,
+      own,
       replicas,
     } = this.#options;
     return followChanges(
       {
         clock,
         isOpen,
+        own,
         // The local replica comes first: reading it needs no network.
         sources: (group) => {
           const others = replicas.voters().filter((id) => id !== nodeId);

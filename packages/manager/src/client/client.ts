@@ -16,10 +16,12 @@ import { decodeMatrix } from '../health/path-wire.ts';
 import { MessageCodec } from '../messaging/codec.ts';
 import { controlTypeIds, messageTypeIds } from '../messaging/messages.ts';
 import { decodeWriterAnswer } from '../messaging/writer-wire.ts';
+import { joinIdempotencyKey } from '../queries/idempotency-key.ts';
 import { askLeader } from '../queries/known-leader.ts';
 import { OwnWrites } from '../queries/own-writes.ts';
 import type { QueryOptions } from '../queries/query-service.ts';
 import { type RemotePort, RemoteQueries } from '../queries/remote.ts';
+import { endingPromptly } from '../queries/row-iterator.ts';
 import { type RowsOptions, rowsOfNodes } from '../queries/row-streams.ts';
 import type { PathMatrix, RoutingStrategy } from '../types.ts';
 import type { MetricValues } from '../base/metrics.ts';
@@ -126,13 +128,21 @@ export class PortableClient implements AsyncDisposable {
   async #query(text: string, options: ClientQueryOptions): Promise<QueryResult> {
     const { sql, params } = withNumbers(text, options.params, 'query(options.params)');
     const { consistency = 'read-your-writes', key, minIndex = 0, local = false } = options;
-    const { session, sessionId, priority } = options;
+    const { idempotencyKey, session, sessionId, priority } = options;
     const deadline = this.#deadline(options);
     const needs = consistency === 'read-your-writes' ? this.#own.needs(minIndex) : { consistency, minIndex };
     const read = { sql, params, key, ...needs, priority, sessionId };
-    const result = session === undefined ? await this.#reads.read(read, local, deadline) : null;
+    const mayBeRead = session === undefined && idempotencyKey === undefined;
+    const result = mayBeRead ? await this.#reads.read(read, local, deadline) : null;
     if (result === null) {
-      const write = { sql, params, key: key ?? null, ...needs, routed: local, actor: null };
+      const write = {
+        sql: joinIdempotencyKey(sql, idempotencyKey),
+        params,
+        key: key ?? null,
+        ...needs,
+        routed: local,
+        actor: null,
+      };
       return this.#own.write(() => this.#remote.write(write, session, priority, deadline));
     }
     return consistency === 'read-your-writes' && minIndex === 0 ? { ...result, index: null } : result;
@@ -171,7 +181,11 @@ export class PortableClient implements AsyncDisposable {
    * Streams a result of any size from a snapshot that includes every write acknowledged before the call.
    * @throws ClusterError `MANAGER_NO_ENDPOINT`, `MANAGER_QUERY_FAILED` if the serving node fails, or the database's.
    */
-  async *rows(text: string, options: RowsOptions = {}): AsyncGenerator<readonly SqlValue[]> {
+  rows(text: string, options: RowsOptions = {}): AsyncGenerator<readonly SqlValue[]> {
+    return endingPromptly(this.#rows(text, options), options);
+  }
+
+  async *#rows(text: string, options: RowsOptions): AsyncGenerator<readonly SqlValue[]> {
     calls.check('client.rows', { sql: text }, options);
     const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
     this.assertOpen();
@@ -234,6 +248,7 @@ export class PortableClient implements AsyncDisposable {
       {
         clock,
         isOpen: () => !this.#closed,
+        own: this.#own,
         sources: () => nodes,
         ask: async (to, question, signal) => {
           const bytes = codec.encode({ ...question, kind: 'ReplicationLog', term: 0, entries: [] });

@@ -5,6 +5,7 @@ import { mainParticipant } from '@cluster/transactions/database';
 import type { PeerContext } from '../messaging/ports.ts';
 import type { ClusterMessage, MessageOf } from '../messaging/messages.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
+import { splitIdempotencyKey } from './idempotency-key.ts';
 
 export class ClientGuard {
   readonly #clients: Clients | undefined;
@@ -48,7 +49,10 @@ export class ClientGuard {
   #isRead({ role, from }: Pick<PeerContext, 'role' | 'from'>, { sql, params }: MessageOf<'Query'>): boolean {
     try {
       return (
-        this.#databaseNamed(this.databaseOf(identityOf(role, from)))?.classify(sql, params).readOnly === true
+        this.#databaseNamed(this.databaseOf(identityOf(role, from)))?.classify(
+          splitIdempotencyKey(sql).sql,
+          params,
+        ).readOnly === true
       );
     } catch {
       // It cannot be understood, and its error says why.

@@ -41,6 +41,11 @@ export class OwnWrites {
     if (index !== null) this.#index = index > before ? Math.max(this.#index, index) : index;
   }
 
+  /** This process has seen the write at this index in a change feed, so its later reads must see it too. */
+  observed(index: number): void {
+    this.#index = Math.max(this.#index, index);
+  }
+
   /** To be called when a transaction of this process has been committed, or may have been. */
   transactionEnded(): void {
     this.#transactions++;

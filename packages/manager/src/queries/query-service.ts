@@ -15,6 +15,7 @@ import type { RetryBudget } from './retry-budget.ts';
 import { Deadline } from '../deadline.ts';
 import { askAnother, managerError } from '../errors.ts';
 import type { ReplicaReport } from './heartbeat-wire.ts';
+import { joinIdempotencyKey, type KeyedStatement, splitIdempotencyKey } from './idempotency-key.ts';
 import type { LoadMeter } from './load.ts';
 import type { ManagerMetrics } from '../base/metrics.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
@@ -52,6 +53,12 @@ export interface QueryOptions extends CallOptions {
   readonly minIndex?: number;
   /** The client session and sequence number that make a retried write idempotent. Default: the manager's own session. */
   readonly session?: SessionMark;
+  /**
+   * Applies a write at most once per key, whichever node or client sends it: for 24 hours, a write with the same key, statement and
+   * parameters changes nothing and returns the first result. A different write with that key fails with `SQL_IDEMPOTENCY_KEY_REUSED`.
+   * 1 to 256 characters. Reads ignore it.
+   */
+  readonly idempotencyKey?: string;
   /** The key that the query accesses. It selects the `replicas` of the key, and enables hot key mitigation. */
   readonly key?: string;
   /** Sticky session: reads with the same ID go to the same node while it responds. */
@@ -117,6 +124,19 @@ const seekQuickest: ReadonlySet<unknown> = new Set(['adaptive', 'locality-aware'
 const isClient = (identity: string): boolean => identity.startsWith('client/');
 
 const overloaded = (why: string): Promise<never> => Promise.reject(managerError('MANAGER_OVERLOADED', why));
+
+function encodeIdempotent(
+  database: Database,
+  sql: string,
+  params: readonly SqlValue[],
+  key: string,
+): Promise<Uint8Array> {
+  if (database.encodeIdempotentWrite !== undefined) return database.encodeIdempotentWrite(sql, params, key);
+  throw managerError(
+    'MANAGER_ARGUMENT_INVALID',
+    'The database does not support idempotencyKey: it has no encodeIdempotentWrite().',
+  );
+}
 
 /** Runs a read with the requirements of its consistency. */
 async function readWithConsistency(
@@ -195,7 +215,8 @@ export class QueryService {
     const { clock, queryTimeoutMs } = this.#options;
     const { key, priority, sessionId } = options;
     const { own, ownerId, actor: caller = this.#self } = origin;
-    const { sql, params } = withNumbers(text, options.params, 'query(options.params)');
+    const { sql: given, idempotencyKey = options.idempotencyKey } = splitIdempotencyKey(text);
+    const { sql, params } = withNumbers(given, options.params, 'query(options.params)');
     const deadline =
       origin.deadline ?? new Deadline(clock, options.timeoutMs ?? queryTimeoutMs, options.signal);
     const startMs = clock.nowMs();
@@ -207,7 +228,8 @@ export class QueryService {
         this.#options.metrics.queryTook(clock.nowMs() - startMs);
         return answer;
       }
-      const write = (): Promise<QueryResult> => this.#write(sql, params, options, origin, deadline);
+      const write = (): Promise<QueryResult> =>
+        this.#write({ sql, idempotencyKey }, params, options, origin, deadline);
       const read = (needs: ReadNeeds): Promise<QueryResult> =>
         origin.isRouted === true
           ? this.#readHere({ sql, params, ...needs, key, caller }, deadline.ofRead())
@@ -323,7 +345,7 @@ export class QueryService {
   async #gateway(message: MessageOf<'Query'>, actor: string, deadline: Deadline): Promise<QueryResult> {
     const { sql, params, session, key, consistency, minIndex } = message;
     // The sender retries a failed query, which is safe only with its own session mark.
-    if (session === null && !this.#database().classify(sql, params).readOnly) {
+    if (session === null && !this.#database().classify(splitIdempotencyKey(sql).sql, params).readOnly) {
       throw managerError(
         'MANAGER_SESSION_REQUIRED',
         'A write must carry a client session and a sequence number.',
@@ -340,10 +362,11 @@ export class QueryService {
   }
 
   async #executeHere(message: MessageOf<'Query'>, actor: string, deadline: Deadline): Promise<QueryResult> {
-    const { sql, params, session } = message;
+    const { params, session } = message;
+    const { sql, idempotencyKey } = splitIdempotencyKey(message.sql);
     if (this.#database().classify(sql, params).readOnly)
       return this.#readHere(
-        { caller: actor, ...message, barrierMs: this.#options.attemptTimeoutMs },
+        { caller: actor, ...message, sql, barrierMs: this.#options.attemptTimeoutMs },
         deadline.ofRead(),
       );
     if (session === null)
@@ -353,11 +376,11 @@ export class QueryService {
       );
     if (this.#options.proposer === null)
       throw managerError('MANAGER_NOT_VOTER', 'A write was routed to this node, which is not a replica.');
-    return this.#write(sql, params, { session }, { actor }, deadline);
+    return this.#write({ sql, idempotencyKey }, params, { session }, { actor }, deadline);
   }
 
   async #write(
-    sql: string,
+    { sql, idempotencyKey }: KeyedStatement,
     params: readonly SqlValue[],
     { session, priority }: QueryOptions,
     { actor = this.#self, own }: Origin,
@@ -368,7 +391,7 @@ export class QueryService {
     if (proposer === null) {
       if (replicas().length === 0) throw this.#options.noVoters('a write');
       const query = {
-        sql,
+        sql: joinIdempotencyKey(sql, idempotencyKey),
         params,
         consistency: 'stale',
         key: null,
@@ -383,7 +406,12 @@ export class QueryService {
     if (obstacle) throw obstacle;
     const admission = database.admitWrite?.(sql, params, actor);
     if (admission !== undefined) await deadline.with(notBegun).limit(admission, 'MANAGER_QUERY_TIMEOUT');
-    const command = database.encodeWrite(sql, params);
+    const command =
+      idempotencyKey === undefined
+        ? database.encodeWrite(sql, params)
+        : await deadline
+            .with(notBegun)
+            .limit(encodeIdempotent(database, sql, params, idempotencyKey), 'MANAGER_QUERY_TIMEOUT');
     // The application may act for a client, and may also use a writer of its own meanwhile.
     const actors = own === undefined ? [actor] : [actor, this.#self];
     if (session !== undefined) await proposer.authorize(session, actors, deadline);

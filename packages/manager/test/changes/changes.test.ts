@@ -6,6 +6,7 @@ import { ChangeSource, patienceMs } from '../../src/changes/change-source.ts';
 import { decodeChange, encodeChange } from '../../src/changes/wire.ts';
 import type { LogComponent } from '../../src/replication/ports.ts';
 import { type ClusterMessage, replicationLogSchema } from '../../src/messaging/messages.ts';
+import { OwnWrites } from '../../src/queries/own-writes.ts';
 import { FakeLog } from '../fakes.ts';
 
 const change = (index: number): AppliedEntry => ({
@@ -32,10 +33,12 @@ function setUp(nodes: Readonly<Record<string, LogComponent>>, options: ChangeOpt
   const clock = new ManualClock();
   const asked: string[] = [];
   const dead = new Set<string>();
+  const own = new OwnWrites();
   let isOpen = true;
   const feed = followChanges(
     {
       clock,
+      own,
       isOpen: () => isOpen,
       sources: () => Object.keys(nodes),
       ask: async (to, question, signal) => {
@@ -51,7 +54,7 @@ function setUp(nodes: Readonly<Record<string, LogComponent>>, options: ChangeOpt
     const { value, done } = await feed.next();
     return done === true ? 'the end' : `${value.index} ${decode(value.command)}`;
   };
-  return { clock, asked, dead, next, stop: () => (isOpen = false) };
+  return { clock, asked, dead, next, own, stop: () => (isOpen = false) };
 }
 
 describe('the changes of a log', () => {
@@ -75,6 +78,15 @@ describe('the changes of a log', () => {
     await clock.advance(100);
     expect(await fifth).toBe('5 c5');
     expect(asked).toEqual(['a 0', 'a 5', 'a 5']);
+  });
+
+  it('start at the call, not at the first read, and later queries require the index of a change', async () => {
+    const log = logOf(1, 4);
+    const { next, own } = setUp({ a: log }, {});
+    await settle();
+    log.last = 6;
+    expect(await next()).toBe('5 c5');
+    expect(own.needs(0).minIndex).toBe(5);
   });
 
   it('end with the signal, and with the manager', async () => {
@@ -110,6 +122,7 @@ describe('the changes of a log', () => {
     const feed = followChanges(
       {
         clock,
+        own: new OwnWrites(),
         isOpen: () => true,
         sources: () => ['a', 'b'],
         ask: async (to) => ({

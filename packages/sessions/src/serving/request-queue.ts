@@ -64,7 +64,7 @@ export class PendingRequest {
     wallClock: WallClock,
     outermost: PendingRequest = this,
   ): SessionCall {
-    return (this.#context = new CallContext(epoch, this.from, session, wallClock, outermost));
+    return (this.#context = new CallContext(this, epoch, session, wallClock, outermost));
   }
 
   isRepeatedBy({ caller, number }: Pick<SessionRequest, 'caller' | 'number'>): boolean {
@@ -120,6 +120,7 @@ export class RequestQueue {
 class CallContext implements SessionCall {
   readonly epoch: number;
   readonly from: string;
+  readonly #request: SessionRequest;
   readonly #session: Emitter;
   readonly #wallClock: WallClock;
   readonly #outermost: PendingRequest;
@@ -127,17 +128,22 @@ class CallContext implements SessionCall {
   #isOver = false;
 
   constructor(
+    { request, from }: PendingRequest,
     epoch: number,
-    from: string,
     session: Emitter,
     wallClock: WallClock,
     outermost: PendingRequest,
   ) {
     this.epoch = epoch;
     this.from = from;
+    this.#request = request;
     this.#session = session;
     this.#wallClock = wallClock;
     this.#outermost = outermost;
+  }
+
+  get id(): string {
+    return `${this.#request.caller.toString(36)}-${this.#request.number}`;
   }
 
   get signal(): AbortSignal {

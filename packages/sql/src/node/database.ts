@@ -257,16 +257,27 @@ export class SqliteDatabase implements Database {
 
   /** @throws ClusterError `SQL_NODES_OUTDATED`, `SQL_NOT_ALLOWED`, and those of {@link withExactValues} */
   encodeWrite(text: string, params: readonly SqlValue[] = []): Uint8Array {
+    return this.#encodeWrite(text, params);
+  }
+
+  /** @throws ClusterError `SQL_NODES_OUTDATED` while a node of an older release would ignore the key, and those of `encodeWrite` */
+  async encodeIdempotentWrite(text: string, params: readonly SqlValue[], key: string): Promise<Uint8Array> {
+    await this.#versionAgreed();
+    if (this.#rules < scriptRules) throw outdated();
+    return this.#encodeWrite(text, params, key);
+  }
+
+  #encodeWrite(text: string, params: readonly SqlValue[], key?: string): Uint8Array {
     if (scriptKind(text) !== null) {
       if (this.#rules < scriptRules) throw outdated();
-      return this.#encode({ sql: writeScriptSql, params }, settingsOf(readScript(params)), true);
+      return this.#encode({ sql: writeScriptSql, params }, settingsOf(readScript(params)), true, key);
     }
     const { sql, settings } = takeSettings(text);
     const statement = withExactValues({ sql, params });
     checkClockIndexes(parseStatements(sql));
     if (this.#rules < scriptRules) checkDeferredKeys(parseStatements(sql));
     if (settings !== null && this.#rules < (settings.keysUnchecked === true ? 2 : 1)) throw outdated();
-    return this.#encode(statement, settings, mayShareEntry(sql));
+    return this.#encode(statement, settings, mayShareEntry(sql), key);
   }
 
   /** @throws ClusterError `SQL_REJECTED`, `SQL_RESULT_TOO_LARGE` */
@@ -422,14 +433,18 @@ export class SqliteDatabase implements Database {
     await open.lock.release();
   }
 
-  #encode(statement: Statement, settings: Settings | null, mayShare: boolean): Uint8Array {
+  #encode(statement: Statement, settings: Settings | null, mayShare: boolean, key?: string): Uint8Array {
     const copy = this.#mark === null ? {} : { copy: this.#mark };
     this.#mark = null;
     const { atMs, seed } = timeAndSeed();
     const ruled = { rules: this.#rules, sql: statement.sql, params: statement.params, atMs, seed, ...copy };
     // Releases without packed writes would skip them. They stop at the first versioned command, which is never packed.
-    if (settings !== null || this.#appliedRules < packedRules)
-      return encodeCommand({ ...ruled, ...(settings && { settings }) });
+    if (settings !== null || key !== undefined || this.#appliedRules < packedRules)
+      return encodeCommand({
+        ...ruled,
+        ...(settings && { settings }),
+        ...(key !== undefined && { idempotencyKey: key }),
+      });
     if (!mayShare) return packWrite(ruled);
     const command = packWrite(ruled, (bytes) => this.#sharable.copy(bytes));
     if (command.byteOffset === 0) this.#sharableBlocks.add(command.buffer);

@@ -23,6 +23,7 @@ import { Connection } from './connection.ts';
 import { DiskSpace } from './disk-space.ts';
 import { DivergenceCheck } from './divergence-check.ts';
 import { Executor } from './executor.ts';
+import { writeOnce } from './idempotency-keys.ts';
 import { metaValue, openInternalTables, refuseOlderReleases, setMetaValue } from './internal-schema.ts';
 import { full, isCorrupt, isNodeFailure } from './node-failures.ts';
 import { Rehearsal, type Rehearsed } from './rehearsal.ts';
@@ -391,7 +392,7 @@ export class SqlEngine {
     } else if (holder !== null)
       return { ok: false, error: `the database is locked by transaction ${holder}`, held: true };
     this.#setVersion(index);
-    return write(command);
+    return writeOnce(this.#connection, command, () => write(command));
   }
 
   /** @param rebuildsIndexes whether an earlier attempt has met a corrupt index. */

@@ -1,4 +1,4 @@
-/** The internal tables: the applied index, the results for deduplication, the database lock and the state of the divergence check. */
+/** The internal tables: the applied index, the results for deduplication, the idempotency keys, the database lock and the state of the divergence check. */
 import { reserved } from './authorizer.ts';
 import type { Connection } from './connection.ts';
 import { DatabaseFile } from './driver.ts';
@@ -10,6 +10,8 @@ const tables = {
   _cluster_holder: '(one INTEGER PRIMARY KEY CHECK (one = 1), holder BLOB NOT NULL)',
   _cluster_results: `(client_id INTEGER NOT NULL, sequence INTEGER NOT NULL, result BLOB NOT NULL,
     PRIMARY KEY (client_id, sequence)) WITHOUT ROWID`,
+  _cluster_keys: `(key TEXT PRIMARY KEY, at_ms INTEGER NOT NULL, digest TEXT NOT NULL, result BLOB NOT NULL,
+    UNIQUE (at_ms, key)) WITHOUT ROWID`,
   _cluster_none: '(id INTEGER PRIMARY KEY)',
   _cluster_copy: `(one INTEGER PRIMARY KEY CHECK (one = 1), block INTEGER NOT NULL, sum INTEGER NOT NULL,
     whole INTEGER NOT NULL, walking INTEGER NOT NULL, at_table TEXT NOT NULL, after_row INTEGER NOT NULL)`,

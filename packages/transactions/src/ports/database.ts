@@ -146,6 +146,11 @@ export interface DatabaseWriting {
    * is nothing to wait for.
    */
   admitWrite?(sql: string, params: readonly SqlValue[], caller?: string): Promise<void> | undefined;
+  /**
+   * Like `encodeWrite`, for a write with an `idempotencyKey`. The state machine must apply at most one write with this key, and return
+   * its result for the others. Without this method, such writes are rejected.
+   */
+  encodeIdempotentWrite?(sql: string, params: readonly SqlValue[], key: string): Promise<Uint8Array>;
   /** Why no replica can apply writes now, such as full disks. New writes are rejected with this error, and those in the log wait. */
   obstacle?(): ClusterError | null;
   /** Batches writes into one log entry. Without it, each write has its own entry. */
