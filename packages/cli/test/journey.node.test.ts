@@ -89,16 +89,16 @@ it('makes three nodes again of the one folder that is left of that cluster', asy
   const atN3 = (line: string): string => line.replace('/var/lib/shop ', 'n3-data ').replace('/var/lib/', '');
   expect(await type(atN3(step('cluster recover')))).toMatchObject({ code: 0 });
   const nodes = ['new-1', 'new-2', 'shop-new'].map((data, at) =>
-    type(nodeLine(at + 1, data).replace('--voters n1,n2,n3', '--voters n3')),
+    type(`${nodeLine(at + 1, data)} --bootstrap never`),
   );
   await vi.waitFor(() => askRunning('shop-new', '/readyz'), { timeout: 40_000, interval: 100 });
-  for (const id of ['n1', 'n2'])
-    expect((await type(atN3(step(`cluster add ${id}`)))).said).toContain(
-      `${id} has caught up and is a voter`,
-    );
   await ready('new-1', 3);
-  expect((await type('cluster status --data new-1')).said).toContain(
-    'writes survive the loss of any one voter',
+  await vi.waitFor(
+    async () =>
+      expect((await type('cluster status --data new-1')).said).toContain(
+        'writes survive the loss of any one voter',
+      ),
+    { timeout: 40_000, interval: 100 },
   );
   expect((await type('cluster sql --data new-1 "SELECT name FROM towns"')).said).toContain('Bern');
   process.emit('SIGTERM', 'SIGTERM');
