@@ -20,6 +20,8 @@ import { serveSql, type SqlServer } from '../src/node/server.ts';
 const folder = mkdtempSync(join(tmpdir(), 'sql-clients-'));
 const token = 'only for this test';
 let manager: ClusterNetworkManager;
+/** It stays at command version 2, as during a rolling upgrade from 0.3. */
+let upgrading: ClusterNetworkManager;
 let server: SqlServer;
 beforeAll(async () => {
   manager = await ClusterNetworkManager.create({
@@ -30,15 +32,20 @@ beforeAll(async () => {
   });
   await manager.start();
   server = await serveSql(manager, { bind: '127.0.0.1:0', token });
+  const database = sqlite({ dir: join(folder, 'upgrading') });
+  Object.assign(database.rules, { newest: 2 });
+  upgrading = await ClusterNetworkManager.create({ database, logger: silentLogger });
+  await upgrading.start();
 });
 afterAll(async () => {
   await server.close();
-  await manager.stop();
+  await Promise.all([manager.stop(), upgrading.stop()]);
   rmSync(folder, { recursive: true });
 });
 
 const clients: Readonly<Record<string, () => Client>> = {
   'in the process': () => libsqlClient(manager),
+  'in a mixed cluster': () => libsqlClient(upgrading),
   'over HTTP': () => createClient({ url: server.url, authToken: token }),
 };
 
@@ -306,4 +313,15 @@ it('the manager returns rows as objects, and says which constraint was broken', 
   await expect(manager.query("INSERT INTO o VALUES (2, 'ann')")).rejects.toMatchObject({
     constraint: { kind: 'unique', table: 'o', columns: ['email'] },
   });
+});
+
+it('in a mixed cluster, foreign keys off neither cascade nor lose updates', async () => {
+  const client = libsqlClient(upgrading);
+  await client.executeMultiple(`CREATE TABLE teams (id INTEGER PRIMARY KEY); CREATE TABLE players (team REFERENCES teams ON DELETE CASCADE);
+    INSERT INTO teams VALUES (1); INSERT INTO players VALUES (1); PRAGMA foreign_keys = OFF; DELETE FROM teams`);
+  expect((await client.execute('SELECT team FROM players')).rows).toHaveLength(1);
+  await expect(client.migrate(['SELECT team FROM players', 'UPDATE players SET team = 2'])).rejects.toThrow(
+    'command version 3',
+  );
+  expect(upgrading.database?.rules?.current()).toBe(2);
 });

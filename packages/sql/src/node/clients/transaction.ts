@@ -170,12 +170,13 @@ export class LocalTransaction implements OpenTransaction {
   async #commit(): Promise<SqliteError | null> {
     for (;;) {
       const grant = this.#grant as LockGrant;
-      const sealed = await this.#replica.seal(this.#nextCall(), grant.lock.id);
+      const sealing = this.#replica.seal(this.#nextCall(), grant.lock.id);
+      // The writer thread works in order, so the next transaction need not wait for its reply.
+      grant.proposed();
+      const sealed = await sealing;
       if (sealed.status === 'conflict') throw this.#conflict();
       if (sealed.status === 'violated') return SqliteError.of(sealed.failure);
-      const written = this.#access.write(sealed.script);
-      grant.proposed();
-      const { status, results } = await written.catch(inDoubt);
+      const { status, results } = await this.#access.write(sealed.script).catch(inDoubt);
       if (status !== 'conflict') {
         for (const result of results) succeeded(result);
         return null;
