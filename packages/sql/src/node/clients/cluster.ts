@@ -71,6 +71,7 @@ const replicaCheckedMs = 1000;
 
 const accesses = new WeakMap<SqlCluster, ClusterAccess>();
 
+/** The state that all SQL connections of one manager share. */
 export class ClusterAccess {
   readonly cluster: SqlCluster;
   readonly clock: Clock;

@@ -144,9 +144,7 @@ export class Connection {
   }
 
   /** Streams the rows of a query in autocommit mode, without a size limit. Null: this statement or this cluster cannot. */
-  async stream(
-    statement: BoundStatement,
-  ): Promise<{
+  async stream(statement: BoundStatement): Promise<{
     readonly columns: readonly SqlColumn[];
     readonly rows: AsyncIterable<readonly SqlValue[]>;
   } | null> {
