@@ -90,7 +90,7 @@ export class Story {
         // Without the promoted spare, this would cost the quorum.
         victim = this.state.voters.find((id) => founders.includes(id)) ?? '';
         const secondMs = wallNowMs();
-        cluster.kill(victim, 'a second voter,');
+        cluster.kill(victim, 'a second voter');
         await cluster.until(
           'a write is acknowledged after the second kill',
           () => this.state.firstWriteMs(secondMs) !== undefined,
@@ -130,11 +130,13 @@ export class Story {
   async #replace(victim: string, killedMs: number): Promise<number | null> {
     const { state } = this;
     if (state.running.length < voters.expect) return null;
-    const isReplaced = (): boolean => state.voters.length === voters.expect && !state.voters.includes(victim);
+    // The event reports a committed configuration, unlike the status.
+    const replacedMs = (): number | undefined =>
+      state.feed.find(({ atMs, event, text }) => event === 'RosterChanged' && atMs > killedMs && !text.includes(victim))?.atMs;
+    const isReplaced = (): boolean => replacedMs() !== undefined && state.voters.length === voters.expect && !state.voters.includes(victim);
     await this.#cluster.until(`a spare replaces ${victim}`, isReplaced, bounds.promotion);
     this.#options.view.act(`a spare was promoted, and has replaced ${victim}`);
-    const removedMs = state.feed.findLast(({ event }) => event === 'RosterChanged')?.atMs ?? wallNowMs();
-    return Math.round(removedMs - killedMs);
+    return Math.round((replacedMs() as number) - killedMs);
   }
 
   async #recover(victim: string, killedMs: number, times: Times): Promise<void> {

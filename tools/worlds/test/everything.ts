@@ -11,3 +11,4 @@ export * as transactionsMutants from '../src/manager/transactions-mutants.ts';
 export * as autopilotMutants from '../src/manager/autopilot-mutants.ts';
 export { autopilotInvariants, autopilotWorldWith } from '../src/manager/autopilot-world.ts';
 export { default as elasticCluster } from '../src/manager/elastic-cluster.ts';
+export { OwnRun } from '../src/lab/own.ts';

@@ -73,6 +73,8 @@ export interface BootstrapPorts {
   readonly replaceLog: (as: 'alone' | 'waiting', term: number, done: Done<void>) => void;
   /** Stops serving from the local log, until a leader adds this node again. */
   readonly standAside: () => void;
+  /** Whether a call is waiting for the next survey. */
+  readonly isAwaited?: () => boolean;
   /** Called after every survey. */
   readonly onSurveyed: () => void;
   readonly onBug: (error: unknown) => void;
@@ -205,6 +207,11 @@ export class BootstrapEngine {
     this.#tidyHolders();
     this.#scheduleSurvey();
     this.#ports.onSurveyed();
+  }
+
+  /** A call has begun to wait for the next survey. */
+  hurry(): void {
+    if (this.#isRunning) this.#scheduleSurvey();
   }
 
   /** Responds to a peer. A promise is stored before the response is sent. */
@@ -420,6 +427,7 @@ export class BootstrapEngine {
     const { state } = this;
     const { log, claim } = this.#situation;
     const isChanging =
+      this.#ports.isAwaited?.() === true ||
       ['opening', 'member.growing'].includes(state) ||
       (claim.type === 'kept' && claim.log === null && log?.hasLeader === true);
     const isSettled = log === null || (state === 'member.serving' && log.id !== null);

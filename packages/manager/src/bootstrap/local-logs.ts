@@ -3,6 +3,7 @@ import type { Clock, ClusterError } from '@cluster/core';
 import type { StateMachine } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
+import type { LogStatus } from '../replication/ports.ts';
 import type { Admission } from './bootstrap-engine.ts';
 import { type Gate, type GateOptions, type OpenLog, ReplaceableLog } from './replaceable-log.ts';
 import type { LocalLog } from './survey.ts';
@@ -26,6 +27,10 @@ const splitBrain = (): ClusterError =>
     'MANAGER_SPLIT_BRAIN',
     'This node refuses writes: it has met a different cluster that takes precedence.',
   );
+
+/** A lower bound: a change that is not committed yet may have added one. */
+export const committedVoters = ({ commitIndex, membersIndex, voters }: LogStatus): number =>
+  voters.length - Number(membersIndex > commitIndex);
 
 export class LocalLogs {
   readonly #options: LocalLogsOptions;
@@ -117,7 +122,7 @@ export class LocalLogs {
       isBlank: lastIndex === 0,
       content: this.#hasContent ? 'some' : this.#isReplaying ? 'unknown' : 'none',
       isReplica: this.#isReplica,
-      fewestVoters: Math.min(...all.map((log) => log.voters.length)),
+      fewestVoters: Math.min(...all.map(committedVoters)),
     };
   }
 

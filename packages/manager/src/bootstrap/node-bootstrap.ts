@@ -15,10 +15,11 @@ import type { Replicas } from '../replication/replicas.ts';
 import { BootstrapEngine, type BootstrapRequest, type BootstrapResponse } from './bootstrap-engine.ts';
 import { obstacleOf, riskySetting, twoClusters } from './diagnostics.ts';
 import { decodeClaim, encodeClaim } from './log-claim.ts';
+import { committedVoters } from './local-logs.ts';
 import type { LocalLogsComponent } from './ports.ts';
 import { logIdOf } from './precedence.ts';
 import type { ReplaceableQuorum } from './replaceable-quorum.ts';
-import { foreignPeers, type Peer, votersOf } from './survey.ts';
+import { foreignPeers, type LocalLog, type Peer, votersOf } from './survey.ts';
 import { UntaggedPeers } from './untagged-peers.ts';
 import { decodeBootstrapRequest, decodeBootstrapResponse, encodeBootstrapMessage } from './wire.ts';
 
@@ -49,6 +50,8 @@ export interface BootstrapHealth {
 }
 
 const requestTimeoutMs = 2000;
+/** Limits the wait for promotions, which take long with much data and never come if the spares were removed. */
+const growthWaitMs = 5000;
 /** Without `expect`, nothing says how many nodes to wait for, and nodes of 0.3 rely on this delay alone. */
 const settleMs = { unknownSize: 5000, expected: 250 };
 
@@ -64,6 +67,7 @@ export class NodeBootstrap {
   #hasAskedSeeds: boolean;
   #hasJoined = false;
   #hasReachedLog = false;
+  #growingSinceMs: number | null = null;
   #hasWarned = false;
   #loggedState = '';
 
@@ -194,7 +198,7 @@ export class NodeBootstrap {
   }
 
   #createEngine(localLogs: LocalLogsComponent): BootstrapEngine {
-    const { context, onBug, replicas } = this.#options;
+    const { context, onBug } = this.#options;
     const { clock, config, logger, nodeId, tracer } = context;
     const { autopilot, bootstrap = 'auto', voters } = config;
     // With `never`, the cluster may be a recovered one, which must accept writes before it has grown again.
@@ -219,7 +223,7 @@ export class NodeBootstrap {
       knownPeers: Object.keys(config.peers).filter((id) => id !== nodeId),
       stored: localLogs.stored,
       peers: () => this.#peers(localLogs),
-      log: () => (replicas.failure === null ? localLogs.inspect() : null),
+      log: () => this.#localLog(localLogs),
       hasJoined: () => this.#hasJoined,
       isAlone: () => this.#isAlone && !localLogs.hasJoined,
       hasAskedSeeds: () => this.#hasAskedSeeds,
@@ -237,8 +241,19 @@ export class NodeBootstrap {
       replaceLog: (as, term, done) =>
         void complete(() => (this.#replacing = this.#replaceLog(localLogs, as, term)), done),
       standAside: () => localLogs.standAside(),
+      isAwaited: () => this.#waiting.size > 0,
       onSurveyed: () => this.#surveyed(localLogs),
     });
+  }
+
+  #localLog(localLogs: LocalLogsComponent): LocalLog | null {
+    const { context, coordination, replicas } = this.#options;
+    const log = replicas.failure === null ? localLogs.inspect() : null;
+    // Reading the status opens the control store, which a node with other voters has done anyway.
+    if (log === null || log.voters.length < 2 || context.config.autopilot === undefined) return log;
+    const controlStore = coordination?.logStatus?.();
+    if (controlStore === undefined) return log;
+    return { ...log, fewestVoters: Math.min(log.fewestVoters, controlStore === null ? 0 : committedVoters(controlStore)) };
   }
 
   #peers(localLogs: LocalLogsComponent): readonly Peer[] {
@@ -375,18 +390,12 @@ export class NodeBootstrap {
   }
 
   #canReachLog(): boolean {
-    const { context, membership, messenger, replicas } = this.#options;
-    const { autopilot, voters: listed } = context.config;
+    const { context, messenger, replicas } = this.#options;
+    const { voters: listed } = context.config;
     // Listed voters may be down for a long time, and queries then fail immediately.
     if (listed !== undefined && (replicas.data !== null || !listed.includes(context.nodeId))) return true;
     const voters = replicas.voters();
-    if (autopilot !== undefined && voters.length < autopilot.expect) {
-      const managed = membership
-        .members()
-        .filter(({ state, tags }) => state === 'Alive' && tagNames.expectedVoters in tags);
-      // This node may be promoted in a moment, and calls that need a replica should not fail just before.
-      if (managed.length >= autopilot.expect && managed.some(({ id }) => voters.includes(id))) return false;
-    }
+    if (this.#isGrowing(voters)) return false;
     return (
       replicas.data !== null ||
       voters.length === 0 ||
@@ -394,10 +403,23 @@ export class NodeBootstrap {
     );
   }
 
+  /** Whether promotions are imminent. Calls that need a replica should not fail just before, and a join should end fault tolerant. */
+  #isGrowing(voters: readonly string[]): boolean {
+    const { context, membership, replicas } = this.#options;
+    const expect = context.config.autopilot?.expect ?? 0;
+    const count = replicas.data === null ? voters.length : (this.#engine?.situation.log?.fewestVoters ?? 0);
+    if (count >= expect) return false;
+    const managed = membership.members().filter(({ state, tags }) => state === 'Alive' && tagNames.expectedVoters in tags);
+    if (managed.length < expect || !managed.some(({ id }) => voters.includes(id))) return false;
+    const nowMs = context.clock.nowMs();
+    return nowMs - (this.#growingSinceMs ??= nowMs) < growthWaitMs;
+  }
+
   async #until(isDone: () => boolean, deadline: Deadline): Promise<void> {
     while (!isDone() && deadline.leftMs > 0 && deadline.signal?.aborted !== true)
       await deadline.sleep(deadline.leftMs, (wake) => {
         this.#waiting.add(wake);
+        this.#engine?.hurry();
         return () => void this.#waiting.delete(wake);
       });
   }

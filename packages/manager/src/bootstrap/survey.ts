@@ -30,7 +30,7 @@ export interface LocalLog {
   readonly content: 'none' | 'unknown' | 'some';
   /** The entries came from a leader on another node. */
   readonly isReplica: boolean;
-  /** The number of voters in the Raft group that has the fewest. */
+  /** The number of committed voters in the Raft group that has the fewest. */
   readonly fewestVoters: number;
 }
 

@@ -22,6 +22,8 @@ export interface ControlStoreGroupOptions {
     readonly stateMachine: StateMachine;
   }) => Promise<Raft>;
   readonly logger: Logger;
+  /** `voters.expect`, if the voters are managed automatically. */
+  readonly expectedVoters?: number | undefined;
   /** Called when the group has another leader, or none. */
   readonly onLeaderChanged: () => void;
 }
@@ -147,7 +149,7 @@ export class ControlStoreGroup {
       timings,
     );
     this.#isBroken = false;
-    this.#opened = { store, log, following: followMembers(data, log, clock) };
+    this.#opened = { store, log, following: followMembers(data, log, clock, this.#options.expectedVoters) };
     return this.#opened;
   }
 }

@@ -77,6 +77,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
           data,
           timings,
           logger,
+          expectedVoters: config.autopilot?.expect,
           onLeaderChanged: () => coordination.leaderChanged(),
           channel: input.logs.channelOf(controlStoreSettings.groupId),
           open: (ports) => input.logs.openBeside(data, 'records', controlStoreSettings, ports),

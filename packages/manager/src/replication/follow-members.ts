@@ -10,6 +10,7 @@ const checkIntervalMs = 1000;
 /** A caller is waiting for a change in progress. */
 const soonMs = 50;
 const changeTimeoutMs = 30_000;
+const responsiveMs = 2000;
 
 /** The next change that gives `follower` the members of `data`; null when there is none. No member is removed before all are added. */
 export function nextChange(data: LogStatus, follower: LogStatus): MemberChange | null {
@@ -24,7 +25,25 @@ export function nextChange(data: LogStatus, follower: LogStatus): MemberChange |
   return gone === undefined ? null : { nodeId: gone, becomes: 'removed' };
 }
 
-export function followMembers(data: LogComponent, follower: LogComponent, clock: Clock): { cancel(): void } {
+/**
+ * A silent voter whose replacement already votes in this group; undefined if there is none. It must lose its vote here before the data
+ * group removes it: with four voters, a second failure would otherwise cost this group its quorum while the data group looks healthy.
+ */
+function replacedVoter({ followers = [], voters }: LogStatus, expectedVoters: number): string | undefined {
+  const silent = followers.filter(({ nodeId, heardMsAgo }) => voters.includes(nodeId) && (heardMsAgo ?? Infinity) > responsiveMs);
+  return voters.length - silent.length >= expectedVoters ? silent[0]?.nodeId : undefined;
+}
+
+function changesOf(data: LogStatus, follower: LogStatus, expectedVoters: number): readonly MemberChange[] {
+  const nodeId = replacedVoter(follower, expectedVoters);
+  if (nodeId !== undefined && data.voters.includes(nodeId)) return [{ nodeId, becomes: 'removed' }, { nodeId, becomes: 'staged' }];
+  const change = nextChange(data, follower);
+  // Raft promotes a staged learner by itself.
+  return change === null || (change.becomes === 'staged' && follower.staging?.includes(change.nodeId) === true) ? [] : [change];
+}
+
+/** @param expectedVoters `voters.expect`, if the voters are managed automatically. */
+export function followMembers(data: LogComponent, follower: LogComponent, clock: Clock, expectedVoters = Infinity): { cancel(): void } {
   let timer: TimerHandle | null = null;
   let isCancelled = false;
   const checkAfter = (ms: number): void => {
@@ -39,9 +58,8 @@ export function followMembers(data: LogComponent, follower: LogComponent, clock:
     // If a change was refused or is late, the next check sees what is left to do.
     if (to.role === 'leader' && from.standing === 'none') await handOver(from, to, follower);
     else if (to.role === 'leader' && isAgreed) {
-      const change = nextChange(from, to);
-      if (change !== null)
-        await follower.changeMembers([change], { timeoutMs: changeTimeoutMs }).catch(() => undefined);
+      const changes = changesOf(from, to, expectedVoters);
+      if (changes.length > 0) await follower.changeMembers(changes, { timeoutMs: changeTimeoutMs }).catch(() => undefined);
     }
     const isSettled = isAgreed && nextChange(from, to) === null;
     checkAfter(isSettled || to.role !== 'leader' ? checkIntervalMs : soonMs);

@@ -167,7 +167,7 @@ export class Logs {
           this.#votersBeside(data),
         );
         const log = logComponent(raft, onError);
-        const following = followMembers(data, log, ports.clock);
+        const following = followMembers(data, log, ports.clock, this.#options.config.autopilot?.expect);
         const stop = (): Promise<void> => {
           following.cancel();
           return log.stop();

@@ -121,12 +121,13 @@ export class RosterChanges implements RosterComponent {
     if (becomes !== 'removed') return log.changeMembers([{ nodeId, becomes }], { timeoutMs, signal });
     const deadline = new Deadline(this.#options.clock, timeoutMs, signal);
     const others = voters.filter((id) => id !== nodeId);
-    await this.#followed(others, undefined, deadline);
+    await this.followed(others, undefined, deadline);
     await log.changeMembers([{ nodeId, becomes }], { timeoutMs: deadline.leftMs, signal });
-    await this.#followed(others, nodeId, deadline);
+    await this.followed(others, nodeId, deadline);
   }
 
-  async #followed(members: readonly string[], former: string | undefined, deadline: Deadline): Promise<void> {
+  /** Resolves once these members vote in all other groups, and the former one does not. */
+  async followed(members: readonly string[], former: string | undefined, deadline: Deadline): Promise<void> {
     while (!this.#haveFollowed(members, former)) {
       deadline.check('MANAGER_CHANGE_UNFINISHED');
       await deadline.sleep(pauseMs);

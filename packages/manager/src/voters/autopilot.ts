@@ -1,6 +1,8 @@
 /** Automatic voter management at a node with `voters: { expect }`: binds the engine to gossip and to the data group. */
 import { complete, describeError } from '@cluster/core';
 import type { NodeContext } from '../context.ts';
+import { Deadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipComponent, MemberView } from '../membership/ports.ts';
@@ -23,6 +25,8 @@ export interface AutopilotOptions {
 
 /** Longer than the heartbeat interval of a quiesced Raft group. */
 const silentMsMin = 5000;
+/** How long the other Raft groups get to demote a failed voter. It may still respond to them. */
+const demotionMs = 5000;
 /** The one byte of a request. The response is 1 if the node may be promoted. */
 const requests = { ask: 0, withdraw: 1 } as const;
 
@@ -122,10 +126,18 @@ export class Autopilot {
 
   async #change({ action, nodeId, reason }: Change): Promise<void> {
     const { context, members, replicas } = this.#options;
-    const { config, logger } = context;
+    const { clock, config, logger } = context;
     const { signal } = this.#stopping;
     const { log, roster } = replicas.requireData('autopilot');
     try {
+      const { membersIndex, voters } = log.status();
+      if (reason === 'failed' && voters.includes(nodeId)) {
+        // The other groups demote it first, so that all are fault tolerant again when the data group reports its removal.
+        const others = voters.filter((id) => id !== nodeId);
+        await roster.followed(others, undefined, new Deadline(clock, config.attemptTimeoutMs, signal));
+        await roster.followed(others, nodeId, new Deadline(clock, demotionMs, signal)).catch(() => undefined);
+        if (log.status().membersIndex !== membersIndex) throw managerError('MANAGER_ROSTER_CHANGED', 'The voters have changed meanwhile.');
+      }
       const change = { nodeId, becomes: action === 'promote' ? 'staged' : 'removed', epoch: null } as const;
       await roster.serve(change, { timeoutMs: config.attemptTimeoutMs, signal });
       if (action === 'promote') logger.log('info', 'promoting a spare node to voter', { nodeId, reason });

@@ -1,8 +1,9 @@
-// How a cluster begins where nobody names voters: real nodes on loopback, each with a database.
+// Bootstrap with real nodes on loopback, each with a database.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { formatAddress, silentLogger } from '@cluster/core';
+import { restoreBackup } from '@cluster/raft/node';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ClusterNetworkManager, type CreateOptions } from '../../src/node.ts';
 import { KvDatabase } from '@cluster/transactions/testing';
@@ -163,3 +164,35 @@ it.each(['the old node', 'the new node'])(
     expect((await next.leases.acquire('other', { timeoutMs: 20_000 })).fence).toBeGreaterThan(fence);
   },
 );
+
+it('nodes that are created by address grow to three voters, and survive the loss of the first', async () => {
+  const nodes: ClusterNetworkManager[] = [];
+  for (let i = 0; i < 3; i++) {
+    const node = await ClusterNetworkManager.create('127.0.0.1:0', { database: new KvDatabase(), logger: silentLogger });
+    open.push(node);
+    await node.start();
+    await (nodes[0] === undefined ? node.query('SET key 1') : node.joinCluster(at(nodes[0])));
+    nodes.push(node);
+  }
+  const [first, , third] = nodes as [ClusterNetworkManager, unknown, ClusterNetworkManager];
+  await until('all three vote', () => nodes.every(({ leadership }) => leadership.status().voters.length === 3));
+  await first.stop();
+  await third.query('SET key 2', { timeoutMs: 30_000 });
+  expect(await read(third, 'key')).toBe(2);
+}, 60_000);
+
+it('voters that were restored from a backup grant locks with `voters: { expect }`', async () => {
+  const source = await start('old', { dataDir: join(folder, 'old') });
+  await source.query('SET key 1');
+  await source.backup(join(folder, 'backup'));
+  const voters = ['m1', 'm2', 'm3'];
+  const nodes: ClusterNetworkManager[] = [];
+  for (const nodeId of voters) {
+    const dataDir = join(folder, nodeId);
+    await restoreBackup(join(folder, 'backup'), { dataDir, nodeId, voters });
+    nodes.push(await start(nodeId, { dataDir, voters: { expect: 3 }, bootstrap: 'never', join: nodes.map(at) }));
+  }
+  const last = nodes.at(-1) as ClusterNetworkManager;
+  expect((await last.leases.acquire('job', { timeoutMs: 40_000 })).isHeld()).toBe(true);
+  expect(await read(last, 'key')).toBe(1);
+}, 60_000);

@@ -72,6 +72,14 @@ describe('the settings of a node', () => {
     expect(await settings({ env: { CLUSTER_VOTERS: '' } })).toEqual({ voters: [] });
   });
 
+  it('take the expected voters as a number, which overrides a list from a lower source', async () => {
+    const path = file('voters.json', '{"voters":["a","b","c"]}');
+    const env = { CLUSTER_CONFIG: path, CLUSTER_VOTERS_EXPECT: '3', CLUSTER_BOOTSTRAP: 'never' };
+    expect(await settings({ env })).toEqual({ voters: { expect: 3 }, bootstrap: 'never' });
+    expect(await settings({ env, options: { voters: 'a' } })).toEqual({ voters: ['a'], bootstrap: 'never' });
+    await expect(settings({ env: { ...env, CLUSTER_VOTERS: 'a' } })).rejects.toThrow('are both set');
+  });
+
   it('that are misspelt, given twice or unreadable are refused by name', async () => {
     await expect(settings({ env: { CLUSTER_NODEID: 'a', CLUSTER_VOTRES: 'b' } })).rejects.toMatchObject(
       refused('CLUSTER_NODEID is not a known setting. Did you mean CLUSTER_NODE_ID?'),

@@ -60,8 +60,8 @@ it('spares replace two voters in turn, in the data group, the shard and the cont
   ] as const) {
     world.crash(victim);
     await cluster.until(`${victim} is replaced`, () => cluster.voters('n3') === after);
-    await world.pass(2000);
   }
+  // Immediately: every group must be fault tolerant again when the data group reports the replacement.
   world.crash('n3');
   expect(await cluster.query('n5', 'GET key')).toBe(1);
   expect((await world.settle(cluster.at('n5').read('GET bolts', { group: 3 }))).rows).toEqual([[7]]);
@@ -126,4 +126,5 @@ it('a node that bootstraps alone accepts writes immediately, stays the only vote
   expect(cluster.voters('n3')).toBe('n1,n2,n3');
   cluster.world.crash('n1');
   expect(await cluster.query('n3', 'GET key')).toBe(1);
+  expect((await cluster.world.settle(cluster.at('n3').leases.acquire('job'))).isHeld()).toBe(true);
 });
