@@ -132,8 +132,11 @@ export class Story {
     if (state.running.length < voters.expect) return null;
     // The event reports a committed configuration, unlike the status.
     const replacedMs = (): number | undefined =>
-      state.feed.find(({ atMs, event, text }) => event === 'RosterChanged' && atMs > killedMs && !text.includes(victim))?.atMs;
-    const isReplaced = (): boolean => replacedMs() !== undefined && state.voters.length === voters.expect && !state.voters.includes(victim);
+      state.feed.find(
+        ({ atMs, event, text }) => event === 'RosterChanged' && atMs > killedMs && !text.includes(victim),
+      )?.atMs;
+    const isReplaced = (): boolean =>
+      replacedMs() !== undefined && state.voters.length === voters.expect && !state.voters.includes(victim);
     await this.#cluster.until(`a spare replaces ${victim}`, isReplaced, bounds.promotion);
     this.#options.view.act(`a spare was promoted, and has replaced ${victim}`);
     return Math.round((replacedMs() as number) - killedMs);

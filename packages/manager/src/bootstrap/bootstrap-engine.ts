@@ -361,8 +361,8 @@ export class BootstrapEngine {
 
   /** A node of 0.3 cannot promise, but it defers to the smallest ID too. A restarting holder also lacks the handler for a moment. */
   #isOlderNodeWithoutLog(nodeId: string): boolean {
-    const claim = this.#situation.peers.find(({ id }) => id === nodeId)?.claim;
-    return claim?.type === 'waiting' || !this.#stored.holders.includes(nodeId);
+    const { claim, expect = 0 } = this.#situation.peers.find(({ id }) => id === nodeId) ?? {};
+    return expect === 0 && (claim?.type === 'waiting' || !this.#stored.holders.includes(nodeId));
   }
 
   #replaceLog(as: 'alone' | 'waiting'): void {

@@ -1,9 +1,9 @@
 /** Bootstrap at a running node: binds the engine to gossip, the transport and the Raft groups, and delays calls until the node knows its cluster. */
-import { ClusterError, complete, describeError, formatAddress, toPromise } from '@cluster/core';
+import { complete, describeError, formatAddress, toPromise } from '@cluster/core';
 import type { NodeContext } from '../context.ts';
 import type { CoordinationComponent } from '../coordination/ports.ts';
 import { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
+import { isUnknownType, managerError } from '../errors.ts';
 import { isManager, tagNames } from '../membership/node-info.ts';
 import type { JoinRequest, NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipComponent, MemberView } from '../membership/ports.ts';
@@ -253,7 +253,10 @@ export class NodeBootstrap {
     if (log === null || log.voters.length < 2 || context.config.autopilot === undefined) return log;
     const controlStore = coordination?.logStatus?.();
     if (controlStore === undefined) return log;
-    return { ...log, fewestVoters: Math.min(log.fewestVoters, controlStore === null ? 0 : committedVoters(controlStore)) };
+    return {
+      ...log,
+      fewestVoters: Math.min(log.fewestVoters, controlStore === null ? 0 : committedVoters(controlStore)),
+    };
   }
 
   #peers(localLogs: LocalLogsComponent): readonly Peer[] {
@@ -303,7 +306,7 @@ export class NodeBootstrap {
       if (to in context.config.peers && report.claim.type === 'kept') this.#addresses.set(to, gossip);
       return { isPromised, report: { ...report, nodeId: to } };
     } catch (error) {
-      if (ClusterError.is(error) && error.code === 'TRANSPORT_UNKNOWN_TYPE') return null;
+      if (isUnknownType(error)) return null;
       throw error;
     }
   }
@@ -409,7 +412,9 @@ export class NodeBootstrap {
     const expect = context.config.autopilot?.expect ?? 0;
     const count = replicas.data === null ? voters.length : (this.#engine?.situation.log?.fewestVoters ?? 0);
     if (count >= expect) return false;
-    const managed = membership.members().filter(({ state, tags }) => state === 'Alive' && tagNames.expectedVoters in tags);
+    const managed = membership
+      .members()
+      .filter(({ state, tags }) => state === 'Alive' && tagNames.expectedVoters in tags);
     if (managed.length < expect || !managed.some(({ id }) => voters.includes(id))) return false;
     const nowMs = context.clock.nowMs();
     return nowMs - (this.#growingSinceMs ??= nowMs) < growthWaitMs;

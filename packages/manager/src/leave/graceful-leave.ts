@@ -8,6 +8,7 @@ import {
   type Outcome,
   type Tracer,
 } from '@cluster/core';
+import { isUnknownType } from '../errors.ts';
 import type { LogStatus } from '../replication/ports.ts';
 import { type LeaveEvent, leaveMachine, type LeaveTimings } from './leave.machine.ts';
 
@@ -142,7 +143,7 @@ export class GracefulLeave {
     if (leaderId === null || isCutOff) return this.#driver.dispatch({ type: 'LEADER_MISSING' });
     const sentMs = clock.nowMs();
     requestPermit(leaderId, timings.retryMs, (outcome) => {
-      if (!outcome.ok && outcome.error.code === 'TRANSPORT_UNKNOWN_TYPE') return this.waive();
+      if (!outcome.ok && isUnknownType(outcome.error)) return this.waive();
       // After a process pause, a stale response can be handled before its timeout fires.
       const isInTime = outcome.ok && clock.nowMs() - sentMs <= timings.retryMs;
       const reason = isInTime ? outcome.value : 'the leader did not respond';

@@ -2,7 +2,7 @@
 import { type ClusterError, decodeJson, encodeJson } from '@cluster/core';
 import * as z from 'zod';
 import type { Deadline } from '../deadline.ts';
-import { asClusterError } from '../errors.ts';
+import { asClusterError, isUnknownType } from '../errors.ts';
 import { controlTypeIds } from '../messaging/messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { decodeRosterAnswer, encodeRosterAnswer } from '../replication/roster-wire.ts';
@@ -84,7 +84,7 @@ export async function forwardToVoter(
       last = asClusterError(error);
       const isFinal = response === null ? last.code === 'TRANSPORT_CLOSED' : !unableCodes.has(last.code);
       if (isFinal) throw last;
-      if (last.code === 'TRANSPORT_UNKNOWN_TYPE') outdated.add(to);
+      if (isUnknownType(last)) outdated.add(to);
       failures.set(to, (failures.get(to) ?? 0) + 1);
     }
     await deadline.sleep(retryMs);

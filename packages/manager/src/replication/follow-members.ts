@@ -30,20 +30,34 @@ export function nextChange(data: LogStatus, follower: LogStatus): MemberChange |
  * group removes it: with four voters, a second failure would otherwise cost this group its quorum while the data group looks healthy.
  */
 function replacedVoter({ followers = [], voters }: LogStatus, expectedVoters: number): string | undefined {
-  const silent = followers.filter(({ nodeId, heardMsAgo }) => voters.includes(nodeId) && (heardMsAgo ?? Infinity) > responsiveMs);
+  const silent = followers.filter(
+    ({ nodeId, heardMsAgo }) => voters.includes(nodeId) && (heardMsAgo ?? Infinity) > responsiveMs,
+  );
   return voters.length - silent.length >= expectedVoters ? silent[0]?.nodeId : undefined;
 }
 
 function changesOf(data: LogStatus, follower: LogStatus, expectedVoters: number): readonly MemberChange[] {
   const nodeId = replacedVoter(follower, expectedVoters);
-  if (nodeId !== undefined && data.voters.includes(nodeId)) return [{ nodeId, becomes: 'removed' }, { nodeId, becomes: 'staged' }];
+  if (nodeId !== undefined && data.voters.includes(nodeId))
+    return [
+      { nodeId, becomes: 'removed' },
+      { nodeId, becomes: 'staged' },
+    ];
   const change = nextChange(data, follower);
   // Raft promotes a staged learner by itself.
-  return change === null || (change.becomes === 'staged' && follower.staging?.includes(change.nodeId) === true) ? [] : [change];
+  return change === null ||
+    (change.becomes === 'staged' && follower.staging?.includes(change.nodeId) === true)
+    ? []
+    : [change];
 }
 
 /** @param expectedVoters `voters.expect`, if the voters are managed automatically. */
-export function followMembers(data: LogComponent, follower: LogComponent, clock: Clock, expectedVoters = Infinity): { cancel(): void } {
+export function followMembers(
+  data: LogComponent,
+  follower: LogComponent,
+  clock: Clock,
+  expectedVoters = Infinity,
+): { cancel(): void } {
   let timer: TimerHandle | null = null;
   let isCancelled = false;
   const checkAfter = (ms: number): void => {
@@ -59,7 +73,8 @@ export function followMembers(data: LogComponent, follower: LogComponent, clock:
     if (to.role === 'leader' && from.standing === 'none') await handOver(from, to, follower);
     else if (to.role === 'leader' && isAgreed) {
       const changes = changesOf(from, to, expectedVoters);
-      if (changes.length > 0) await follower.changeMembers(changes, { timeoutMs: changeTimeoutMs }).catch(() => undefined);
+      if (changes.length > 0)
+        await follower.changeMembers(changes, { timeoutMs: changeTimeoutMs }).catch(() => undefined);
     }
     const isSettled = isAgreed && nextChange(from, to) === null;
     checkAfter(isSettled || to.role !== 'leader' ? checkIntervalMs : soonMs);

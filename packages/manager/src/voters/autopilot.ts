@@ -136,7 +136,8 @@ export class Autopilot {
         const others = voters.filter((id) => id !== nodeId);
         await roster.followed(others, undefined, new Deadline(clock, config.attemptTimeoutMs, signal));
         await roster.followed(others, nodeId, new Deadline(clock, demotionMs, signal)).catch(() => undefined);
-        if (log.status().membersIndex !== membersIndex) throw managerError('MANAGER_ROSTER_CHANGED', 'The voters have changed meanwhile.');
+        if (log.status().membersIndex !== membersIndex)
+          throw managerError('MANAGER_ROSTER_CHANGED', 'The voters have changed meanwhile.');
       }
       const change = { nodeId, becomes: action === 'promote' ? 'staged' : 'removed', epoch: null } as const;
       await roster.serve(change, { timeoutMs: config.attemptTimeoutMs, signal });

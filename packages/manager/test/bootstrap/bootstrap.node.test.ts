@@ -168,14 +168,19 @@ it.each(['the old node', 'the new node'])(
 it('nodes that are created by address grow to three voters, and survive the loss of the first', async () => {
   const nodes: ClusterNetworkManager[] = [];
   for (let i = 0; i < 3; i++) {
-    const node = await ClusterNetworkManager.create('127.0.0.1:0', { database: new KvDatabase(), logger: silentLogger });
+    const node = await ClusterNetworkManager.create('127.0.0.1:0', {
+      database: new KvDatabase(),
+      logger: silentLogger,
+    });
     open.push(node);
     await node.start();
     await (nodes[0] === undefined ? node.query('SET key 1') : node.joinCluster(at(nodes[0])));
     nodes.push(node);
   }
   const [first, , third] = nodes as [ClusterNetworkManager, unknown, ClusterNetworkManager];
-  await until('all three vote', () => nodes.every(({ leadership }) => leadership.status().voters.length === 3));
+  await until('all three vote', () =>
+    nodes.every(({ leadership }) => leadership.status().voters.length === 3),
+  );
   await first.stop();
   await third.query('SET key 2', { timeoutMs: 30_000 });
   expect(await read(third, 'key')).toBe(2);
@@ -190,7 +195,9 @@ it('voters that were restored from a backup grant locks with `voters: { expect }
   for (const nodeId of voters) {
     const dataDir = join(folder, nodeId);
     await restoreBackup(join(folder, 'backup'), { dataDir, nodeId, voters });
-    nodes.push(await start(nodeId, { dataDir, voters: { expect: 3 }, bootstrap: 'never', join: nodes.map(at) }));
+    nodes.push(
+      await start(nodeId, { dataDir, voters: { expect: 3 }, bootstrap: 'never', join: nodes.map(at) }),
+    );
   }
   const last = nodes.at(-1) as ClusterNetworkManager;
   expect((await last.leases.acquire('job', { timeoutMs: 40_000 })).isHeld()).toBe(true);

@@ -93,7 +93,7 @@ describe('the settings of a node', () => {
       refused('CLUSTER_CAPACITY must be a number'),
     );
     await expect(settings({ env: {}, file: file('list.json', '[]') })).rejects.toMatchObject(
-      refused('no object'),
+      refused('must contain a JSON object'),
     );
   });
 
