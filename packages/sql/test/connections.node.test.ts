@@ -6,7 +6,7 @@ import { silentLogger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { createClient } from '@libsql/client';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { type LibsqlClient, libsqlClient, sqlite } from '../src/node.ts';
+import { type LibsqlClient, libsqlClient, sqlite, type SqliteDatabase } from '../src/node.ts';
 import { serveSql, type SqlServer } from '../src/node/server.ts';
 import { programOfSources } from './support/worker-program.ts';
 
@@ -134,14 +134,19 @@ it('write transactions at all nodes are serializable, with foreign keys on or of
   expect(await column('SELECT a FROM t')).toEqual([counts.reduce((sum, count) => sum + count)]);
 });
 
-it('a batch is one entry of the Raft log, and a large result makes it an interactive transaction', async () => {
-  const position = async (): Promise<number> => (await nodes[0]?.query('DELETE FROM t WHERE 0'))?.index ?? 0;
-  const before = await position();
+it('a batch is one command without a lock, and a large result makes it an interactive transaction', async () => {
+  const node = nodes[0] as ClusterNetworkManager;
+  await node.read('SELECT 1');
+  const [commands, locks] = [
+    vi.spyOn(node.database as SqliteDatabase, 'encodeWrite'),
+    vi.spyOn(node.transactions, 'begin'),
+  ];
+  onTestFinished(() => void vi.restoreAllMocks());
   await client.batch(
     Array.from({ length: 3000 }, (_, at) => ({ sql: 'INSERT INTO t (a) VALUES (?)', args: [at] })),
     'write',
   );
-  expect(await position()).toBe(before + 2);
+  expect([commands.mock.calls.length, locks.mock.calls.length]).toEqual([1, 0]);
   const results = await client.batch(
     ['DELETE FROM t WHERE a = 0', 'SELECT a, zeroblob(500) FROM t', 'SELECT name FROM sqlite_schema'],
     'write',
@@ -200,6 +205,7 @@ it('stops a query that only uncommitted rows make endless, and the transaction c
     code: 'SQL_WRITE_TOO_LONG',
     statementIndex: 1,
   });
+  await expect(nodes[0]?.query(`${cycle}; ${endless}`)).rejects.toMatchObject({ code: 'SQL_WRITE_TOO_LONG' });
   const twoPhase = await (nodes[0] as ClusterNetworkManager).transactions.begin();
   await twoPhase.query(cycle);
   await expect(twoPhase.query(endless)).rejects.toMatchObject({ code: 'SQL_WRITE_TOO_LONG' });

@@ -76,7 +76,7 @@ export class DryRunWorker implements DryRunCalls {
       connection.begin();
       const options = { output: 'typed', resultBytesMax: valueBytesMax, readsLocally: true } as const;
       // After `OR ROLLBACK`, a further step would commit by itself.
-      for (const step of steps) if (executor.isOpen) executor.step(step, options);
+      for (const step of steps) if (executor.isOpen) executor.step(step, options, { atMs: Date.now() });
     } finally {
       connection.rollback();
       executor.close();

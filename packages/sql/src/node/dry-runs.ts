@@ -6,7 +6,8 @@
  */
 import { ClusterError, type Done, toPromise } from '@cluster/core';
 import type { Statement } from '@cluster/transactions';
-import type { Script } from '../script.ts';
+import { initialCounters, type Script } from '../script.ts';
+import { parseStatements } from '../statements.ts';
 import type { DryRunCalls } from './messages.ts';
 import type { ReaderThread } from './read-pool.ts';
 import { WorkerPool } from './worker-pool.ts';
@@ -78,10 +79,7 @@ export class DryRuns {
    */
   runLast(script: Script, caller?: string): Promise<void> {
     const [only, ...others] = script.steps.filter((step) => step.kind === 'sql');
-    if (only !== undefined && others.length === 0) return this.#run(only, caller);
-    return this.#inProcess(caller, (thread, limit) =>
-      this.#options.exclusively(() => limit((done) => thread.call('replay', [script], done))),
-    );
+    return only !== undefined && others.length === 0 ? this.#run(only, caller) : this.#replay(script, caller);
   }
 
   /** A new trigger or view can make known SQL endless. */
@@ -112,7 +110,18 @@ export class DryRuns {
   }
 
   #run(write: Statement, caller: string | undefined): Promise<void> {
+    if (recursesOverOwnWrites(write.sql))
+      return this.#replay(
+        { steps: [{ kind: 'sql', ...write }], counters: initialCounters, foreignKeys: 'off' },
+        caller,
+      );
     return this.#inProcess(caller, (thread, limit) => limit((done) => thread.call('run', [write], done)));
+  }
+
+  #replay(script: Script, caller: string | undefined): Promise<void> {
+    return this.#inProcess(caller, (thread, limit) =>
+      this.#options.exclusively(() => limit((done) => thread.call('replay', [script], done))),
+    );
   }
 
   /** @param work gets a function that makes a call to the process within the time limit. */
@@ -142,6 +151,16 @@ export class DryRuns {
       leave();
     }
   }
+}
+
+/** Whether a recursive CTE follows a statement whose rows could make it endless. A dry run that changes nothing would not see them. */
+function recursesOverOwnWrites(sql: string): boolean {
+  const statements = parseStatements(sql);
+  const first = statements.findIndex(({ changesRows }) => changesRows);
+  return (
+    first !== -1 &&
+    statements.slice(first + 1).some((one) => /\bwith\b/i.test(one.sql) && /\bunion\b/i.test(one.sql))
+  );
 }
 
 const tooLong = (timeMaxMs: number): ClusterError =>
