@@ -8,7 +8,7 @@
  *
  * It is different at a node that has often been late recently. There, a request without an answer at the 95th percentile probably hangs.
  */
-import { type Clock, ClusterError, onAbort, type TimerHandle } from '@cluster/core';
+import { type Clock, ClusterError, ControllerPool, onAbort, type TimerHandle } from '@cluster/core';
 import { LatencyHistogram } from './latency-histogram.ts';
 
 /** When a request is hedged, and how many may be. */
@@ -32,6 +32,8 @@ export interface HedgeOptions {
    * limit such requests itself.
    */
   readonly stuckMs?: number | undefined;
+  /** Reuses the signal of a request once it has responded, which is faster. Set it only if nothing keeps the signal longer. */
+  readonly reuseSignals?: boolean | undefined;
 }
 
 /** Second requests that may be made at once after a quiet time. */
@@ -48,6 +50,8 @@ export interface Lateness {
 
 /** Says when an answer is late, and whether another node may be asked. */
 export class Hedging {
+  /** @internal */
+  readonly controllers = new ControllerPool();
   readonly #options: HedgingOptions;
   readonly #latencies = new LatencyHistogram();
   readonly #lateness: Lateness | undefined;
@@ -116,7 +120,7 @@ export function hedge<T>(
   ask: Ask<T>,
   askAnother: () => Ask<T> | null,
   nodeId?: string,
-  { signal, stuckMs }: HedgeOptions = {},
+  { reuseSignals, signal, stuckMs }: HedgeOptions = {},
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const open = new Set<AbortController>();
@@ -132,12 +136,13 @@ export function hedge<T>(
     };
     const removeListener = onAbort(signal, end);
     const start = async (work: Ask<T>): Promise<void> => {
-      const stop = new AbortController();
+      const stop = reuseSignals === true ? hedging.controllers.take() : new AbortController();
       const startMs = clock.nowMs();
       open.add(stop);
       try {
         const answer = await work(stop.signal);
         if (!open.delete(stop)) return;
+        if (reuseSignals === true) hedging.controllers.release(stop);
         const nowMs = clock.nowMs();
         hedging.observe(nowMs - startMs);
         const isFirstGivenUp = work !== ask && open.size > 0;

@@ -117,4 +117,6 @@ export {
 } from './tracing/recording.ts';
 export { Workers, type WorkersOptions } from './workers.ts';
 /** @internal */
+/** @internal */
+export { ControllerPool } from './abort.ts';
 export * from './package-support.ts';

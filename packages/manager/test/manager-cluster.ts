@@ -3,7 +3,7 @@
  * other parts are fakes.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { MetricsRegistry, silentLogger } from '@cluster/core';
+import { MetricsRegistry, noRecording, RingRecorder, silentLogger, Tracer } from '@cluster/core';
 import { type ControlStore, type EtcdStore, MemoryStore, type News } from '@cluster/leases';
 import { CountingClock, failure } from '@cluster/sim/testing';
 import type { Participant } from '@cluster/transactions';
@@ -140,6 +140,7 @@ export class ManagerCluster {
       database: null,
       participants,
       metrics: new MetricsRegistry(),
+      recording: { ...noRecording, tracer: new Tracer({ sink: new RingRecorder(16) }), dump: async () => '' },
       utilization: () => 0,
       afterTurn: (run) => void clock.setTimer(0, run),
       asyncContext: () => new AsyncLocalStorage(),

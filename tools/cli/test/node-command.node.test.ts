@@ -118,7 +118,7 @@ it('a wrong gossip key', async () => {
 
 it('a data folder that cannot be used', async () => {
   const { said } = await fail([...(await node(ours)), '--data', file('a-file', '')]);
-  expect(said).toMatch(/^MANAGER_DATA_UNREADABLE: The data folder .* cannot be used/);
+  expect(said).toMatch(/^MANAGER_DATA_UNREADABLE: The data directory .* cannot be used/);
 });
 
 it('an unknown option', async () => {

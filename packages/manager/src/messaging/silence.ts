@@ -1,5 +1,5 @@
 /** Stops waiting for a node that is frozen or partitioned. Such a node does not respond to pings, whereas a slow one does. */
-import { type Clock, type TimerHandle, withFirstAbort } from '@cluster/core';
+import { type Clock, ControllerPool, type TimerHandle, withFirstAbort } from '@cluster/core';
 import type { MessengerComponent } from './ports.ts';
 import { managerError } from '../errors.ts';
 
@@ -18,6 +18,7 @@ export class Silence {
   readonly #clock: Clock;
   readonly #messenger: Pick<MessengerComponent, 'ping'>;
   readonly #halfMs: number;
+  readonly #controllers = new ControllerPool();
   readonly #latest = new Map<string, Waits>();
 
   /** @param limitMs how long a node may be unresponsive: it is pinged after half of it, and has the other half to respond. */
@@ -39,7 +40,7 @@ export class Silence {
     const waits = this.#waitsFor(nodeId);
     waits.count++;
     try {
-      return await withFirstAbort([signal, waits.silent.signal], work);
+      return await withFirstAbort([signal, waits.silent.signal], work, this.#controllers);
     } catch (error) {
       if (!waits.silent.signal.aborted || signal?.aborted === true) throw error;
       throw managerError('MANAGER_PEER_LOST', `${nodeId} did not respond to the message or to a ping.`, {
@@ -48,6 +49,7 @@ export class Silence {
     } finally {
       if (--waits.count === 0) {
         waits.timer?.cancel();
+        this.#controllers.release(waits.silent);
         if (this.#latest.get(nodeId) === waits) this.#latest.delete(nodeId);
       }
     }
@@ -57,7 +59,7 @@ export class Silence {
     const nowMs = this.#clock.nowMs();
     const latest = this.#latest.get(nodeId);
     if (latest !== undefined && nowMs - latest.beganMs < sharedMs) return latest;
-    const waits = { beganMs: nowMs, silent: new AbortController(), count: 0 };
+    const waits = { beganMs: nowMs, silent: this.#controllers.take(), count: 0 };
     this.#latest.set(nodeId, waits);
     this.#pingLater(nodeId, waits);
     return waits;
@@ -69,7 +71,7 @@ export class Silence {
         await this.#messenger.ping(nodeId, { timeoutMs: Math.ceil(this.#halfMs) });
         if (waits.count > 0) this.#pingLater(nodeId, waits);
       } catch (error) {
-        waits.silent.abort(error);
+        if (waits.count > 0) waits.silent.abort(error);
       }
     };
     waits.timer = this.#clock.setTimer(this.#halfMs, () => void ping());

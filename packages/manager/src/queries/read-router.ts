@@ -141,7 +141,10 @@ export class ReadRouter {
       another[Symbol.dispose]();
       return null;
     };
-    return balancer.hedge(at(route), atAnother, route.nodeId, request.sql, { stuckMs: attemptTimeoutMs });
+    return balancer.hedge(at(route), atAnother, route.nodeId, request.sql, {
+      stuckMs: attemptTimeoutMs,
+      reuseSignals: true,
+    });
   }
 
   /** @param lost aborts when another replica has responded first. */
