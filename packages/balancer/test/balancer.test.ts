@@ -117,7 +117,7 @@ describe('numbers that are none', () => {
     expect(() => balancer.pick({ sessionId: 5 as never })).toThrow(/must be a string/);
     expect(() => balancer.setStrategy('fastest' as never)).toThrow(/round-robin/);
     expect(() => balancer.setEndpoints('a' as never)).toThrow('setEndpoints(endpoints) must be an array');
-    expect(() => balancer.drain(undefined as never)).toThrow('drain(nodeId) must be a string');
+    expect(() => balancer.drain(undefined as never)).toThrow('drain(nodeId) must be a non-empty string');
     expect(() => balancer.report('a', 5 as never)).toThrow('report(load) must be a load report');
     expect(() => new Balancer({}, {} as never)).toThrow('Balancer(clock) must be an object with nowMs()');
     expect(balancer.pick()?.nodeId).toBe('a');

@@ -57,5 +57,10 @@ it.each([false, true])('a state machine cannot empty the log (on disk: %s)', asy
   };
   const node = await started({ stateMachine, nodeId: 'a', ...(isOnDisk && { dataDir }) });
   const answers = await Promise.all(texts.map((text) => node.propose(encode(text))));
-  expect(answers.map(({ result }) => decode(result))).toEqual(expected);
+  // Each command has its own buffer, so the transfer succeeds, and affects neither the other commands nor the log.
+  expect(answers.map(({ result }) => decode(result))).toEqual(texts.map((text) => `${text} 0`));
+  const logged: string[] = [];
+  for await (const { command } of node.changes({ fromIndex: 1 }))
+    if (logged.push(decode(command)) === texts.length) break;
+  expect(logged).toEqual(texts);
 });
