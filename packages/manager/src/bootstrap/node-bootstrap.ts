@@ -395,6 +395,8 @@ export class NodeBootstrap {
   #canReachLog(): boolean {
     const { context, messenger, replicas } = this.#options;
     const { voters: listed } = context.config;
+    // After a failure of the Raft log, calls report it immediately.
+    if (replicas.failure !== null) return true;
     // Listed voters may be down for a long time, and queries then fail immediately.
     if (listed !== undefined && (replicas.data !== null || !listed.includes(context.nodeId))) return true;
     const voters = replicas.voters();
