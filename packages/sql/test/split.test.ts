@@ -49,7 +49,7 @@ describe('the parts of an import', () => {
         hasFreeOrder: true,
       },
     ]);
-    expect(() => partsOf('ROLLBACK; -- due to errors')).toThrow('errors');
+    expect(() => partsOf('ROLLBACK; -- due to errors')).toThrow('the dump has failed');
   });
 
   it('carry long bytes as values, which need half the room', () => {

@@ -8,7 +8,7 @@ import { quorumMetrics } from '../src/quorum/quorum-metrics.ts';
 import { Pool } from './pool.ts';
 
 const readme = readFileSync(new URL('../README.md', import.meta.url), 'utf8');
-const section = readme.slice(readme.indexOf('## Metrics'), readme.indexOf('## Ports'));
+const section = readme.split(/^## /m).find((part) => part.startsWith('Metrics')) ?? '';
 
 describe('the metrics', () => {
   it('stand in the README, each with its labels, and no others do', () => {

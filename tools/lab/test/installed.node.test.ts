@@ -53,6 +53,7 @@ function run(
     HOME: project.directory,
     NO_COLOR: '1',
     npm_config_offline: 'true',
+    npm_config_update_notifier: 'false',
   };
   return spawnSync(program, args, { cwd: project.directory, encoding: 'utf8', env });
 }
