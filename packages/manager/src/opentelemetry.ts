@@ -1,14 +1,5 @@
 /** @packageDocumentation Spans of the manager for OpenTelemetry: `create({ tracing: openTelemetry() })`. */
-import {
-  context,
-  defaultTextMapGetter,
-  defaultTextMapSetter,
-  propagation,
-  ROOT_CONTEXT,
-  SpanKind,
-  SpanStatusCode,
-  trace,
-} from '@opentelemetry/api';
+import { type Context, context, isSpanContextValid, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
 import type { Tracing } from './tracing/tracing.ts';
 
 export type { Span, SpanAttributes, Tracing } from './tracing/tracing.ts';
@@ -21,21 +12,27 @@ export interface OpenTelemetryOptions {
 
 const kinds = { client: SpanKind.CLIENT, server: SpanKind.SERVER };
 
+// Nodes always exchange a W3C `traceparent`. The program's propagator is for its own protocols, and may know only B3.
+function currentTraceparent(): string | undefined {
+  const span = trace.getSpanContext(context.active());
+  if (span === undefined || !isSpanContextValid(span)) return undefined;
+  return `00-${span.traceId}-${span.spanId}-${span.traceFlags.toString(16).padStart(2, '0')}`;
+}
+
+function contextOf(traceparent: string): Context {
+  const [, traceId = '', spanId = '', flags = ''] = traceparent.split('-');
+  const span = { traceId, spanId, traceFlags: Number.parseInt(flags, 16) & 0xff, isRemote: true };
+  return isSpanContextValid(span) ? trace.setSpanContext(ROOT_CONTEXT, span) : ROOT_CONTEXT;
+}
+
 /** Records spans with the SDK that the program has set up. Without one, nothing is recorded. */
 export function openTelemetry({ queryText = true }: OpenTelemetryOptions = {}): Tracing {
   const tracer = trace.getTracer('@cluster/manager');
   return {
     queryText,
-    current: () => {
-      const carrier: { traceparent?: string } = {};
-      propagation.inject(context.active(), carrier, defaultTextMapSetter);
-      return carrier.traceparent;
-    },
+    current: currentTraceparent,
     span: ({ kind, name, attributes, parent }, work) => {
-      const from =
-        parent === undefined
-          ? context.active()
-          : propagation.extract(ROOT_CONTEXT, { traceparent: parent }, defaultTextMapGetter);
+      const from = parent === undefined ? context.active() : contextOf(parent);
       return tracer.startActiveSpan(name, { kind: kinds[kind], attributes }, from, async (span) => {
         try {
           return await work({ set: (more) => void span.setAttributes(more) });

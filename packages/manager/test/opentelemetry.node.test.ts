@@ -18,7 +18,8 @@ const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcess
 const nodes: ClusterNetworkManager[] = [];
 
 beforeAll(async () => {
-  provider.register();
+  // Spans must cross nodes whatever propagator the program has: here none.
+  provider.register({ propagator: null });
   for (const nodeId of ['a', 'b', 'gateway']) {
     const node = await ClusterNetworkManager.create({
       nodeId,
@@ -70,15 +71,17 @@ it('an error names its code, and heartbeats have no spans', async () => {
 });
 
 it.each([
-  ['select a from "my towns" where b = ?', true, 'SELECT "my towns"', 'select a from "my towns" where b = ?'],
-  ["INSERT INTO t VALUES ('secret', 5)", false, 'INSERT t', 'INSERT INTO t VALUES (?, ?)'],
-  ['UPDATE t SET a = 1.5', false, 'UPDATE t', 'UPDATE t SET a = ?'],
-  ['CREATE TABLE IF NOT EXISTS t (a)', false, 'CREATE t', 'CREATE TABLE IF NOT EXISTS t (a)'],
-  ['', false, 'query', ''],
-])('the span of %j', (sql, hasParams, summary, text) => {
-  expect(statementSpan(sql, hasParams, true)).toEqual({
+  ['select a from "my towns" where b = ?', 'SELECT "my towns"', 'select a from "my towns" where b = ?'],
+  ["INSERT INTO t VALUES ('secret', 5)", 'INSERT t', 'INSERT INTO t VALUES (?, ?)'],
+  ['UPDATE t SET a = 1.5', 'UPDATE t', 'UPDATE t SET a = ?'],
+  ['CREATE TABLE IF NOT EXISTS t (a)', 'CREATE t', 'CREATE TABLE IF NOT EXISTS t (a)'],
+  ['', 'query', ''],
+  ["SELECT ?, 'secret' /* secret */ FROM t -- secret", 'SELECT t', 'SELECT ?, ? FROM t'],
+  [`SELECT '${'x'.repeat(4090)}', 'secret'`, 'SELECT', 'SELECT ?'],
+])('the span of statement %#', (sql, summary, text) => {
+  expect(statementSpan(sql, true)).toEqual({
     name: summary,
     attributes: { 'db.system.name': 'cluster', 'db.query.summary': summary, 'db.query.text': text },
   });
-  expect(JSON.stringify(statementSpan(sql, hasParams, false))).not.toContain('secret');
+  expect(JSON.stringify(statementSpan(sql, false))).not.toContain('secret');
 });

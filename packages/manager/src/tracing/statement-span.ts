@@ -14,12 +14,11 @@ const betweenThem: ReadonlySet<string> = new Set(
 );
 
 /**
- * @param hasParams a text with parameters goes out as it is; in any other, the values are replaced.
- * @param withText whether the text goes out at all.
+ * Literals become `?`, and comments are dropped. The text is built from tokens, so nothing unexamined is exported.
+ * @param withText whether the span contains the text at all.
  */
 export function statementSpan(
   sql: string,
-  hasParams: boolean,
   withText: boolean,
 ): { readonly name: string; readonly attributes: SpanAttributes } {
   const words: string[] = [];
@@ -30,10 +29,9 @@ export function statementSpan(
     const token = sql.slice(start, end);
     const upper = token.toUpperCase();
     const isText = kind === 'quoted' && token.startsWith("'");
-    if (!hasParams && (kind === 'number' || isText)) {
-      text += `${sql.slice(copied, start)}?`;
-      copied = end;
-    }
+    const gap = sql.slice(copied, start);
+    text += (gap.trim() === '' ? gap : ' ') + (kind === 'number' || isText ? '?' : token);
+    copied = end;
     if (kind === 'word' && beforeNames.has(upper)) {
       if (upper === 'UPDATE') words.push(upper);
       isName = true;
@@ -51,7 +49,7 @@ export function statementSpan(
   return {
     name: summary,
     attributes: withText
-      ? { ...attributes, 'db.query.text': (text + sql.slice(copied)).slice(0, textMax) }
+      ? { ...attributes, 'db.query.text': text.trim().slice(0, textMax) }
       : attributes,
   };
 }

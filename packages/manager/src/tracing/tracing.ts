@@ -44,6 +44,35 @@ export const callSpan = (
   },
 });
 
+/** Iterates in a client span, which ends with the iteration. The first step, which sends the request, runs in its context. */
+export async function* inSpan<T>(
+  tracing: Tracing,
+  of: { readonly name: string; readonly attributes: SpanAttributes },
+  items: AsyncIterable<T>,
+): AsyncGenerator<T> {
+  const iterator = items[Symbol.asyncIterator]();
+  let end: (outcome?: Promise<never>) => void = () => undefined;
+  const ended = new Promise<void>((resolve) => (end = resolve));
+  const first = new Promise<IteratorResult<T>>((resolve, reject) => {
+    const work = (): Promise<void> => {
+      resolve(iterator.next());
+      return ended;
+    };
+    tracing.span({ kind: 'client', ...of }, work).catch(reject);
+  });
+  // The error reaches the caller through the iteration.
+  ended.catch(() => undefined);
+  try {
+    for (let next = await first; next.done !== true; next = await iterator.next()) yield next.value;
+  } catch (error) {
+    end(Promise.reject(error));
+    throw error;
+  } finally {
+    end();
+    await iterator.return?.();
+  }
+}
+
 /** Only application calls are traced: gossip, Raft, heartbeats and probes are not. */
 const traced: ReadonlyMap<number, string> = new Map([
   [messageTypeIds.Query, 'query'],
