@@ -2,8 +2,14 @@
  * Reads the settings of a node. Options override environment variables, which override the config file. Every scalar
  * setting of `create()` has an environment variable: `transport.bind` is `CLUSTER_TRANSPORT_BIND`.
  */
-import { closestName, type ConfigEntry, describeConfig } from '@cluster/core';
-import { readJsonFile, readTextFile } from '@cluster/core/node';
+import { balancerConfigSchema } from '@cluster/balancer';
+import { closestName, type ConfigEntry, describeConfig, type Logger } from '@cluster/core';
+import { jsonLogger, lineLogger, readJsonFile, readTextFile } from '@cluster/core/node';
+import { healthConfigSchema } from '@cluster/health';
+import { coordinationConfigSchema } from '@cluster/leases';
+import { raftConfigSchema, walConfigSchema } from '@cluster/raft';
+import { quorumConfigSchema, swimConfigSchema } from '@cluster/swim';
+import { transportConfigSchema } from '@cluster/transport';
 import { expectedVotersSchema, managerConfigSchema } from '../config.ts';
 import { managerError } from '../errors.ts';
 import type { CreateOptions } from './create.ts';
@@ -17,7 +23,16 @@ export interface SettingsSources {
   readonly file?: string | undefined;
   /** Settings as text, by their keys, such as `transport.bind`. They count more than all others. */
   readonly options?: Readonly<Record<string, string | undefined>>;
+  /**
+   * Further settings of your program, which are read in the same way and returned with the others: their types by key,
+   * such as `{ 'http.port': 'number' }`. Remove them before `create()`.
+   */
+  readonly extra?: Readonly<Record<string, 'string' | 'string[]' | 'number' | 'boolean' | 'object'>>;
+  /** Receives a warning for each `CLUSTER_` variable that is ignored. Default: standard error. */
+  readonly logger?: Logger;
 }
+
+type Setting = Pick<ConfigEntry, 'key' | 'type'>;
 
 /** One setting that is not the default. */
 export interface GivenSetting {
@@ -30,6 +45,7 @@ export interface GivenSetting {
 const prefix = 'CLUSTER_';
 const fileVariable = `${prefix}CONFIG`;
 const ofFile = '_FILE';
+const secret = /(?:^gossipKeys|\.key|\.token|\.password)$/;
 /** What Kubernetes gives to every pod when a service is called `cluster`. */
 const ofService = /^CLUSTER_(.*_)?(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT(_\d+_(TCP|UDP|SCTP).*)?)$/;
 
@@ -44,7 +60,7 @@ export const variableOf = (key: string): string =>
 
 /**
  * Gathers the settings of a node for `create()`.
- * @throws ClusterError `MANAGER_CONFIG_INVALID` for a variable that is unknown, given twice or cannot be read.
+ * @throws ClusterError `MANAGER_CONFIG_INVALID` for a variable that is misspelt, given twice or cannot be read.
  */
 export async function settings(sources: SettingsSources = {}): Promise<CreateOptions> {
   const gathered: Record<string, unknown> = {};
@@ -57,8 +73,11 @@ export async function givenSettings({
   env = process.env,
   file = env[fileVariable],
   options = {},
+  extra = {},
+  logger,
 }: SettingsSources = {}): Promise<readonly GivenSetting[]> {
-  const entries = new Map(settingEntries().map((entry) => [entry.key, entry]));
+  const own = [...settingEntries(), ...Object.entries(extra).map(([key, type]) => ({ key, type }))];
+  const entries = new Map(own.map((entry) => [entry.key, entry]));
   const given = new Map<string, GivenSetting>();
   const add = (key: string, value: unknown, from: string): void => {
     // `voters` and `voters.expect` exclude each other. The source with the higher precedence wins.
@@ -75,39 +94,86 @@ export async function givenSettings({
     const content = await read(file, readJsonFile);
     if (typeof content !== 'object' || content === null || Array.isArray(content))
       throw invalid(`${file} must contain a JSON object of settings.`);
-    for (const [key, value] of flat(content as Record<string, unknown>, entries)) add(key, value, file);
+    for (const [key, value] of flat(content as Record<string, unknown>, entries)) if (key !== '$schema') add(key, value, file);
   }
-  const keys = new Map([...entries.keys()].map((key) => [variableOf(key), key]));
-  for (const [name, text] of Object.entries(env)) {
-    if (!name.startsWith(prefix) || name === fileVariable || text === undefined) continue;
-    const plain = keys.has(name) || !name.endsWith(ofFile) ? name : name.slice(0, -ofFile.length);
-    const entry = entries.get(keys.get(plain) ?? '');
+  const names = Object.keys(env).filter(
+    (name) => name.startsWith(prefix) && name !== fileVariable && env[name] !== undefined && !ofService.test(name),
+  );
+  const variables = new Map(own.map((entry) => [variableOf(entry.key), entry]));
+  const plainName = (name: string): string =>
+    variables.has(name) || !name.endsWith(ofFile) ? name : name.slice(0, -ofFile.length);
+  // Describing the other packages' settings takes time, and is rarely needed.
+  if (names.some((name) => !variables.has(plainName(name))))
+    for (const entry of sectionEntries()) variables.set(variableOf(entry.key), entry);
+  const ignored: string[] = [];
+  const inSections: GivenSetting[] = [];
+  for (const name of names) {
+    const plain = plainName(name);
+    const entry = variables.get(plain);
     if (entry === undefined) {
-      if (ofService.test(name)) continue;
-      const nearest = closestName(name, [...keys.keys()]);
-      throw invalid(
-        `${name} is not a known setting.${nearest === undefined ? '' : ` Did you mean ${nearest}?`}`,
-      );
+      rejectNearMiss(name, variables);
+      ignored.push(name);
+      continue;
     }
     if (plain !== name && env[plain] !== undefined)
       throw invalid(`${plain} and ${name} are both set: keep one.`);
-    const value = plain === name ? text : (await read(text, readTextFile)).trim();
-    add(entry.key, parse(value, entry, name), name);
+    const text = env[name] as string;
+    const content = plain === name ? text : (await read(text, readTextFile)).trim();
+    // A secret that failed to mount must not turn encryption or authentication off.
+    if (plain !== name && content === '' && secret.test(entry.key)) throw invalid(`${text}, the file of ${name}, is empty.`);
+    const value = parse(content, entry, name);
+    if (entries.has(entry.key)) add(entry.key, value, name);
+    else inSections.push({ key: entry.key, value, from: name });
   }
+  // These are merged into their section, wherever the rest of it comes from.
+  for (const setting of inSections) given.set(setting.key, setting);
   for (const [key, text] of Object.entries(options)) {
     const entry = entries.get(key);
     if (entry !== undefined && text !== undefined) add(key, parse(text, entry, key), 'options');
   }
+  const toStandardError = given.get('log.format')?.value === 'json' ? jsonLogger : lineLogger;
+  for (const name of ignored)
+    (logger ?? toStandardError((line) => void process.stderr.write(line))).log('warn', 'ignoring unknown environment variable', { name });
   return [...given.values()].toSorted((a, b) => (a.key < b.key ? -1 : 1));
 }
 
 /** `voters` is a list or an object. As text it is the list, and each key of the object is a setting of its own. */
-const settingEntries = (): readonly ConfigEntry[] => [
+const settingEntries = (): readonly Setting[] => [
   ...describeConfig(managerConfigSchema).map((entry) =>
     entry.key === 'voters' ? { ...entry, type: 'string[]' } : entry,
   ),
   ...describeConfig(expectedVotersSchema).map((entry) => ({ ...entry, key: `voters.${entry.key}` })),
 ];
+
+/** The settings inside the sections that other packages validate, such as `raft.heartbeatMs`. */
+const sectionEntries = (): readonly Setting[] =>
+  Object.entries({
+    raft: raftConfigSchema,
+    'raft.wal': walConfigSchema,
+    swim: swimConfigSchema,
+    quorum: quorumConfigSchema,
+    messaging: transportConfigSchema,
+    balancer: balancerConfigSchema,
+    health: healthConfigSchema,
+    coordination: coordinationConfigSchema.options[1],
+  }).flatMap(([section, schema]) =>
+    describeConfig(schema).map(({ key, type }) => ({ key: `${section}.${key}`, type })),
+  );
+
+/** Other tools use the prefix too, as in `CLUSTER_DOMAIN`. A name is taken for a typo only if it resembles one of ours. */
+function rejectNearMiss(name: string, variables: ReadonlyMap<string, Setting>): void {
+  const typed = name.slice(prefix.length);
+  const known = [...variables.keys(), fileVariable].map((one) => one.slice(prefix.length));
+  const nearest =
+    closestName(typed, known) ??
+    closestName(typed, known.map((one) => `${one}${ofFile}`)) ??
+    known.find((one) => one.startsWith(`${typed}_`));
+  const isInSection = [...variables.values()].some(
+    ({ key }) => key.includes('.') && name.startsWith(`${variableOf(key.slice(0, key.indexOf('.')))}_`),
+  );
+  if (nearest === undefined && !isInSection) return;
+  throw invalid(`${name} is not a known setting.${nearest === undefined ? '' : ` Did you mean ${prefix}${nearest}?`}`);
+}
 
 const invalid = (problem: string, cause?: unknown): Error =>
   managerError('MANAGER_CONFIG_INVALID', problem, cause === undefined ? {} : { cause });
@@ -126,7 +192,7 @@ async function read<T>(path: string, how: (path: string) => Promise<T>): Promise
 /** The values of a config file by schema key. Unknown keys are passed on to `create()`, which rejects them by name. */
 function flat(
   object: Record<string, unknown>,
-  entries: ReadonlyMap<string, ConfigEntry>,
+  entries: ReadonlyMap<string, Setting>,
   path = '',
 ): (readonly [string, unknown])[] {
   return Object.entries(object).flatMap(([name, value]) => {
@@ -138,12 +204,13 @@ function flat(
   });
 }
 
-/** Lists have commas, objects are JSON. */
-function parse(text: string, { type }: ConfigEntry, name: string): unknown {
-  const isJson = /^\s*[[{]/.test(text);
+/** Lists have commas or line breaks, and objects are JSON. */
+function parse(text: string, { type }: Setting, name: string): unknown {
+  const isIpv6 = /^\s*\[[\da-f.]*:/i.test(text);
+  const isJson = type !== 'string' && !isIpv6 && /^\s*[[{]/.test(text);
   if (type.endsWith('[]') && !type.includes('|') && !isJson)
     return text
-      .split(',')
+      .split(/[,\n]/)
       .map((part) => part.trim())
       .filter((part) => part !== '');
   if (!isJson && (type.startsWith('string') || type.startsWith('"'))) return text;
@@ -155,6 +222,8 @@ function parse(text: string, { type }: ConfigEntry, name: string): unknown {
 }
 
 function put(into: Record<string, unknown>, [name = '', ...rest]: readonly string[], value: unknown): void {
-  if (rest.length === 0) into[name] = value;
-  else put((into[name] ??= {}) as Record<string, unknown>, rest, value);
+  if (rest.length === 0) return void (into[name] = value);
+  const section = (into[name] ??= {});
+  if (typeof section !== 'object') throw invalid(`${name}.${rest.join('.')} is set, but ${name} is ${JSON.stringify(section)}.`);
+  put(section as Record<string, unknown>, rest, value);
 }

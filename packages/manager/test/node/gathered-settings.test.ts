@@ -97,6 +97,38 @@ describe('the settings of a node', () => {
     );
   });
 
+  it('may be written as people write them', async () => {
+    const [one, two] = [1, 2].map((fill) => Buffer.alloc(32, fill).toString('base64'));
+    const env = {
+      CLUSTER_CONFIG: file('schema.json', '{"$schema":"./s.json","raft":{"leaseReads":true,"heartbeatMs":9}}'),
+      CLUSTER_BIND: '[::1]:7946',
+      CLUSTER_JOIN: '[::1]:1,[2001:db8::1]:2',
+      CLUSTER_RAFT_HEARTBEAT_MS: '40',
+      CLUSTER_COORDINATION_LIFE_TTL_MS: '300',
+      CLUSTER_GOSSIP_KEYS_FILE: file('keys', `${one}\r\n${two}\r\n`),
+      CLUSTER_HTTP_PATH: '{x',
+    };
+    expect(await settings({ env, extra: { 'http.path': 'string' } })).toEqual({
+      bind: '[::1]:7946',
+      join: ['[::1]:1', '[2001:db8::1]:2'],
+      raft: { leaseReads: true, heartbeatMs: 40 },
+      coordination: { lifeTtlMs: 300 },
+      gossipKeys: [one, two],
+      http: { path: '{x' },
+    });
+    await expect(settings({ env: { CLUSTER_GOSSIP_KEYS_FILE: file('empty', '\n') } })).rejects.toMatchObject(refused('is empty'));
+  });
+
+  it('ignore the variables of other tools with a warning, but no near miss', async () => {
+    const warned: unknown[] = [];
+    const env = { CLUSTER_DOMAIN: 'cluster.local', CLUSTER_ID: '7', CLUSTER_REGION: 'eu' };
+    const logger = { log: (_level: string, _message: string, fields?: object) => void warned.push(fields) };
+    expect(await settings({ env, logger })).toEqual({});
+    expect(warned).toEqual(Object.keys(env).map((name) => ({ name })));
+    for (const name of ['CLUSTER_DATA', 'CLUSTER_TLS_CERTIFICATE', 'CLUSTER_RAFT_PULSE', 'CLUSTER_GOSSIP_KEY_FILE'])
+      await expect(settings({ env: { [name]: 'x' } })).rejects.toMatchObject(refused(`${name} is not a known`));
+  });
+
   it('are not what Kubernetes says of a service called cluster', async () => {
     const env = {
       CLUSTER_SERVICE_HOST: '10.0.0.1',
