@@ -2,7 +2,7 @@
 export { makeSystemClock, systemClock, type SystemClockOptions, systemWallClock } from './node/clock.ts';
 export { udpDatagrams } from './node/datagrams.ts';
 export { fileDisk } from './node/disk.ts';
-export { type FolderLock, type FolderLockOptions, lockFolder } from './node/folder-lock.ts';
+export { checkUnlocked, type FolderLock, type FolderLockOptions, lockFolder } from './node/folder-lock.ts';
 export { makeFolder, renameDurably } from './node/make-folder.ts';
 export {
   type FieldsFirstLogger,

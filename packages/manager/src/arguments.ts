@@ -126,7 +126,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     openSession: { ...waitRules, group },
     paths: waitRules,
     status: waitRules,
-    backup: { signal: rules.signal },
+    backup: { signal: rules.signal, stale: rules.flag },
     dumpTrace: { values: rules.flag },
     changes: { signal: rules.signal, group, fromIndex: rules.whole(1) },
     read: {

@@ -42,14 +42,14 @@ import type { SqlStreams } from './queries/sql-streams.ts';
 import { endingPromptly } from './queries/row-iterator.ts';
 import type { RowsOptions } from './queries/row-streams.ts';
 import type { QuorumView } from './quorum/ports.ts';
-import { backupOf } from './replication/backup.ts';
+import { type BackupOptions, backupOf } from './replication/backup.ts';
 import type { Leadership } from './replication/leadership.ts';
 import { checkRestartOptions, type RollingRestartOptions } from './restart/service.ts';
 import { Runtime } from './runtime.ts';
 import type { NodeSessions } from './sessions/node-sessions.ts';
 import { SessionAccess } from './sessions/session-access.ts';
 import { statementSpan, withNodeId } from './tracing/statement-span.ts';
-import { callSpan, type Span, type SpanAttributes, type Tracing } from './tracing/tracing.ts';
+import { callSpan, inSpan, type Span, type SpanAttributes, type Tracing } from './tracing/tracing.ts';
 import type {
   ClusterEvent,
   LifecycleState,
@@ -234,7 +234,7 @@ export class PortableManager implements AsyncDisposable {
     calls.check('query', { sql }, options);
     const { queries } = this.#runtime.running('query');
     const result = await this.#traced(
-      ({ queryText }) => statementSpan(sql, options.params !== undefined, queryText),
+      ({ queryText }) => statementSpan(sql, queryText),
       (span) => {
         const call = this.#runtime.inFlight.during(() => queries.query(sql, options));
         return span === undefined ? call : withNodeId(span, call);
@@ -422,7 +422,7 @@ export class PortableManager implements AsyncDisposable {
     const { sql, params } = withNumbers(text, options.params, 'read(options.params)');
     const { reads } = this.#runtime.running('read').queries;
     return this.#traced(
-      ({ queryText }) => statementSpan(text, options.params !== undefined, queryText),
+      ({ queryText }) => statementSpan(text, queryText),
       () => this.#runtime.inFlight.during(() => reads.read(sql, params, options)),
     );
   }
@@ -440,7 +440,9 @@ export class PortableManager implements AsyncDisposable {
   async *#rows(text: string, options: RowsOptions): AsyncGenerator<readonly SqlValue[]> {
     calls.check('rows', { sql: text }, options);
     const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
-    yield* this.#runtime.running('rows').queries.reads.rows(sql, params, options);
+    const rows = this.#runtime.running('rows').queries.reads.rows(sql, params, options);
+    const { tracing } = this.#environment;
+    yield* tracing === undefined ? rows : inSpan(tracing, statementSpan(text, tracing.queryText), rows);
   }
 
   /** Changes the load balancing strategy for subsequent reads. */
@@ -537,20 +539,22 @@ export class PortableManager implements AsyncDisposable {
 
   /**
    * Writes a consistent online backup of this node's replicas to a file, replacing an existing file atomically. `cluster
-   * restore` bootstraps a new cluster from it. The call has no timeout; use `signal` to cancel it.
+   * restore` bootstraps a new cluster from it. It contains every write acknowledged before the call, unless `stale` is set.
+   * The read barrier for that has the timeout `queryTimeoutMs`; the rest has none, so use `signal` to cancel it.
    * @throws ClusterError `MANAGER_BACKUP_FAILED`, `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`
    */
-  async backup(path: string, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+  async backup(path: string, options: BackupOptions = {}): Promise<void> {
     calls.check('backup', { path }, options);
     const { components, replicas } = this.#runtime.running('backup');
     const { log } = replicas.requireData('backup');
-    const { writeBackup } = this.#environment;
+    const { writeBackup, wallClock, config } = this.#environment;
     if (writeBackup === undefined)
       throw managerError(
         'MANAGER_BACKUP_FAILED',
         'Backups need a file system, which the environment of this manager does not provide.',
       );
-    await writeBackup(path, backupOf({ log, shards: components.shards }, options.signal));
+    const source = { log, shards: components.shards, timeMs: wallClock.nowMs(), timeoutMs: config.queryTimeoutMs };
+    await writeBackup(path, backupOf(source, options));
   }
 
   /** Abandons an unfinished rolling restart. */

@@ -39,6 +39,6 @@ export interface NodePorts {
   readonly nextTurn?: (run: () => void) => void;
   /** Offers backups to other processes of this machine. @returns a function that ends it. */
   readonly serveBackups?: (
-    backup: (signal: AbortSignal) => AsyncIterable<Uint8Array>,
+    backup: (signal: AbortSignal, stale: boolean) => AsyncIterable<Uint8Array>,
   ) => Promise<() => Promise<void>>;
 }

@@ -3,7 +3,8 @@ export { ClusterError, type ClusterErrorCode } from './cluster-error.ts';
 export { askRunning, queryRunning, restartRunning, type RestartCalls } from './node/admin-client.ts';
 export { ClusterClient, type ConnectOptions } from './node/connect.ts';
 export { ClusterNetworkManager, type CreateOptions } from './node/create.ts';
-export { backupOfRunning, writeBackupFile } from './node/backup-file.ts';
+export type { BackupOptions } from './replication/backup.ts';
+export { backupOfRunning, type RunningBackupOptions, writeBackupFile } from './node/backup-file.ts';
 export { dataFolderAt } from './node/data-folder.ts';
 export type { TlsInput } from './node/tls.ts';
 export {
@@ -12,3 +13,4 @@ export {
   settings,
   type SettingsSources,
 } from './node/gathered-settings.ts';
+export { completeAddress } from './node/short-addresses.ts';

@@ -227,8 +227,8 @@ async function openNode(
         onError,
       }));
 
-    const endBackups =
-      log === null ? undefined : await ports.serveBackups?.((aborted) => backupOf({ log, shards }, aborted));
+    const endBackups = await ports.serveBackups?.((aborted, stale) =>
+      backupOf({ log, shards, timeMs: wallClock.nowMs(), timeoutMs: config.queryTimeoutMs }, { signal: aborted, stale }));
     if (endBackups !== undefined) closers.push(endBackups);
 
     const { datacenter, rack, strategy } = config;

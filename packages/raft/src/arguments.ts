@@ -1,6 +1,6 @@
 /** Checks the arguments of a replica's calls before anything happens. */
 import { CallChecks, rules, type ValueRule, waitRules } from '@cluster/core';
-import { isInside } from './backup/format.ts';
+import { isInside, isTime } from './backup/format.ts';
 
 const becomes = rules.oneOf(['voter', 'learner', 'staged', 'removed']);
 
@@ -31,7 +31,10 @@ export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {
     // Of the functions that open folders, and of the objects that the application supplies.
     dataDir: rules.name,
     dataDirs: names,
-    file: rules.name,
+    file: {
+      accepts: (value) => rules.name.accepts(value) || Symbol.asyncIterator in Object(value),
+      expected: 'a path, or a stream of bytes',
+    },
     nodeId: rules.name,
     voters: names,
     channel: rules.supplied('send', 'onMessage'),
@@ -52,7 +55,7 @@ export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {
     read: { ...waitRules, consistency: rules.oneOf(['linearizable', 'lease']), staleMsMax: rules.timeoutMs },
     transferLeadership: waitRules,
     snapshot: { signal: rules.signal },
-    backup: { signal: rules.signal, folder },
+    backup: { signal: rules.signal, folder, timeMs: { accepts: isTime, expected: 'milliseconds since 1970' }, logs: rules.whole(1) },
     changeMembers: { ...waitRules, transition: rules.oneOf(['auto', 'joint', 'explicit', 'leave']) },
   },
 });

@@ -13,6 +13,7 @@ export type {
   StrangerStatus,
 } from './api.ts';
 export type { Backup } from './backup/backup.ts';
+export type { BackupLabel } from './backup/format.ts';
 export { groupChannels, type GroupChannelsOptions } from './channels.ts';
 export { type RaftConfig, raftConfigSchema, type WalConfig, walConfigSchema } from './config.ts';
 export type { RaftConfigInput, WalConfigInput } from './generated/options.ts';

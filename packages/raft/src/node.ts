@@ -12,6 +12,7 @@ import {
   type Tracer,
 } from '@cluster/core';
 import {
+  checkUnlocked,
   fileDisk,
   lockFolder,
   markShared,
@@ -45,6 +46,7 @@ export {
 } from './node/recover.ts';
 export { channelOver } from './transport-channel.ts';
 export type { WalReport, WalSegmentReport } from './wal/repair.ts';
+export { type BackupInput, type BackupLog, snapshotInBackup, verifyBackup } from './node/backup-reader.ts';
 export { restoreBackup, type RestoredLog } from './node/restore.ts';
 
 /** The settings of a replica on Node. */
@@ -78,23 +80,23 @@ export interface StartRaftOptions extends StartRaftConfig, Pick<StartRaftPorts, 
 
 type AnyPorts = StartRaftPorts | WithSimpleStateMachine<StartRaftPorts>;
 
-/** Reports which parts of the write-ahead log in a data directory are intact or corrupt. The replica must be stopped. */
+/** Reports which parts of the write-ahead log in a data directory are intact or corrupt. The replica must be stopped. It writes nothing. */
 export const inspectLog = (dataDir: string, directory = 'wal'): Promise<WalReport> =>
-  alone(dataDir, (disk) => inspectWal(disk, directory));
+  alone(dataDir, checkUnlocked, (disk) => inspectWal(disk, directory));
 
 /**
  * Truncates a write-ahead log at the first corrupt frame, and saves the rest in separate files. This can lose votes and
  * acknowledged entries, so the node must not rejoin its group as a voter. Run {@link inspectLog} first.
  */
 export const cutLog = (dataDir: string, directory = 'wal'): Promise<WalReport> =>
-  alone(dataDir, (disk) => cutWal(disk, directory));
+  alone(dataDir, lockFolder, (disk) => cutWal(disk, directory));
 
-async function alone<T>(dataDir: string, work: (disk: Disk) => Task<T>): Promise<T> {
+async function alone<T>(dataDir: string, guard: typeof lockFolder | typeof checkUnlocked, work: (disk: Disk) => Task<T>): Promise<T> {
   calls.check('inspectLog', { dataDir });
   const disk = fileDisk(dataDir);
   // Taking the lock would create the folder.
   await toPromise((done) => disk.list('', done));
-  const lock = await lockFolder(dataDir, { name: 'raft', owner: 'inspectLog() or cutLog()' }).catch(
+  const lock = await guard(dataDir, { name: 'raft', owner: 'cutLog()' }).catch(
     (error: unknown) => {
       throw dataNotTaken(error);
     },
@@ -102,7 +104,7 @@ async function alone<T>(dataDir: string, work: (disk: Disk) => Task<T>): Promise
   try {
     return await toPromise<T>((done) => runTask(work(disk), done));
   } finally {
-    await lock.release();
+    await lock?.release();
   }
 }
 

@@ -14,6 +14,7 @@ import { type AppliedCommands, AppliedLog } from './applied-commands.ts';
 import { calls } from './arguments.ts';
 import type { RaftConfigInput } from './generated/options.ts';
 import { type Backup, backupOf, type HeldState } from './backup/backup.ts';
+import type { BackupLabel } from './backup/format.ts';
 import { aborted } from './errors.ts';
 import type { ProposalResult } from './calls.ts';
 import type { MemberChange } from './core/configuration-changes.ts';
@@ -174,11 +175,11 @@ export class Raft {
    * `.`
    * @throws ClusterError `RAFT_SNAPSHOT_FAILED`, `RAFT_ABORTED`, `RAFT_STOPPED`
    */
-  async backup(options: Pick<WaitOptions, 'signal'> & { readonly folder?: string } = {}): Promise<Backup> {
+  async backup(options: Pick<WaitOptions, 'signal'> & BackupLabel & { readonly folder?: string } = {}): Promise<Backup> {
     const held = await this.#call<HeldState>(calls.mistake('backup', {}, options), options, (done) =>
       this.#replica.hold(done),
     );
-    return backupOf(held, options.folder ?? '.');
+    return backupOf(held, options.folder ?? '.', options);
   }
 
   /**

@@ -17,7 +17,7 @@ import type { HeldState } from '../src/backup/backup.ts';
 import { batchesOf } from '../src/backup/batches.ts';
 import type { Entry } from '../src/core/types.ts';
 import type { Raft, RaftChannel, StateMachine } from '../src/index.ts';
-import { recoverLogs, restoreBackup, startRaft } from '../src/node.ts';
+import { recoverLogs, restoreBackup, verifyBackup, startRaft } from '../src/node.ts';
 import { Ledger, text } from './support/ledger.ts';
 
 let folder = '';
@@ -134,6 +134,15 @@ describe.each([
     }
     expect(readdirSync(folder).toSorted()).toEqual(['a', 'backup']);
   });
+});
+
+it('a backup of two logs that ends after the first is rejected', async () => {
+  const source = await new Cluster(true).start('a', ['a'], new Ledger());
+  await source.propose(text('one'));
+  await expect(verifyBackup(await source.backup({ logs: 2 }))).rejects.toThrow('truncated after 1 of 2');
+  expect(await verifyBackup(await source.backup({ logs: 1, timeMs: 0 }))).toMatchObject([
+    { groupId: 0, nodeId: 'a', time: '1970-01-01T00:00:00.000Z' },
+  ]);
 });
 
 it('a folder with something in it is not written to', async () => {

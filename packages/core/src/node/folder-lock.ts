@@ -17,7 +17,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
-import { type FileHandle, link, open, readdir, rename, unlink, writeFile } from 'node:fs/promises';
+import { type FileHandle, lchown, link, open, readdir, rename, stat, unlink, writeFile } from 'node:fs/promises';
 import { createConnection, createServer, type Server } from 'node:net';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -72,6 +72,35 @@ export async function lockFolder(folder: string, options: FolderLockOptions): Pr
   }
 }
 
+/**
+ * Checks that no process holds the lock. It writes nothing, so another process may take the lock at any time afterwards.
+ * @throws ClusterError as {@link lockFolder}.
+ */
+export async function checkUnlocked(folder: string, { name }: Pick<FolderLockOptions, 'name'>): Promise<undefined> {
+  const [path, prefix] = [resolve(folder), `${name}.lock.`];
+  if (process.platform === 'win32') return;
+  let short: SocketDirectory | null = null;
+  let holder: string | null;
+  try {
+    short = await socketDirectory(path, name.length + 31);
+    const highest = Math.max(-1, ...(await lockNumbers({ path, prefix })));
+    holder = highest < 0 ? null : await holderAt(join(short.path, `${prefix}${highest}`));
+  } catch (error) {
+    throw fromDiskFailure(error, `Cannot read the directory ${path}`);
+  } finally {
+    await short?.close();
+  }
+  if (holder !== null) throw locked(path, holder);
+}
+
+/** Gives a lock file of root to the owner of the directory, who could otherwise not tell that the lock is free. */
+async function giveToOwner(folder: string, file: string): Promise<void> {
+  if (process.getuid?.() !== 0) return;
+  const { uid, gid } = await stat(folder);
+  // Root may lack the capability, as in a container.
+  if (uid !== 0) await lchown(file, uid, gid).catch(() => undefined);
+}
+
 /** Mode of a folder in which everybody may write and only owners may remove, such as `/tmp`. */
 const sticky = 0o1000;
 
@@ -96,6 +125,7 @@ async function acquire(target: LockTarget): Promise<FolderLock> {
   const server = await listen(join(short, temporary), `${owner}, process ${process.pid}`);
   let held = false;
   try {
+    await giveToOwner(path, join(path, temporary));
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const highest = Math.max(-1, ...(await lockNumbers(target)));
       const holder = highest < 0 ? null : await holderAt(join(short, `${prefix}${highest}`));
@@ -122,6 +152,7 @@ async function release({ path, prefix }: LockTarget, mine: number, server: Serve
   const file = join(path, `${prefix}free-${randomBytes(8).toString('hex')}`);
   try {
     await writeFile(file, '', { flag: 'wx' });
+    await giveToOwner(path, file);
     await rename(file, join(path, `${prefix}${mine}`));
   } catch {
     // The folder was removed, or cannot be written to any more. A dead socket in it is harmless.
@@ -144,7 +175,7 @@ function listen(path: string, introduction: string): Promise<Server> {
 }
 
 /** The numbers of all sockets of this lock, dead ones included. */
-async function lockNumbers({ path, prefix }: LockTarget): Promise<readonly number[]> {
+async function lockNumbers({ path, prefix }: Pick<LockTarget, 'path' | 'prefix'>): Promise<readonly number[]> {
   const names = await readdir(path);
   return names
     .filter((name) => name.startsWith(prefix) && /^\d{1,15}$/.test(name.slice(prefix.length)))

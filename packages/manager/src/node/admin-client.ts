@@ -10,7 +10,7 @@ import type { ClusterStatus } from '../health/cluster-status.ts';
 import type { RestartProgress } from '../types.ts';
 import { adminSocketName } from './admin.ts';
 import { valueFromJson, valueToJson } from './admin-commands.ts';
-import { socketOfRunning } from './data-socket.ts';
+import { socketOfRunning, whyUnreachable } from './data-socket.ts';
 
 /** The lines that the node writes, and a way to answer. */
 interface NodeConversation {
@@ -22,10 +22,11 @@ interface NodeConversation {
 /**
  * Sends a request to the node that is running on a local data directory.
  * @param path an endpoint such as `/status` or `/readyz`; with a body, a command such as `/add`.
- * @throws ClusterError `MANAGER_CONNECT_FAILED` if no node is running there, or the node's error with its code.
+ * @param options `timeoutMs`: how long to wait for the response. Default: no limit.
+ * @throws ClusterError `MANAGER_CONNECT_FAILED` if no node responds there, or the node's error with its code.
  */
-export async function askRunning(dataDir: string, path: string, body?: object): Promise<string> {
-  const { response } = await open(dataDir, path, body === undefined ? undefined : JSON.stringify(body));
+export async function askRunning(dataDir: string, path: string, body?: object, { timeoutMs }: Pick<CallOptions, 'timeoutMs'> = {}): Promise<string> {
+  const { response } = await open(dataDir, path, { body: body && JSON.stringify(body), timeoutMs });
   const text = await textOf(response);
   // A probe says by its status what its text says, too.
   const isFailure =
@@ -36,7 +37,7 @@ export async function askRunning(dataDir: string, path: string, body?: object): 
 
 /** Starts a bidirectional command, with one JSON value per line. */
 async function talkToRunning(dataDir: string, path: string, first: object): Promise<NodeConversation> {
-  const { response, call } = await open(dataDir, path, undefined, first);
+  const { response, call } = await open(dataDir, path, { first });
   return {
     lines: createInterface({ input: response }),
     send: (line) => void call.write(`${JSON.stringify(line)}\n`),
@@ -47,11 +48,10 @@ async function talkToRunning(dataDir: string, path: string, first: object): Prom
 async function open(
   dataDir: string,
   path: string,
-  body: string | undefined,
-  first?: object,
+  { body, first, timeoutMs }: { readonly body?: string | undefined; readonly first?: object; readonly timeoutMs?: number | undefined },
 ): Promise<{ readonly response: IncomingMessage; readonly call: ReturnType<typeof request> }> {
   const noNode = (cause: unknown): ClusterError =>
-    managerError('MANAGER_CONNECT_FAILED', `No node is running on ${dataDir}.`, { cause });
+    managerError('MANAGER_CONNECT_FAILED', whyUnreachable(dataDir, cause), { cause });
   const socket = await socketOfRunning(dataDir, adminSocketName).catch((cause: unknown) => {
     throw noNode(cause);
   });
@@ -62,6 +62,15 @@ async function open(
         resolve({ response, call }),
       );
       call.on('error', (cause) => reject(noNode(cause)));
+      if (timeoutMs !== undefined)
+        call.setTimeout(timeoutMs, () => {
+          reject(
+            managerError('MANAGER_CONNECT_FAILED', `The node on ${dataDir} did not respond within ${timeoutMs} ms.`, {
+              advice: 'Its process is suspended or overloaded. A change that was requested may still be applied.',
+            }),
+          );
+          call.destroy();
+        });
       if (first === undefined) call.end(body);
       else call.write(`${JSON.stringify(first)}\n`);
     });
@@ -81,13 +90,16 @@ function errorOf(failure: unknown): ClusterError {
       );
 }
 
+/** How long a node may take to respond, beyond the timeout of the request itself. */
+const responseMs = 30_000;
+
 /** Executes one statement on the node that is running on a local data directory. */
 export async function queryRunning(
   dataDir: string,
   sql: string,
   { params = [], timeoutMs }: CallOptions & { readonly params?: readonly SqlValue[] } = {},
 ): Promise<Pick<QueryResult, 'columns' | 'rows' | 'rowsAffected'>> {
-  const answer = await askRunning(dataDir, '/sql', { sql, params: params.map(valueToJson), timeoutMs });
+  const answer = await askRunning(dataDir, '/sql', { sql, params: params.map(valueToJson), timeoutMs }, timeoutMs === undefined ? {} : { timeoutMs: timeoutMs + responseMs });
   const result = JSON.parse(answer) as {
     readonly columns: readonly string[];
     readonly rows: readonly (readonly unknown[])[];
@@ -137,7 +149,7 @@ export async function restartRunning(dataDir: string, calls: RestartCalls): Prom
 /** @returns `gone` when the node that was asked has been restarted itself. */
 async function restartThrough(dataDir: string, calls: RestartCalls): Promise<'done' | 'gone'> {
   const { restart, onProgress, ...options } = calls;
-  const { nodeId: own } = JSON.parse(await askRunning(dataDir, '/status')) as ClusterStatus;
+  const { nodeId: own } = JSON.parse(await askRunning(dataDir, '/status', undefined, { timeoutMs: responseMs })) as ClusterStatus;
   let restarted: string | null = null;
   const { lines, send, close } = await talkToRunning(dataDir, '/restart', options);
   try {

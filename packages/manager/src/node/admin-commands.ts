@@ -11,11 +11,12 @@ export type AdminCommand = (request: IncomingMessage, response: ServerResponse) 
 
 const bodyBytesMax = 16 * 1024 * 1024;
 
-/** JSON has neither bytes nor whole numbers of 64 bits. */
+/** JSON has no bytes, 64-bit integers or infinity. */
 const jsonValue = z.union([
   z.null(),
   z.number(),
   z.string(),
+  z.strictObject({ real: z.enum(['Infinity', '-Infinity']) }).transform(({ real }) => Number(real)),
   z.strictObject({ integer: z.string().regex(/^-?\d{1,19}$/) }).transform(({ integer }) => BigInt(integer)),
   z
     .strictObject({ base64: z.base64() })
@@ -36,6 +37,7 @@ const restartAnswer = z.looseObject({ failed: z.string().optional() });
 /** A value as JSON, for `/sql`. */
 export const valueToJson = (value: SqlValue): unknown => {
   if (typeof value === 'bigint') return { integer: String(value) };
+  if (value === Infinity || value === -Infinity) return { real: String(value) };
   if (value instanceof Uint8Array) return { base64: Buffer.from(value).toString('base64') };
   return value;
 };

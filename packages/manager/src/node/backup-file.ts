@@ -2,19 +2,22 @@
 import { randomBytes } from 'node:crypto';
 import { open, rm } from 'node:fs/promises';
 import { createConnection, createServer, type Socket } from 'node:net';
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
+import { ClusterError, describeError, throwIfAborted } from '@cluster/core';
 import { renameDurably } from '@cluster/core/node';
+import { type BackupLog, verifyBackup } from '@cluster/raft/node';
 import { asClusterError, managerError } from '../errors.ts';
-import { listenInFolder, socketOfRunning } from './data-socket.ts';
+import type { BackupOptions } from '../replication/backup.ts';
+import { listenInFolder, socketOfRunning, whyUnreachable } from './data-socket.ts';
 
 /** Writes to a temporary file first. The backup gets its name only when it is complete and on the disk. */
 export async function writeBackupFile(path: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
   // A unique name, because two backups to the same path would write into the same temporary file.
   const part = `${path}.${randomBytes(4).toString('hex')}.part`;
   const file = await open(part, 'w', 0o600).catch((cause: unknown) => {
-    throw managerError('MANAGER_BACKUP_FAILED', `${path} cannot be written.`, { cause });
+    throw managerError('MANAGER_BACKUP_FAILED', `Cannot write ${path}: ${describeError(cause)}.`, { cause });
   });
   try {
     for await (const piece of bytes) await file.appendFile(piece);
@@ -24,26 +27,30 @@ export async function writeBackupFile(path: string, bytes: AsyncIterable<Uint8Ar
   } catch (error) {
     await file.close().catch(() => undefined);
     await rm(part, { force: true });
-    throw asClusterError(error);
+    if (ClusterError.is(error)) throw error;
+    throw managerError('MANAGER_BACKUP_FAILED', `Cannot write ${path}: ${describeError(error)}.`, { cause: error });
   }
 }
 
-const socketName = 'backup.sock';
+/** A client sends no request, so the socket that it connects to says what it wants. */
+const socketName = (stale: boolean): string => (stale ? 'stale.sock' : 'backup.sock');
 const answers = { bytes: 1, error: 2 };
 
 /**
- * Serves backups of the running node to the `backup` command, on a socket in the data directory.
+ * Serves backups of the running node to the `backup` command, on sockets in the data directory.
  *
  * @param backup creates a new backup for each request.
- * @returns a function that closes the socket.
+ * @returns a function that closes the sockets.
  */
 export async function serveBackups(
   dataDir: string,
-  backup: (signal: AbortSignal) => AsyncIterable<Uint8Array>,
+  backup: (signal: AbortSignal, stale: boolean) => AsyncIterable<Uint8Array>,
 ): Promise<() => Promise<void>> {
   if (process.platform === 'win32') return async () => undefined;
   const open = new Set<Socket>();
-  const server = createServer((socket) => {
+  const serve = (stale: boolean): Promise<() => Promise<void>> =>
+    listenInFolder(createServer((socket) => send(socket, stale)), dataDir, socketName(stale));
+  const send = (socket: Socket, stale: boolean): void => {
     open.add(socket);
     const gone = new AbortController();
     socket.on('close', () => {
@@ -52,13 +59,20 @@ export async function serveBackups(
     });
     // The reader is gone, so the error has no receiver.
     socket.on('error', () => undefined);
-    pipeline(Readable.from(answer(backup(gone.signal))), socket).catch(() => undefined);
-  });
-  const close = await listenInFolder(server, dataDir, socketName);
-  return async () => {
-    for (const socket of open) socket.destroy();
-    await close();
+    pipeline(Readable.from(answer(backup(gone.signal, stale))), socket).catch(() => undefined);
   };
+  const closers = [await serve(false)];
+  const close = async (): Promise<void> => {
+    for (const socket of open) socket.destroy();
+    await Promise.all(closers.map((one) => one()));
+  };
+  try {
+    closers.push(await serve(true));
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  return close;
 }
 
 /** The first byte tells what follows: a backup, or the text of an error. An error in the middle truncates the backup, which the reader notices. */
@@ -77,27 +91,74 @@ async function* answer(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Ar
   }
 }
 
+/** Options of `backupOfRunning()`. */
+export interface RunningBackupOptions extends BackupOptions {
+  /** How long the node may send nothing, as while it takes the snapshot. Default: no limit. */
+  readonly timeoutMs?: number;
+  /** Called after the last byte, once the backup has been verified. */
+  readonly onVerified?: (logs: readonly BackupLog[]) => void;
+}
+
 /**
- * Streams a backup from the local node that is running on this data directory.
+ * Streams a backup from the local node that is running on this data directory. The iteration ends without an error only
+ * if the backup is complete and its checksums match.
  * @throws ClusterError `MANAGER_BACKUP_FAILED`
  */
-export async function* backupOfRunning(dataDir: string): AsyncGenerator<Uint8Array> {
-  const { path, folder } = await socketOfRunning(dataDir, socketName).catch((cause: unknown) => {
-    throw managerError('MANAGER_BACKUP_FAILED', `${dataDir} is not a data directory.`, { cause });
+export async function* backupOfRunning(dataDir: string, options: RunningBackupOptions = {}): AsyncGenerator<Uint8Array> {
+  const copy = new PassThrough();
+  const verified = verifyBackup(copy).catch((cause: unknown) => {
+    throw managerError(
+      'MANAGER_BACKUP_FAILED',
+      `The node on ${dataDir} stopped or failed during the backup, which is incomplete.`,
+      { cause },
+    );
   });
-  const socket = createConnection(path);
+  // It is awaited only if the reader continues to the end.
+  verified.catch(() => undefined);
   try {
-    const chunks = socket[Symbol.asyncIterator]() as AsyncIterableIterator<Buffer>;
-    const first = await chunks.next().catch((cause: unknown) => {
-      throw managerError('MANAGER_BACKUP_FAILED', `No node is running on ${dataDir}.`, { cause });
-    });
-    if (first.done === true) throw managerError('MANAGER_BACKUP_FAILED', 'The node closed the connection.');
-    if (first.value[0] !== answers.bytes) {
-      const text = Buffer.concat([first.value.subarray(1), await buffer(chunks)]).toString('utf8');
-      throw managerError('MANAGER_BACKUP_FAILED', text);
+    for await (const chunk of received(dataDir, options)) {
+      copy.write(chunk);
+      yield chunk;
     }
-    yield first.value.subarray(1);
-    yield* chunks;
+  } finally {
+    copy.end();
+  }
+  const logs = await verified;
+  options.onVerified?.(logs);
+}
+
+async function* received(
+  dataDir: string,
+  { stale = false, signal, timeoutMs }: RunningBackupOptions,
+): AsyncGenerator<Uint8Array> {
+  const failed = (message: string, cause?: unknown): ClusterError =>
+    managerError('MANAGER_BACKUP_FAILED', message, { cause });
+  const { path, folder } = await socketOfRunning(dataDir, socketName(stale)).catch((cause: unknown) => {
+    throw failed(`${dataDir} is not a data directory.`, cause);
+  });
+  const socket = createConnection({ path, ...(signal && { signal }) });
+  const chunks = socket[Symbol.asyncIterator]() as AsyncIterableIterator<Buffer>;
+  // Only the wait for the node counts, not the time that the reader takes.
+  const next = async (): Promise<Buffer | undefined> => {
+    const giveUp = (): unknown => socket.destroy(failed(`The node on ${dataDir} sent nothing for ${timeoutMs} ms.`));
+    const timer = timeoutMs === undefined ? undefined : setTimeout(giveUp, timeoutMs);
+    try {
+      return (await chunks.next()).value as Buffer | undefined;
+    } catch (cause) {
+      throwIfAborted(signal);
+      throw ClusterError.is(cause) ? cause : failed(whyUnreachable(dataDir, cause), cause);
+    } finally {
+      clearTimeout(timer);
+    }
+  };
+  try {
+    const first = await next();
+    if (first === undefined) throw failed('The node closed the connection.');
+    if (first[0] !== answers.bytes) {
+      const text = Buffer.concat([first.subarray(1), await buffer(chunks)]).toString('utf8');
+      throw managerError('MANAGER_BACKUP_FAILED', text.replace(/^MANAGER_BACKUP_FAILED: /, ''), { advice: '' });
+    }
+    for (let chunk: Buffer | undefined = first.subarray(1); chunk !== undefined; chunk = await next()) yield chunk;
   } finally {
     // If the reader stops early, e.g. because its disk is full, the node must stop too.
     socket.destroy();

@@ -53,3 +53,11 @@ export async function listenInFolder(
     await folder.close();
   };
 }
+
+/** Why a connection to the socket of a node has failed, as a sentence. */
+export function whyUnreachable(dataDir: string, cause: unknown): string {
+  const { code } = cause as NodeJS.ErrnoException;
+  if (code === 'EACCES') return `Permission denied for ${dataDir}: run the command as the user of the node.`;
+  if (code === 'ECONNRESET' || code === 'EPIPE') return `The node on ${dataDir} closed the connection.`;
+  return `No node is running on ${dataDir}.`;
+}

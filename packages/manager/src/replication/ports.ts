@@ -138,6 +138,8 @@ export interface LogComponent {
    */
   backup?(options: {
     readonly folder: string;
+    readonly timeMs?: number;
+    readonly logs?: number;
     readonly signal?: AbortSignal | undefined;
   }): Promise<AsyncIterable<Uint8Array>>;
   /** Works only where this node leads. Resolves when the change is agreed on. One change at a time. */

@@ -5,7 +5,7 @@ import type { Entry, SnapshotMeta } from '../core/types.ts';
 import type { ByteSource, StoredSnapshot } from '../ports.ts';
 import { encodeHead, encodeTrailer } from '../snapshots/format.ts';
 import { batchesOf } from './batches.ts';
-import { type BackupHead, BackupWriter, encodeEntries } from './format.ts';
+import { type BackupHead, type BackupLabel, BackupWriter, encodeEntries } from './format.ts';
 
 /** Everything that a replica has applied, captured so that later entries cannot change it. */
 export interface HeldState {
@@ -41,15 +41,15 @@ export interface Backup extends AsyncIterable<Uint8Array> {
 }
 
 /** @param folder where the log lies within the node's folder. */
-export function backupOf(held: HeldState, folder: string): Backup {
-  return { index: held.head.index, [Symbol.asyncIterator]: () => bytesOf(held, folder) };
+export function backupOf(held: HeldState, folder: string, label: BackupLabel = {}): Backup {
+  return { index: held.head.index, [Symbol.asyncIterator]: () => bytesOf(held, folder, label) };
 }
 
-async function* bytesOf(held: HeldState, folder: string): AsyncGenerator<Uint8Array> {
+async function* bytesOf(held: HeldState, folder: string, { timeMs, logs }: BackupLabel): AsyncGenerator<Uint8Array> {
   const { head, snapshot } = held;
   const writer = new BackupWriter();
   try {
-    yield writer.head({ ...head, folder, snapshot: snapshot?.stored.id ?? null });
+    yield writer.head({ ...head, folder, timeMs, logs, snapshot: snapshot?.stored.id ?? null });
     if (snapshot === null) yield* entryPieces(writer, held.eachEntry?.() ?? held.entries);
     else
       yield* snapshotPieces(

@@ -15,7 +15,15 @@ import { readEntry, writeEntryBody } from '../entry-codec.ts';
 const magic = new TextEncoder().encode('CLRFBKUP');
 const version = 1;
 
-export interface BackupHead {
+/** What the owner of the Raft logs records in a backup. Releases up to 0.3 neither write nor read it. */
+export interface BackupLabel {
+  /** The wall-clock time of the backup. */
+  readonly timeMs?: number | undefined;
+  /** The number of Raft logs in the same file, so that a file that ends between two of them is rejected. */
+  readonly logs?: number | undefined;
+}
+
+export interface BackupHead extends BackupLabel {
   readonly groupId: number;
   /** The node that the backup was taken at. */
   readonly nodeId: string;
@@ -89,11 +97,16 @@ export function decodeBackupHead(bytes: Uint8Array): BackupHead | null {
         [snapshot.index, snapshot.term, snapshot.bytes, snapshot.crc].every(isCount) &&
         snapshot.index === head.index);
     const isNamed = typeof head.nodeId === 'string' && Array.isArray(voters) && isInside(head.folder);
-    return isNumbered && hasSnapshot && isNamed ? (head as BackupHead) : null;
+    const { timeMs = 0, logs = 0 } = head;
+    const isLabelled = isCount(logs) && isTime(timeMs);
+    return isNumbered && hasSnapshot && isNamed && isLabelled ? (head as BackupHead) : null;
   } catch {
     return null;
   }
 }
+
+/** Whether a number is within the range of a Date. */
+export const isTime = (value: unknown): boolean => typeof value === 'number' && Math.abs(value) <= 8.64e15;
 
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
 

@@ -1,6 +1,6 @@
-/** Writes the data directory of a new Raft group. It is renamed into place atomically, so no node starts on a partial one. */
-import { readdir, rm, rmdir } from 'node:fs/promises';
-import { resolve } from 'node:path';
+/** Writes the data directory of a new Raft group. Its write-ahead log appears last and atomically, so no node starts on a partial one. */
+import { lchown, readdir, rm, rmdir, stat } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { toPromise } from '@cluster/core';
 import { fileDisk, makeFolder, renameDurably } from '@cluster/core/node';
@@ -14,7 +14,7 @@ import { WriteAheadLog } from '../wal/write-ahead-log.ts';
 
 /** The node that the new data directory is for. */
 export interface NewLogOwner {
-  /** The directory to write. It must be empty or not exist. */
+  /** The directory to write. It must not exist, or be empty apart from `lost+found`. */
   readonly dataDir: string;
   /** The node that will start on this directory. */
   readonly nodeId: string;
@@ -22,23 +22,42 @@ export interface NewLogOwner {
   readonly voters: readonly string[];
 }
 
-/** @throws ClusterError `RAFT_FOLDER_NOT_EMPTY`, and what `write` throws. Nothing is left of the folder then. */
+const stagingName = '.restore.part';
+/** A new ext4 volume has `lost+found`, and an interrupted restore leaves its staging directory. */
+const ignoredNames: ReadonlySet<string> = new Set(['lost+found', stagingName]);
+
+/**
+ * An existing directory is filled in place: it may be a mount point or a symbolic link, and its parent may be read-only.
+ * @throws ClusterError `RAFT_FOLDER_NOT_EMPTY`, and what `write` throws. Nothing is left of the new files then.
+ */
 export async function writeNewFolder<T>(dataDir: string, write: (folder: string) => Promise<T>): Promise<T> {
   const target = resolve(dataDir);
-  const found = await readdir(target).catch(() => null);
-  if (found !== null && found.length > 0) throw targetInUse(dataDir);
-  const part = `${target}.part`;
-  await rm(part, { recursive: true, force: true });
-  await promisify(makeFolder)(part);
+  const found = await readdir(target).catch(({ code }: NodeJS.ErrnoException) => {
+    if (code === 'ENOTDIR') throw targetInUse(dataDir);
+    return null;
+  });
+  if (found?.some((name) => !ignoredNames.has(name))) throw targetInUse(dataDir);
+  const staging = found === null ? `${target}.part` : join(target, stagingName);
+  await rm(staging, { recursive: true, force: true });
+  await promisify(makeFolder)(staging);
   try {
-    const result = await write(part);
-    if (found !== null) await rmdir(target);
-    await renameDurably(part, target);
+    const result = await write(staging);
+    await (found === null ? renameDurably(staging, target) : moveInto(target, staging));
     return result;
   } catch (error) {
-    await rm(part, { recursive: true, force: true });
+    await rm(staging, { recursive: true, force: true });
     throw error;
   }
+}
+
+async function moveInto(target: string, staging: string): Promise<void> {
+  const { uid, gid } = await stat(target);
+  // Root restores into the volume of the user that runs the node.
+  if (process.getuid?.() === 0 && uid !== 0)
+    for (const name of await readdir(staging, { recursive: true })) await lchown(join(staging, name), uid, gid);
+  const names = (await readdir(staging)).toSorted((a, b) => Number(a === 'wal') - Number(b === 'wal'));
+  for (const name of names) await renameDurably(join(staging, name), join(target, name));
+  await rmdir(staging);
 }
 
 /** Writes one log into a new folder. */

@@ -1,0 +1,143 @@
+/** Reads a backup from a file or a stream, once and from start to end. */
+import { createReadStream } from 'node:fs';
+import { ClusterError } from '@cluster/core';
+import { calls } from '../arguments.ts';
+import { backupDamaged } from '../backup/errors.ts';
+import { type BackupHead, decodeBackupHead, headLength, pieceBytesMax, preambleBytes } from '../backup/format.ts';
+import { ByteReader } from '../bytes.ts';
+import { crc32c } from '../crc32c.ts';
+
+/** The path of a backup file, or its bytes. */
+export type BackupInput = string | AsyncIterable<Uint8Array>;
+
+/** One Raft log in a backup. */
+export interface BackupLog {
+  readonly groupId: number;
+  /** The backup holds everything that was applied up to this index. */
+  readonly index: number;
+  /** The node that took the backup. */
+  readonly nodeId: string;
+  /** When it was taken, in ISO 8601; null if the backup does not say. */
+  readonly time: string | null;
+}
+
+/**
+ * Checks that a backup is complete and that its checksums match. It writes nothing.
+ * @throws ClusterError `RAFT_BACKUP_DAMAGED`
+ */
+export async function verifyBackup(file: BackupInput): Promise<readonly BackupLog[]> {
+  calls.check('verifyBackup', { file });
+  const reader = new BackupReader(file);
+  const logs: BackupLog[] = [];
+  for await (const { groupId, index, nodeId, timeMs } of reader.logs()) {
+    const pieces = reader.pieces();
+    while ((await pieces.next()).done !== true);
+    logs.push({ groupId, index, nodeId, time: timeMs === undefined ? null : new Date(timeMs).toISOString() });
+  }
+  return logs;
+}
+
+/**
+ * Streams the state machine's snapshot of one Raft group in a backup. The bytes are valid only if the iteration ends
+ * without an error. There are none if the group has no snapshot.
+ * @throws ClusterError `RAFT_BACKUP_DAMAGED`
+ */
+export async function* snapshotInBackup(file: BackupInput, groupId = 0): AsyncGenerator<Uint8Array> {
+  calls.check('snapshotInBackup', { file });
+  const reader = new BackupReader(file);
+  for await (const head of reader.logs()) {
+    const isWanted = head.groupId === groupId && head.snapshot !== null;
+    // The first piece is Raft's snapshot header, and the last one its trailer.
+    let [count, previous]: [number, Uint8Array] = [0, new Uint8Array(0)];
+    for await (const piece of reader.pieces()) {
+      if (isWanted && ++count > 2) yield previous;
+      previous = piece;
+    }
+  }
+}
+
+export class BackupReader {
+  readonly #name: string;
+  readonly #chunks: AsyncGenerator<Uint8Array>;
+  #unread: Uint8Array = new Uint8Array(0);
+  #offset = 0;
+  #crc = 0;
+
+  constructor(input: BackupInput) {
+    this.#name = typeof input === 'string' ? input : 'The input';
+    this.#chunks = this.#chunksOf(input);
+  }
+
+  damaged(problem: string): ClusterError {
+    return backupDamaged(this.#name, problem);
+  }
+
+  /** The header of each log. Read all its {@link BackupReader.pieces} before the next. */
+  async *logs(): AsyncGenerator<BackupHead> {
+    try {
+      let [count, expected] = [0, 0];
+      for (; await this.#hasMore(); count++) {
+        const head = await this.#head();
+        expected = Math.max(expected, head.logs ?? 0);
+        yield head;
+      }
+      if (count === 0) throw this.damaged('it is empty');
+      if (count < expected) throw this.damaged(`it is truncated after ${count} of ${expected} Raft logs`);
+    } finally {
+      await this.#chunks.return(undefined);
+    }
+  }
+
+  /** The pieces of the current log. Its checksum is checked after the last one. */
+  async *pieces(): AsyncGenerator<Uint8Array> {
+    for (;;) {
+      const length = new ByteReader(await this.#take(4)).u32();
+      if (length > pieceBytesMax) throw this.damaged(`the length before offset ${this.#offset} is invalid`);
+      if (length === 0) break;
+      yield await this.#take(length);
+    }
+    const crc = this.#crc;
+    if (new ByteReader(await this.#take(4)).u32() !== crc) throw this.damaged('its checksum is wrong');
+  }
+
+  async *#chunksOf(input: BackupInput): AsyncGenerator<Uint8Array> {
+    try {
+      yield* typeof input === 'string' ? createReadStream(input, { highWaterMark: 1024 * 1024 }) : input;
+    } catch (error) {
+      throw ClusterError.is(error) ? error : this.damaged((error as Error).message);
+    }
+  }
+
+  async #head(): Promise<BackupHead> {
+    this.#crc = 0;
+    const length = headLength(await this.#take(preambleBytes));
+    if (length === null) throw this.damaged(`no supported backup header was found before offset ${this.#offset}`);
+    const head = decodeBackupHead(await this.#take(length));
+    if (head === null) throw this.damaged('its header is invalid');
+    return head;
+  }
+
+  async #hasMore(): Promise<boolean> {
+    while (this.#unread.length === 0) {
+      const { done, value } = await this.#chunks.next();
+      if (done === true) return false;
+      if (!(value instanceof Uint8Array)) throw this.damaged('the stream does not consist of bytes');
+      this.#unread = value;
+    }
+    return true;
+  }
+
+  async #take(length: number): Promise<Uint8Array> {
+    const bytes = new Uint8Array(length);
+    for (let filled = 0; filled < length; ) {
+      if (!(await this.#hasMore())) throw this.damaged('it is truncated');
+      const part = this.#unread.subarray(0, length - filled);
+      bytes.set(part, filled);
+      filled += part.length;
+      this.#unread = this.#unread.subarray(part.length);
+    }
+    this.#offset += length;
+    this.#crc = crc32c(bytes, this.#crc);
+    return bytes;
+  }
+}
