@@ -30,6 +30,15 @@ export class StatementSplitter {
   #at = 0;
   #isEmpty = true;
   #ends = new StatementEnds();
+  readonly #onStatement: ((line: number) => void) | undefined;
+  /** The line number at `#counted` of the text. */
+  #line = 1;
+  #counted = 0;
+
+  /** @param onStatement receives the line number of each statement's first token, as soon as that is read. */
+  constructor(onStatement?: (line: number) => void) {
+    this.#onStatement = onStatement;
+  }
 
   /** @returns the statements that are complete, without their semicolons. */
   add(piece: string): string[] {
@@ -37,6 +46,11 @@ export class StatementSplitter {
     // Otherwise, a long string would be read again with each piece.
     if (this.#closer !== null && !piece.includes(this.#closer)) return [];
     return this.#read(false);
+  }
+
+  /** The text after the last complete statement. */
+  get rest(): string {
+    return this.#text + this.#more.join('');
   }
 
   /** @returns the rest. */
@@ -63,11 +77,21 @@ export class StatementSplitter {
         if (!this.#isEmpty) statements.push(withPlainSpaces(text.slice(start, from).trim()));
         start = end;
         this.#isEmpty = true;
-      } else this.#isEmpty = false;
+      } else if (this.#isEmpty) {
+        this.#isEmpty = false;
+        this.#onStatement?.(this.#lineAt(text, from));
+      }
     }
+    if (this.#onStatement !== undefined) this.#lineAt(text, start);
+    this.#counted -= start;
     this.#text = text.slice(start);
     this.#at -= start;
     return statements;
+  }
+
+  #lineAt(text: string, offset: number): number {
+    for (; this.#counted < offset; this.#counted++) if (text.charCodeAt(this.#counted) === 10) this.#line++;
+    return this.#line;
   }
 }
 
@@ -88,4 +112,15 @@ function withPlainSpaces(sql: string): string {
 export function splitStatements(text: string): string[] {
   const splitter = new StatementSplitter();
   return [...splitter.add(text), ...splitter.end()];
+}
+
+/**
+ * Splits the input of a SQL shell into the statements that a semicolon has ended, and the text after them.
+ * `isPartial` tells whether that text begins another statement, or has only whitespace and comments.
+ */
+export function splitSql(text: string): { readonly statements: string[]; readonly rest: string; readonly isPartial: boolean } {
+  const splitter = new StatementSplitter();
+  const statements = splitter.add(text);
+  const { rest } = splitter;
+  return { statements, rest, isPartial: splitter.end().length > 0 };
 }

@@ -104,7 +104,7 @@ it('says at which statement the database has refused a script, and what to do', 
     importSql(manager, 'CREATE TABLE a (b UNIQUE); INSERT INTO a VALUES (1); INSERT INTO a VALUES (1);'),
   ).rejects.toMatchObject({
     code: 'SQL_REJECTED',
-    message: expect.stringMatching(/^After 0 statements .*a\.b/) as string,
+    message: expect.stringMatching(/^Line 1 of the script .*a\.b/) as string,
     advice: expect.stringContaining('same script') as string,
   });
   await expect(importSql(manager, 'SQLite format 3\0\u0010')).rejects.toThrow('a SQLite database file');

@@ -3,7 +3,10 @@ import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '@cluster/core';
 import { calls } from '../arguments.ts';
-import { type ImportPart, ImportParts } from './import-parts.ts';
+import { initialCounters, packScript, type PragmaStep, readOutcome, scriptSql } from '../script.ts';
+import { succeeded } from './clients/sqlite-error.ts';
+import { type ImportPart, ImportParts, joined, type ScriptStatement } from './import-parts.ts';
+import { textOf } from './import-text.ts';
 import { type Querying, whenUpToDate } from './migrate.ts';
 
 /** The progress of an import. */
@@ -24,12 +27,13 @@ export interface ImportOptions {
 const table = 'sql_imports';
 const attemptsMax = 5;
 const pauseMs = 500;
+const excerptLength = 60;
 
 /**
- * Loads a script, such as the output of `sqlite3 old.db .dump`. It takes a string or a stream, and holds only a chunk in memory. After an
+ * Loads a script as `sqlite3` would, such as the output of its `.dump` or of `dumpSqlite()`. It takes a string or a stream, and holds only a chunk in memory. After an
  * error or a crash, call it again with the same script to resume.
  * @param cluster a manager or a client
- * @throws ClusterError the error of the database for a statement; its message states the progress.
+ * @throws ClusterError the error of the database for a statement; its message names the line.
  */
 export async function importSql(
   cluster: Querying,
@@ -39,36 +43,22 @@ export async function importSql(
   calls.check('importSql', { manager: cluster, script }, options);
   const progress = { statements: 0, characters: 0 };
   const import_ = new Import(cluster);
-  for await (const { part, characters } of partsOf(script)) {
-    await import_.load(part, progress);
-    Object.assign(progress, { statements: part.statements, characters });
-    options.onProgress?.({ ...progress });
-  }
-  await import_.end();
-  return progress;
-}
-
-async function* partsOf(
-  script: string | AsyncIterable<string | Uint8Array>,
-): AsyncGenerator<{ readonly part: ImportPart; readonly characters: number }> {
   const parts = new ImportParts();
-  const decoder = new TextDecoder();
   let characters = 0;
-  for await (const piece of typeof script === 'string' ? piecesOf(script) : script) {
-    const text = typeof piece === 'string' ? piece : decoder.decode(piece, { stream: true });
-    // A decoder takes the byte-order mark away by itself.
-    const added = characters === 0 ? text.replace(/^\uFEFF/, '') : text;
-    if (characters === 0 && added.startsWith('SQLite format 3')) throw binary();
+  const load = async (complete: readonly ImportPart[]): Promise<void> => {
+    for (const part of complete) {
+      await import_.load(part, progress);
+      Object.assign(progress, { statements: part.statements, characters });
+      options.onProgress?.({ ...progress });
+    }
+  };
+  for await (const text of textOf(script)) {
     characters += text.length;
-    for (const part of parts.add(added)) yield { part, characters };
+    await load(parts.add(text));
   }
-  for (const part of parts.end()) yield { part, characters };
-}
-
-const pieceLength = 256 * 1024;
-
-function* piecesOf(text: string): Generator<string> {
-  for (let at = 0; at < text.length; at += pieceLength) yield text.slice(at, at + pieceLength);
+  await load(parts.end());
+  await import_.end(Array.from(parts.header, ([name, value]) => ({ kind: 'pragma', name, value })));
+  return { statements: parts.statements, characters };
 }
 
 class Import {
@@ -83,7 +73,8 @@ class Import {
     this.#cluster = cluster;
   }
 
-  async load({ sql, params, hasFreeOrder }: ImportPart, before: ImportProgress): Promise<void> {
+  async load(part: ImportPart, before: ImportProgress): Promise<void> {
+    const { sql, params, settings } = part;
     const digest = createHash('sha256').update(sql).digest('hex');
     if (this.#id === '') {
       this.#id = digest;
@@ -93,7 +84,6 @@ class Import {
     const known = this.#done[number];
     if (known === digest) return;
     if (known !== undefined) throw changed(before);
-    const settings = hasFreeOrder ? 'PRAGMA foreign_keys = OFF; PRAGMA foreign_key_check = OFF;\n' : '';
     const mark = `CREATE TABLE IF NOT EXISTS ${table} (script TEXT, part INTEGER, digest TEXT, PRIMARY KEY (script, part)); INSERT INTO ${table} VALUES ('${this.#id}', ${number}, '${digest}')`;
     const text = `${settings}${mark};\n${sql}`;
     for (let attempt = 1; ; attempt++) {
@@ -104,14 +94,37 @@ class Import {
         // The answer of an earlier attempt was lost, or another call loads the same script.
         if ((await this.#loaded().catch(() => []))[number] === digest) return;
         const mayRepeat = ClusterError.is(error) && error.retry !== 'useless' && attempt < attemptsMax;
-        if (!mayRepeat) throw failedAt(error, before);
+        if (!mayRepeat) throw failedAt(error, await this.#culprits(part, mark, error), before);
         await sleep(pauseMs * attempt);
       }
     }
   }
 
-  /** Forgets the parts. */
-  async end(): Promise<void> {
+  /**
+   * Narrows a failed part down to one statement, by bisection. Each probe inserts the part's mark twice, so it fails and changes nothing.
+   * @returns all statements of the part, if no single one is at fault.
+   */
+  async #culprits({ sources, settings }: ImportPart, mark: string, error: unknown): Promise<readonly ScriptStatement[]> {
+    if (sources.length === 1 || !ClusterError.is(error) || error.fault !== 'caller') return sources;
+    let [passes, fails] = [0, sources.length + 1];
+    while (fails - passes > 1) {
+      const count = (passes + fails) >> 1;
+      const probe = `${settings}${mark};\n${joined(sources.slice(0, count))}\n;${mark}`;
+      const outcome: unknown = await this.#cluster.query(probe).catch((cause: unknown) => cause);
+      if (!ClusterError.is(outcome) || outcome.fault !== 'caller') return sources;
+      if (outcome.message === error.message) fails = count;
+      else passes = count;
+    }
+    return passes === sources.length ? sources : sources.slice(passes, fails);
+  }
+
+  /** Sets the fields of the database header, and forgets the parts. */
+  async end(steps: readonly PragmaStep[]): Promise<void> {
+    if (steps.length > 0) {
+      const params = [packScript({ steps, counters: initialCounters, foreignKeys: 'on' })];
+      const outcome = readOutcome(await whenUpToDate(() => this.#cluster.query(scriptSql('write'), { params })));
+      for (const result of outcome.results) succeeded(result);
+    }
     if (this.#id === '') return;
     await this.#cluster.query(`DELETE FROM ${table} WHERE script = ?`, { params: [this.#id] });
     const { rows } = await this.#cluster.query(`SELECT count(*) FROM ${table}`, {
@@ -133,24 +146,19 @@ class Import {
   }
 }
 
-const binary = (): ClusterError =>
-  new ClusterError({
-    code: 'SQL_ARGUMENT_INVALID',
-    fault: 'caller',
-    message: 'The input is a SQLite database file, not a SQL script.',
-    advice: 'Pass the output of `sqlite3 old.db .dump`.',
-  });
-
 const resumeAdvice = 'Call it again with the same script to resume.';
 
-function failedAt(error: unknown, { statements }: ImportProgress): unknown {
+function failedAt(error: unknown, culprits: readonly ScriptStatement[], { statements }: ImportProgress): unknown {
   if (!ClusterError.is(error)) return error;
   const { code, fault, message, retry } = error;
+  const [first, last] = [culprits[0], culprits.at(-1)] as [ScriptStatement, ScriptStatement];
+  const excerpt = first.sql.length > excerptLength ? `${first.sql.slice(0, excerptLength)}…` : first.sql;
+  const where = first === last ? `Line ${first.line} of the script (${excerpt})` : `Lines ${first.line} to ${last.line} of the script`;
   return new ClusterError({
     code,
     fault,
-    message: `After ${statements} statements of the script: ${message}`,
-    advice: `The earlier statements are imported. ${error.advice} ${resumeAdvice}`,
+    message: `${where}: ${message}`,
+    advice: `The first ${statements} statements are imported. ${error.advice} ${resumeAdvice}`,
     stateChanged: statements > 0,
     retry,
     cause: error,

@@ -1,8 +1,9 @@
 /** @packageDocumentation Serves the database to libSQL clients in any language, over HTTP and WebSocket. */
 import { createHash } from 'node:crypto';
 import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
-import { createServer as createSecureServer } from 'node:https';
+import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import { type AddressInfo, BlockList, isIPv6 } from 'node:net';
+import { createSecureContext } from 'node:tls';
 import { pipeline } from 'node:stream/promises';
 import { argumentError, formatAddress } from '@cluster/core';
 import { readTextFile } from '@cluster/core/node';
@@ -25,7 +26,7 @@ export interface ServeSqlOptions extends ConnectionOptions {
   readonly token?: string;
   /** Further tokens by client name, as in `{ report: 'a secret' }`. The manager's `clients` setting defines their permissions. */
   readonly tokens?: Readonly<Record<string, string>>;
-  /** A certificate that the clients trust, and its key: PEM strings, or paths of PEM files. */
+  /** A certificate that the clients trust, and its key: PEM strings, or paths of PEM files, which are reloaded when they change. */
   readonly tls?: { readonly cert: string; readonly key: string };
 }
 
@@ -37,6 +38,7 @@ export interface SqlServer {
   close(): Promise<void>;
 }
 
+const reloadMs = 5000;
 const bodyBytesMax = 64 * 1024 * 1024;
 /** A streamed response is written in chunks of this many characters. */
 const chunkLength = 64 * 1024;
@@ -58,10 +60,7 @@ export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {
   const routes = new Routes(manager, streams);
   const sockets = new WebSockets(streams, bodyBytesMax);
   const listener: RequestListener = (request, response) => void answer(routes, tokens, request, response);
-  const server =
-    tls === undefined
-      ? createServer(listener)
-      : createSecureServer({ cert: await pemOf(tls.cert), key: await pemOf(tls.key) }, listener);
+  const server = tls === undefined ? createServer(listener) : await secureServer(tls, listener);
   server.on('upgrade', (request: IncomingMessage, socket, head) => {
     socket.on('error', () => socket.destroy());
     const authenticate = (token: string | undefined): string | null =>
@@ -105,6 +104,23 @@ export function checkedAddress(
     bind,
     'Pass `tls` and `token`, or bind to a loopback address such as 127.0.0.1:8080.',
   );
+}
+
+async function secureServer({ cert, key }: NonNullable<ServeSqlOptions['tls']>, listener: RequestListener): Promise<SecureServer> {
+  const load = async (): Promise<{ readonly cert: string; readonly key: string }> => ({ cert: await pemOf(cert), key: await pemOf(key) });
+  let current = await load();
+  const server = createSecureServer(current, listener);
+  const reload = async (): Promise<void> => {
+    const next = await load();
+    if (next.cert === current.cert && next.key === current.key) return;
+    // It throws while only one of the two files has been replaced, and the old pair stays in use.
+    createSecureContext(next);
+    server.setSecureContext((current = next));
+  };
+  return server.once('listening', () => {
+    const timer = setInterval(() => void reload().catch(() => undefined), reloadMs).unref();
+    server.once('close', () => clearInterval(timer));
+  });
 }
 
 const pemOf = (given: string): Promise<string> | string =>
