@@ -1,5 +1,7 @@
 // The commands `backup`, `restore` and `recover`, on a real node in this process.
-import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { cpSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runCli } from '../src/node/program.ts';
@@ -111,6 +113,58 @@ it('say what is wrong, and leave an older backup alone', async () => {
   const damaged = await run('restore', file, join(folder, 'new'), '--id', 'm1', '--voters', 'm1');
   expect([damaged.code, damaged.said]).toEqual([2, expect.stringContaining('RAFT_BACKUP_DAMAGED')]);
   expect(readdirSync(folder)).toEqual(['file']);
+});
+
+it('keep the older backup when the node stops halfway or hangs', async () => {
+  const [old, stopping, file] = [join(folder, 'old'), join(folder, 'stopping'), join(folder, 'file')];
+  await write(await start('n1', old), 'one');
+  await run('backup', old, file);
+  const whole = readFileSync(file);
+  mkdirSync(stopping);
+  let hangs = false;
+  const half = Buffer.concat([Buffer.of(1), whole.subarray(0, -20)]);
+  const node = createServer((socket) => (hangs ? socket.write(half) : socket.end(half)));
+  await once(node.listen(join(stopping, 'backup.sock')), 'listening');
+  expect(await run('backup', stopping, file)).toMatchObject({ code: 1, said: expect.stringContaining('incomplete') as string });
+  hangs = true;
+  expect(await run('backup', stopping, file, '--timeout', '1')).toMatchObject({ code: 1, said: expect.stringContaining('sent nothing') as string });
+  node.close();
+  expect(readdirSync(folder).filter((name) => name.startsWith('file'))).toEqual(['file']);
+  const time = expect.stringMatching(/^20\d\d-/) as string;
+  expect(await run('backup', 'verify', file)).toMatchObject({ code: 0, report: { logs: [{ nodeId: 'n1', time }] } });
+  writeFileSync(file, whole.subarray(0, -1));
+  expect(await run('backup', 'verify', file)).toMatchObject({ code: 2, said: expect.stringContaining('truncated') as string });
+});
+
+it('refuse a backup without a quorum, unless it may be stale', async () => {
+  const [dataDir, file] = [join(folder, 'n1'), join(folder, 'file')];
+  const options = { dataDir, queryTimeoutMs: 200, attemptTimeoutMs: 100, logger: silentLogger };
+  const manager = await ClusterNetworkManager.create({ ...options, nodeId: 'n1', voters: ['n1', 'n2', 'n3'] });
+  running.push(manager);
+  await manager.start();
+  expect(await run('backup', dataDir, file)).toMatchObject({ code: 1, said: expect.stringMatching(/knows no leader.*--stale/) as string });
+  await expect(manager.backup(file)).rejects.toMatchObject({ code: 'MANAGER_BACKUP_FAILED' });
+  expect(await run('backup', dataDir, file, '--stale')).toMatchObject({ code: 0 });
+  await manager.backup(file, { stale: true });
+});
+
+it('restore into a volume behind a symbolic link, and inspect a WAL without writing', async () => {
+  const [old, file, link] = [join(folder, 'old'), join(folder, 'file'), join(folder, 'link')];
+  const node = await start('n1', old);
+  await write(node, 'one');
+  await run('backup', old, file);
+  mkdirSync(join(folder, 'volume/lost+found'), { recursive: true });
+  symlinkSync('volume', link);
+  const { ino } = statSync(link);
+  expect(await run('restore', file, link, '--id', 'm1', '--voters', 'm1')).toMatchObject({ code: 0 });
+  expect([lstatSync(link).isSymbolicLink(), statSync(link).ino]).toEqual([true, ino]);
+  const restored = readdirSync(link, { recursive: true });
+  expect(await run('wal', link)).toMatchObject({ code: 0 });
+  expect(readdirSync(link, { recursive: true })).toEqual(restored);
+  const heir = await start('m1', link);
+  await write(heir, 'two');
+  expect(heir.lines).toEqual(['one', 'two']);
+  expect((await run('wal', link)).said).toContain('RAFT_DATA_LOCKED');
 });
 
 it('take the folder of a database, whose log is in a folder of its own', async () => {

@@ -4,6 +4,9 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { nodeConfiguration } from '../src/node/node-configuration.ts';
 
+// The command loads it when it runs, which would count against the timeout.
+await import('@cluster/manager/node');
+
 const folder = mkdtempSync(join(tmpdir(), 'cluster-config-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 

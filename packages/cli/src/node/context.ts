@@ -10,6 +10,8 @@ export interface Context {
   readonly err: (text: string) => void;
   /** Null unless standard input and output are both terminals. */
   readonly terminal: { readonly input: ReadStream; readonly output: WriteStream } | null;
+  /** Standard input, for a script. */
+  readonly input?: () => NodeJS.ReadableStream;
   /** Whether to colour what goes to `out`. */
   readonly colour: boolean;
 }
@@ -24,6 +26,7 @@ export function processContext(args: readonly string[]): Context {
     out: (text) => void stdout.write(text),
     err: (text) => void stderr.write(text),
     terminal: stdin.isTTY && stdout.isTTY ? { input: stdin, output: stdout } : null,
+    input: () => stdin,
     colour: stdout.isTTY && !process.env['NO_COLOR'] && !args.includes('--no-color'),
   };
 }

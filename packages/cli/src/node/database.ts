@@ -1,9 +1,11 @@
 /** What a node needs to be a database: a folder, SQLite in it, and a port for its probes. */
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { CreateOptions } from '@cluster/manager/node';
 
-/** Where a node keeps its data if nobody says so. The other commands look there, too. */
-export const dataDirDefault = 'cluster-data';
+const dataDirDefault = 'cluster-data';
+
+/** Where the commands look for a local node by default. */
+export const localDataDir = (): string => process.env['CLUSTER_DATA_DIR'] ?? dataDirDefault;
 
 /** An orchestrator may stop one node while another one is down. */
 const spareMsDefault = 60_000;
@@ -11,8 +13,10 @@ const spareMsDefault = 60_000;
 const adminDefault = { bind: '127.0.0.1:7948', required: false };
 
 export async function withDatabase(settings: CreateOptions): Promise<CreateOptions> {
-  const { sqlite } = await import('@cluster/sql');
   const { dataDir = dataDirDefault, spareMs = spareMsDefault, admin } = settings;
+  // Large sorts and VACUUM need temporary files, and /tmp may be read-only or in memory. SQLite reads this when it is loaded.
+  process.env['SQLITE_TMPDIR'] ??= resolve(dataDir);
+  const { sqlite } = await import('@cluster/sql');
   return {
     ...settings,
     ...(await votersOf({ ...settings, dataDir })),

@@ -2,6 +2,8 @@
 import { ClusterError, describeError } from '@cluster/core';
 import { readJsonFile, readTextFile } from '@cluster/core/node';
 import type { CreateOptions } from '@cluster/manager/node';
+import type { ServeSqlOptions } from '@cluster/sql/server';
+import { sqlSettings } from './sql-port.ts';
 
 /** The options of the command; each is the setting that is named beside it. */
 export interface NodeOptions {
@@ -13,6 +15,10 @@ export interface NodeOptions {
   readonly transport?: string;
   readonly transportAdvertise?: string;
   readonly admin?: string;
+  readonly sql?: string;
+  readonly sqlToken?: string;
+  readonly sqlCert?: string;
+  readonly sqlKey?: string;
   readonly join?: string;
   readonly ca?: string;
   readonly cert?: string;
@@ -33,6 +39,7 @@ export async function sourcesOf(options: NodeOptions) {
   if (file !== undefined) await readFile(file, readJsonFile);
   return {
     file,
+    extra: sqlSettings,
     options: {
       nodeId: options.id,
       clusterName: options.cluster,
@@ -41,11 +48,15 @@ export async function sourcesOf(options: NodeOptions) {
       'transport.bind': options.transport,
       'transport.advertise': options.transportAdvertise,
       'admin.bind': options.admin,
+      'sql.bind': options.sql,
+      'sql.token': await secretIn(options.sqlToken),
+      'sql.tls.cert': options.sqlCert,
+      'sql.tls.key': options.sqlKey,
       join: options.join,
       'tls.ca': options.ca,
       'tls.cert': options.cert,
       'tls.key': options.key,
-      gossipKeys: gossipKey === undefined ? undefined : (await readFile(gossipKey, readTextFile)).trim(),
+      gossipKeys: await secretIn(gossipKey),
       dataDir: options.data,
       voters: options.voters,
       'voters.expect': options.votersExpect,
@@ -57,10 +68,19 @@ export async function sourcesOf(options: NodeOptions) {
   };
 }
 
-export async function nodeConfiguration(options: NodeOptions): Promise<CreateOptions> {
+export async function nodeConfiguration(options: NodeOptions): Promise<CreateOptions & { readonly sql?: ServeSqlOptions }> {
   const { settings } = await import('@cluster/manager/node');
   return settings(await sourcesOf(options));
 }
+
+const secretIn = async (path: string | undefined): Promise<string | undefined> =>
+  path === undefined
+    ? undefined
+    : readFile(path, async () => {
+        const secret = (await readTextFile(path)).trim();
+        if (secret === '') throw new Error('the file is empty');
+        return secret;
+      });
 
 async function readFile<T>(path: string, read: (path: string) => Promise<T>): Promise<T> {
   try {

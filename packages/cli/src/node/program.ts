@@ -2,6 +2,7 @@
 import { backupCommand } from './commands/backup.ts';
 import { certsCommand } from './commands/certs.ts';
 import { configCommand } from './commands/config.ts';
+import { exportCommand } from './commands/export.ts';
 import { importCommand } from './commands/import.ts';
 import { nodeCommand } from './commands/node.ts';
 import { labCommand } from './commands/lab.ts';
@@ -27,6 +28,7 @@ export const operatorCommands = (nodeDefaults: { readonly database: boolean }): 
   statusCommand,
   sqlCommand,
   importCommand,
+  exportCommand,
   addCommand,
   removeCommand,
   revokeCommand,

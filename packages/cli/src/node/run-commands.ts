@@ -1,4 +1,5 @@
 /** Runs one of several commands: its output is made safe for a terminal, and each failure is one line. */
+import { existsSync, readFileSync } from 'node:fs';
 import { Command } from 'commander';
 import { type Context, type MakeCommand, processContext } from './context.ts';
 import { safeContext } from './safe-output.ts';
@@ -30,6 +31,7 @@ export async function runCommands(
   const program = new Command('cluster')
     .description(description)
     .option('--no-color', 'disable colours, like the NO_COLOR environment variable')
+    .option('-V, --version', 'print the version')
     .showSuggestionAfterError(true);
   for (const make of commands) program.addCommand(make(context, done));
   for (const command of [program, ...program.commands]) {
@@ -41,7 +43,8 @@ export async function runCommands(
       throw usageError(
         `Missing command: choose from ${program.commands.map((one) => one.name()).join(', ')}`,
       );
-    await program.parseAsync(args, { from: 'user' });
+    if (args.includes('--version') && name === '' || args[0] === '-V') context.out(`${version()}\n`);
+    else await program.parseAsync(args, { from: 'user' });
     return exitCode;
   } catch (error) {
     const failure = failureOf(error, name);
@@ -50,14 +53,26 @@ export async function runCommands(
   }
 }
 
+/** From the nearest manifest, because the depth of this file differs between the single and the all-in-one package. */
+function version(directory = new URL('.', import.meta.url)): string {
+  const manifest = new URL('package.json', directory);
+  if (!existsSync(manifest) && directory.pathname !== '/') return version(new URL('..', directory));
+  return (JSON.parse(readFileSync(manifest, 'utf8')) as { readonly version: string }).version;
+}
+
 /** Runs the command line of this process, and sets its exit code. */
 export async function runProcess(
   run: (args: readonly string[], context: Context) => Promise<number>,
 ): Promise<void> {
-  // A reader that has seen enough (`| head`) is no error.
+  // There is nowhere to report this.
+  process.stderr.on('error', () => undefined);
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE') throw error;
-    process.exit(process.exitCode);
+    // A command that listens too decides for itself.
+    if (process.stdout.listenerCount('error') > 1) return;
+    // A reader that has seen enough (`| head`) is no error.
+    if (error.code === 'EPIPE') process.exit(process.exitCode);
+    process.stderr.write(`${failureOf(error, '').line}\n`);
+    process.exit(1);
   });
   const args = process.argv.slice(2);
   process.exitCode = await run(args, processContext(args));

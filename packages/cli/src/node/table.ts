@@ -5,9 +5,9 @@ import type { SqlValue } from '@cluster/manager';
 /** One line; what would be obeyed is written as an escape of JSON, so the values stay as they are. */
 export const renderJson = (result: object): string => `${printable(JSON.stringify(result, plain))}\n`;
 
-/** JSON has neither whole numbers of 64 bits nor bytes. */
+/** JSON has no 64-bit integers, infinity or bytes. */
 const plain = (_key: string, value: unknown): unknown => {
-  if (typeof value === 'bigint') return String(value);
+  if (typeof value === 'bigint' || value === Infinity || value === -Infinity) return String(value);
   return value instanceof Uint8Array ? { base64: Buffer.from(value).toString('base64') } : value;
 };
 

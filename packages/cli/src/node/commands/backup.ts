@@ -1,19 +1,58 @@
+import { statSync } from 'node:fs';
+import type { BackupLog } from '@cluster/raft/node';
 import { Command } from 'commander';
-import type { MakeCommand } from '../context.ts';
+import type { Context, MakeCommand } from '../context.ts';
+import { localDataDir } from '../database.ts';
 import { line } from '../safe-output.ts';
+import { type BackupFlags, interruptible, logsText, withBackupFlags, withElapsedTime, withProgress } from '../transfer.ts';
+import { usageError } from '../usage.ts';
 
-/** Backs up a running node. */
-export const backupCommand: MakeCommand = ({ out }, done) =>
-  new Command('backup')
-    .description('write a consistent backup of a running node; for a stopped node, copy its data directory')
-    .argument('<dataDir>', 'data directory of a node that runs on this machine')
-    .argument('<file>', 'backup file; an existing file is replaced atomically')
-    .option('--json', 'print one line of JSON')
-    .action(async (dataDir: string, file: string, { json }: { json?: boolean }) => {
-      const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node');
-      const { stat } = await import('node:fs/promises');
-      await writeBackupFile(file, backupOfRunning(dataDir));
-      const { size: bytes } = await stat(file);
-      out(json ? `${JSON.stringify({ file, bytes })}\n` : line`${file}: ${bytes} bytes`);
+export const isDirectory = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+
+/** Backs up a running node, or verifies a backup. */
+export const backupCommand: MakeCommand = (context, done) =>
+  withBackupFlags(new Command('backup'))
+    .description('write a verified backup of a running node, with every acknowledged write; `backup verify <file>` checks one')
+    .usage('[options] [dataDir] <file> | verify <file>')
+    .argument('<dataDir>', 'data directory of a local node (default: CLUSTER_DATA_DIR, or ./cluster-data)')
+    .argument('[file]', 'backup file, which is replaced atomically; - for standard output')
+    .action(async (first: string, second: string | undefined, flags: BackupFlags) => {
+      const [dataDir, file] = second === undefined ? [localDataDir(), first] : [first, second];
+      if (isDirectory(file) || (second === undefined && first === 'verify'))
+        throw usageError('Missing the name of the backup file', 'backup');
+      if (dataDir === 'verify' && !isDirectory(dataDir)) await verify(file, flags, context);
+      else await backUp(dataDir, file, flags, context);
       done(0);
     });
+
+async function backUp(dataDir: string, file: string, { stale, timeout, json }: BackupFlags, { out, err, terminal }: Context): Promise<void> {
+  if (file === '-' && terminal !== null) throw usageError('A backup is binary: redirect standard output to a file or a pipe', 'backup');
+  const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node');
+  let logs: readonly BackupLog[] = [];
+  const onVerified = (verified: readonly BackupLog[]): void => void (logs = verified);
+  const backup = (signal?: AbortSignal): AsyncIterable<Uint8Array> =>
+    withProgress(backupOfRunning(dataDir, { stale, signal, timeoutMs: 1000 * timeout, onVerified }), err);
+  const bytes =
+    file === '-'
+      ? await writeToStandardOutput(backup())
+      : await interruptible((signal) => writeBackupFile(file, backup(signal))).then(() => statSync(file).size);
+  (file === '-' ? err : out)(json ? `${JSON.stringify({ file, bytes, logs })}\n` : line`${file}: ${bytes} bytes` + logsText(logs));
+}
+
+/** @returns the number of bytes. A reader that closes the pipe early has no backup, so that is a failure. */
+async function writeToStandardOutput(chunks: AsyncIterable<Uint8Array>): Promise<number> {
+  // The callback below reports the error.
+  process.stdout.on('error', () => undefined);
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    await new Promise<void>((resolve, reject) => process.stdout.write(chunk, (error) => (error ? reject(error) : resolve())));
+    bytes += chunk.length;
+  }
+  return bytes;
+}
+
+async function verify(file: string, { json }: BackupFlags, { out, err }: Context): Promise<void> {
+  const { verifyBackup } = await import('@cluster/raft/node');
+  const logs = await withElapsedTime('verifying', err, verifyBackup(file === '-' ? process.stdin : file));
+  out(json ? `${JSON.stringify({ file, logs })}\n` : line`${file} is complete, and its checksums match` + logsText(logs));
+}

@@ -1,19 +1,20 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
+import { SocketAddress } from 'node:net';
 import { join } from 'node:path';
 import { ClusterError } from '@cluster/core';
 import { readTextFile } from '@cluster/core/node';
-import type { CertificateAndKey } from '@cluster/manager/certificates';
+import type { CertificateAndKey, IssueOptions } from '@cluster/manager/certificates';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { integer, usageError } from '../usage.ts';
 import { line } from '../safe-output.ts';
 
 interface Options {
-  readonly cluster: string;
+  readonly cluster?: string;
   readonly nodes: string;
   readonly clients: string;
-  readonly hosts: string;
+  readonly hosts?: string;
   readonly days: number;
 }
 
@@ -26,10 +27,10 @@ export const certsCommand: MakeCommand = ({ err }, done) =>
       'issue certificates and a gossip key, with the certificate authority (CA) in the directory or a new one',
     )
     .argument('<directory>', 'output directory, readable only by you')
-    .option('--cluster <name>', 'cluster name', 'cluster')
+    .option('--cluster <name>', 'cluster name (default: that of the certificates in the directory, or "cluster")')
     .option('--nodes <ids>', 'comma-separated node IDs', '')
     .option('--clients <ids>', 'comma-separated client IDs', '')
-    .option('--hosts <names>', 'comma-separated host names and IP addresses to add to the certificates', '')
+    .option('--hosts <names>', 'comma-separated host names and IP addresses to add to the certificates (default: those of the certificate that is renewed)')
     .option('--days <n>', 'validity period of the certificates', integer(1, 3650), 365)
     .action(async (folder: string, options: Options) => {
       const [nodeIds, clientIds] = [list(options.nodes), list(options.clients)];
@@ -38,14 +39,20 @@ export const certsCommand: MakeCommand = ({ err }, done) =>
         await import('@cluster/manager/certificates');
       await mkdir(folder, { recursive: true, mode: 0o700 });
       const known = await existing(folder);
+      const earlier = await issuedIn(folder);
+      const { cluster: clusterName = [...earlier.values()][0]?.clusterName ?? 'cluster', hosts, days } = options;
       // Dated, so that two of them can be told apart while one follows the other.
-      const name = `authority of ${options.cluster} ${new Date().toISOString().slice(0, 10)}`;
+      const name = `authority of ${clusterName} ${new Date().toISOString().slice(0, 10)}`;
       const authority = known ?? (await createAuthority({ name }));
-      const common = { clusterName: options.cluster, hosts: list(options.hosts), days: options.days };
+      const common = (id: string): IssueOptions => ({
+        clusterName: options.cluster ?? earlier.get(id)?.clusterName ?? clusterName,
+        hosts: hosts === undefined ? (earlier.get(id)?.hosts ?? []) : list(hosts),
+        days,
+      });
       // All are made before the first is written: a wrong name leaves nothing behind.
       const issued = await Promise.all([
-        ...nodeIds.map((nodeId) => issueNodeCertificate(authority, { ...common, nodeId })),
-        ...clientIds.map((clientId) => issueClientCertificate(authority, { ...common, clientId })),
+        ...nodeIds.map((nodeId) => issueNodeCertificate(authority, { ...common(nodeId), nodeId })),
+        ...clientIds.map((clientId) => issueClientCertificate(authority, { ...common(clientId), clientId })),
       ]);
       if (known === null) await saveAuthority(folder, authority);
       else checkDate(join(folder, 'authority.crt'), authority.cert);
@@ -55,6 +62,23 @@ export const certsCommand: MakeCommand = ({ err }, done) =>
       err(line`the CA, ${issued.length} certificates and gossip.key are in ${folder}`);
       done(0);
     });
+
+/** The names in the certificates of a directory, by ID, so that a renewal keeps them. */
+async function issuedIn(folder: string): Promise<ReadonlyMap<string, { readonly clusterName: string; readonly hosts: string[] }>> {
+  const issued = new Map<string, { readonly clusterName: string; readonly hosts: string[] }>();
+  for (const file of (await readdir(folder)).filter((name) => name.endsWith('.crt'))) {
+    const names = await readTextFile(join(folder, file))
+      .then((pem) => new X509Certificate(pem).subjectAltName ?? '')
+      // A corrupt certificate is a reason to issue a new one.
+      .catch(() => '');
+    const [, clusterName] = /URI:spiffe:\/\/([^/]+)\//.exec(names) ?? [];
+    const hosts = Array.from(names.matchAll(/(?:DNS|IP Address):([^,]+)/g), ([, host = '']) =>
+      // The short form of an IPv6 address, so that it is not added twice.
+      host.includes(':') ? new SocketAddress({ address: host, family: 'ipv6' }).address : host);
+    if (clusterName !== undefined) issued.set(file.slice(0, -'.crt'.length), { clusterName, hosts });
+  }
+  return issued;
+}
 
 /** Each ID names two files, and the file system may be case-insensitive. */
 function checkNames(ids: readonly string[]): void {

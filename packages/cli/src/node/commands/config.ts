@@ -1,6 +1,8 @@
+import { silentLogger } from '@cluster/core';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
-import { sourcesOf } from '../node-configuration.ts';
+import { type nodeConfiguration, sourcesOf } from '../node-configuration.ts';
+import { sqlPortOptions } from '../sql-port.ts';
 import { table } from '../table.ts';
 
 interface Options {
@@ -8,6 +10,8 @@ interface Options {
   readonly schema?: boolean;
   readonly json?: boolean;
 }
+
+const sqlSchema = { type: 'object', description: 'The SQL port: the options of serveSql(), such as `bind`, `token` and `tls`.' };
 
 /** Shows the settings of a node and where they come from. */
 export const configCommand: MakeCommand = ({ out }, done) =>
@@ -20,13 +24,16 @@ export const configCommand: MakeCommand = ({ out }, done) =>
       const { managerConfigSchema, parseManagerConfig } = await import('@cluster/manager');
       if (schema) {
         const text = managerConfigSchema.toJSONSchema({ io: 'input', unrepresentable: 'any' });
-        out(`${JSON.stringify(text, null, 2)}\n`);
+        const properties = { $schema: { type: 'string' }, ...text.properties, sql: sqlSchema };
+        out(`${JSON.stringify({ ...text, properties }, null, 2)}\n`);
         return done(0);
       }
       const { givenSettings, settings } = await import('@cluster/manager/node');
       const sources = await sourcesOf(config === undefined ? {} : { config });
       // Reports invalid settings as `node` would.
-      parseManagerConfig(await settings(sources));
+      const { sql, ...others } = (await settings({ ...sources, logger: silentLogger })) as Awaited<ReturnType<typeof nodeConfiguration>>;
+      parseManagerConfig(others);
+      await sqlPortOptions(sql, true);
       const rows = (await givenSettings(sources)).map(({ key, value, from }) => ({
         key,
         value: hidden(key, value),
@@ -48,7 +55,7 @@ const textOf = (value: unknown): string => (typeof value === 'string' ? value : 
 /** Redacts keys and passwords. */
 function hidden(key: string, value: unknown): unknown {
   const name = key.split('.').at(-1) ?? key;
-  if (name === 'gossipKeys' || name === 'password') return '(hidden)';
+  if (['gossipKeys', 'password', 'token', 'tokens'].includes(name)) return '(hidden)';
   if (typeof value === 'string')
     return value.includes('PRIVATE KEY') ? '(hidden)' : value.replace(/\/\/[^/]*@/, '//(hidden)@');
   if (typeof value !== 'object' || value === null) return value;

@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs';
-import { stat } from 'node:fs/promises';
+import { open, stat } from 'node:fs/promises';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { line } from '../safe-output.ts';
@@ -7,20 +7,30 @@ import { atCluster, type ClusterOptions, withCluster } from './sql.ts';
 
 const reportMs = 2000;
 
-/** Loads a dump of SQLite. */
+async function isSqliteFile(path: string): Promise<boolean> {
+  const magic = Buffer.from('SQLite format 3\0');
+  await using file = await open(path);
+  const { buffer } = await file.read(Buffer.alloc(magic.length), 0, magic.length, 0);
+  return magic.equals(buffer);
+}
+
+/** Loads a SQLite database or its dump. */
 export const importCommand: MakeCommand = ({ out, err }, done) =>
   atCluster(new Command('import'))
     .description(
-      'import a SQL script, such as a sqlite3 `.dump`; run it again to resume after an interruption',
+      'import a SQLite database file or a SQL script, such as a sqlite3 `.dump`; run it again to resume after an interruption',
     )
-    .argument('<file>', 'SQL script, or - for standard input')
+    .argument('<file>', 'database file or SQL script; - for a script on standard input')
     .action(async (file: string, options: ClusterOptions) => {
-      const { importSql } = await import('@cluster/sql');
+      const { dumpSqlite, importSql } = await import('@cluster/sql');
       const isStream = file === '-';
-      const size = isStream ? null : (await stat(file)).size;
+      const found = isStream ? null : await stat(file);
+      // A named pipe can be read only once.
+      const isDatabase = found?.isFile() === true && (await isSqliteFile(file));
+      const size = found?.isFile() === true && !isDatabase ? found.size : null;
       let reportedMs = performance.now();
       const { statements } = await withCluster(options, (cluster) =>
-        importSql(cluster, isStream ? process.stdin : createReadStream(file), {
+        importSql(cluster, isStream ? process.stdin : isDatabase ? dumpSqlite(file) : createReadStream(file), {
           onProgress: (progress) => {
             if (performance.now() - reportedMs < reportMs) return;
             reportedMs = performance.now();

@@ -1,11 +1,15 @@
-import { describeError } from '@cluster/core';
+import { describeError, type LogLevel } from '@cluster/core';
+import { jsonLogger } from '@cluster/core/node';
 import type { ClusterNetworkManager, CreateOptions } from '@cluster/manager/node';
+import type { ServeSqlOptions, SqlServer } from '@cluster/sql/server';
 import { Command } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
 import { withDatabase } from '../database.ts';
 import { eventText } from '@cluster/manager';
 import { nodeConfiguration, type NodeOptions } from '../node-configuration.ts';
 import { line } from '../safe-output.ts';
+import { openSqlPort, sqlPortOptions } from '../sql-port.ts';
+import { failureOf } from '../usage.ts';
 
 interface Options extends NodeOptions {
   readonly database: boolean;
@@ -58,6 +62,10 @@ export const nodeCommand =
         '--admin <address>',
         'HTTP listen address for health probes and metrics, host:port; `:port` listens on all interfaces',
       )
+      .option('--sql <address>', 'listen address for libSQL clients, host:port; beyond loopback it needs a token and a certificate')
+      .option('--sql-token <file>', 'file with the token that SQL clients must send')
+      .option('--sql-cert <file>', 'certificate of the SQL port (PEM), which must name the host that clients connect to')
+      .option('--sql-key <file>', 'private key of the SQL port (PEM)')
       .option('--datacenter <name>', 'datacenter of the node, for locality-aware routing')
       .option('--rack <name>', 'rack of the node')
       .option('--ca <file>', 'CA certificate (PEM)')
@@ -81,13 +89,41 @@ export const nodeCommand =
       .option('--inspect', 'stream the steps of the node to the lab on this machine, and print the URL')
       .option('--json', 'print each event as one line of JSON')
       .action(async (options: Options) => {
-        const { ClusterNetworkManager } = await import('@cluster/manager/node');
-        const { settings, seeds } = await prepare(await nodeConfiguration(options), options.database);
-        // The command only prints events, so its event listener need not disable quiescence.
-        const raft = { rests: true, ...settings.raft };
-        const manager = await ClusterNetworkManager.create({ ...settings, raft });
-        done(await run(manager, seeds, options, context));
+        // Neither a log collector that has gone nor a full log disk may end the node.
+        process.stdout.off('error', ignore).on('error', ignore);
+        let isJsonLog = process.env['CLUSTER_LOG_FORMAT'] === 'json';
+        const toJson = jsonLogger(context.err);
+        const say: Say = (level, text) => (isJsonLog ? toJson.log(level, text) : context.err(line`${text}`));
+        try {
+          const { ClusterNetworkManager } = await import('@cluster/manager/node');
+          const { sql: sqlSettings, ...given } = await nodeConfiguration(options);
+          isJsonLog = given.log?.format === 'json';
+          const { settings, seeds } = await prepare(given, options.database);
+          const sql = await sqlPortOptions(sqlSettings, options.database);
+          // The command only prints events, so its event listener need not disable quiescence.
+          const raft = { rests: true, ...settings.raft };
+          const manager = await ClusterNetworkManager.create({ ...settings, raft });
+          const json = options.json === true || isJsonLog;
+          done(await run(manager, { seeds, sql, trace: options.trace, json }, context.out, say));
+        } catch (error) {
+          const failure = failureOf(error, 'node');
+          say('error', failure.line);
+          done(failure.exitCode);
+        }
       });
+
+const ignore = (): void => undefined;
+
+/** Writes a line to standard error, in the format of the log output. */
+type Say = (level: LogLevel, text: string) => void;
+
+interface Run {
+  readonly seeds: readonly string[];
+  readonly sql: ServeSqlOptions | null;
+  readonly trace: string | undefined;
+  /** Whether events are printed as JSON. */
+  readonly json: boolean;
+}
 
 /** Another process has taken this node's ID. A supervisor must not restart the node: it would take the ID back. */
 const nameLostCode = 3;
@@ -98,9 +134,9 @@ const nameLostCode = 3;
  */
 async function run(
   manager: ClusterNetworkManager,
-  seeds: readonly string[],
-  { trace, json }: Options,
-  { out, err }: Context,
+  { seeds, sql, trace, json }: Run,
+  out: Context['out'],
+  say: Say,
 ): Promise<number> {
   let failure: { readonly line: string; readonly exitCode: number } | null = null;
   const told = new Promise<'to end'>((resolve) => {
@@ -118,10 +154,10 @@ async function run(
   /** Never rejects: a full disk must not end a node that works. @returns whether the trace is written, if one is wanted. */
   const dump = async (): Promise<boolean> => {
     try {
-      if (trace !== undefined) err(line`the trace is in ${await manager.dumpTrace(trace)}`);
+      if (trace !== undefined) say('info', `the trace is in ${await manager.dumpTrace(trace)}`);
       return true;
     } catch (error) {
-      err(line`failed to write the trace: ${describeError(error)}`);
+      say('error', `failed to write the trace: ${describeError(error)}`);
       return false;
     }
   };
@@ -130,13 +166,14 @@ async function run(
   // What tools that renew certificates send. Without a handler it would end the process.
   const renew = (): void =>
     void manager.rotate().then(
-      () => err('reloaded the certificates\n'),
+      () => say('info', 'reloaded the certificates'),
       (error: unknown) =>
-        err(line`failed to reload the certificates, keeping the old ones: ${describeError(error)}`),
+        say('error', `failed to reload the certificates, keeping the old ones: ${describeError(error)}`),
     );
   process.on('SIGHUP', renew);
-  const feed = print(manager, json === true, out);
+  const feed = print(manager, json, out);
   let isTraced = false;
+  let server: SqlServer | null = null;
   try {
     // A start that reads a long log can be ended, too: stop() does it.
     const started = manager.start();
@@ -145,13 +182,16 @@ async function run(
       return 0;
     }
     const { host, port } = manager.gossipAddress;
-    err(line`${manager.nodeId} gossips at ${host}:${port}; Ctrl-C leaves the cluster (pid ${process.pid})`);
+    say('info', `${manager.nodeId} gossips at ${host}:${port}; Ctrl-C leaves the cluster (pid ${process.pid})`);
     const { inspectUrl } = manager;
-    if (inspectUrl !== null) err(line`watch its steps: pnpm lab --live '${inspectUrl}'`);
+    if (inspectUrl !== null) say('info', `watch its steps: pnpm lab --live '${inspectUrl}'`);
+    server = sql && (await openSqlPort(manager, sql));
+    if (server !== null) say('info', `serving SQL at ${server.url}`);
     if (seeds.length > 0) await manager.joinCluster(seeds);
     await Promise.race([told, failed]);
     if (manager.state !== 'failed') await leave(manager);
   } finally {
+    await server?.close();
     isTraced = await dump();
     await manager.stop();
     process.off('SIGHUP', renew).off('SIGUSR2', dumpNow);
@@ -159,7 +199,7 @@ async function run(
   }
   // Only now has TypeScript no doubt that it may have been set.
   const problem = failure as { readonly line: string; readonly exitCode: number } | null;
-  if (problem !== null) err(line`${problem.line}`);
+  if (problem !== null) say('error', problem.line);
   return problem?.exitCode ?? (isTraced ? 0 : 1);
 }
 

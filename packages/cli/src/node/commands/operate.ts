@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { ClusterStatus, NodeStatus, Survival } from '@cluster/manager';
 import { Command } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
-import { dataDirDefault } from '../database.ts';
+import { localDataDir } from '../database.ts';
 import { line } from '../safe-output.ts';
 import { table } from '../table.ts';
 import { integer } from '../usage.ts';
@@ -14,15 +14,18 @@ export const onNode = (command: Command): Command =>
     .option(
       '--data <directory>',
       'data directory of a local node (default: CLUSTER_DATA_DIR, or ./cluster-data)',
-      process.env['CLUSTER_DATA_DIR'] ?? dataDirDefault,
+      localDataDir(),
     )
     .option('--json', 'print one line of JSON');
 
 interface Options {
   readonly data: string;
   readonly json?: boolean;
-  readonly timeout?: number;
+  readonly timeout: number;
 }
+
+/** How long a node may take to respond, beyond the timeout of the request itself. */
+const responseMs = 30_000;
 
 /** Shows the nodes of a cluster. */
 export const statusCommand: MakeCommand = ({ out }, done) =>
@@ -30,9 +33,10 @@ export const statusCommand: MakeCommand = ({ out }, done) =>
     .description(
       'show the state, role and readiness of every node; exits with 1 if the local node is not ready',
     )
-    .action(async ({ data, json }: Options) => {
+    .option('--timeout <seconds>', 'timeout', integer(1, 86_400), responseMs / 1000)
+    .action(async ({ data, json, timeout }: Options) => {
       const { askRunning } = await import('@cluster/manager/node');
-      const answer = await askRunning(data, '/status');
+      const answer = await askRunning(data, '/status', undefined, { timeoutMs: 1000 * timeout });
       const status = JSON.parse(answer) as ClusterStatus;
       out(json ? answer : statusText(status));
       done(status.nodes.find(({ id }) => id === status.nodeId)?.health?.ready === true ? 0 : 1);
@@ -83,7 +87,7 @@ const lookAgainMs = 500;
 async function untilMember(id: string, data: string, timeout: number, say: Context['err']): Promise<void> {
   const { askRunning } = await import('@cluster/manager/node');
   for (let waitedMs = 0; waitedMs < 1000 * timeout; waitedMs += lookAgainMs) {
-    const { nodes } = JSON.parse(await askRunning(data, '/status')) as ClusterStatus;
+    const { nodes } = JSON.parse(await askRunning(data, '/status', undefined, { timeoutMs: responseMs })) as ClusterStatus;
     if (nodes.some((node) => node.id === id && node.health !== null)) return;
     if (waitedMs === 0) say(line`${id} is not a member yet: start it with --join`);
     await setTimeout(lookAgainMs);
@@ -102,10 +106,10 @@ const nodeChange =
       .description(description)
       .argument('<id>', argument)
       .option('--timeout <seconds>', 'timeout', integer(1, 86_400), 60)
-      .action(async (id: string, { data, json, bar, timeout = 60 }: Options & { readonly bar?: true }) => {
+      .action(async (id: string, { data, json, bar, timeout }: Options & { readonly bar?: true }) => {
         const { askRunning } = await import('@cluster/manager/node');
         if (name === 'add') await untilMember(id, data, timeout, err);
-        await askRunning(data, `/${name}`, { id, timeoutMs: 1000 * timeout, ...(bar && { bar }) });
+        await askRunning(data, `/${name}`, { id, timeoutMs: 1000 * timeout, ...(bar && { bar }) }, { timeoutMs: 1000 * timeout + responseMs });
         out(json ? `${JSON.stringify({ id })}\n` : line`${id} ${isDone}`);
         done(0);
       });

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
+import { withElapsedTime } from '../transfer.ts';
 import { words } from '../usage.ts';
 import { line } from '../safe-output.ts';
 
@@ -10,11 +11,11 @@ interface Options {
 }
 
 /** Bootstraps a cluster from a backup. */
-export const restoreCommand: MakeCommand = ({ out }, done) =>
+export const restoreCommand: MakeCommand = ({ out, err }, done) =>
   new Command('restore')
     .description('create a data directory for a new cluster from a backup; run it once per voter')
-    .argument('<file>', 'backup file')
-    .argument('<dataDir>', 'new data directory')
+    .argument('<file>', 'backup file, or - for standard input')
+    .argument('<dataDir>', 'new or empty data directory, such as a fresh volume')
     .requiredOption('--id <name>', 'ID of the node that will use the directory')
     .requiredOption(
       '--voters <ids>',
@@ -24,11 +25,11 @@ export const restoreCommand: MakeCommand = ({ out }, done) =>
     .option('--json', 'print one line of JSON')
     .action(async (file: string, dataDir: string, { id: nodeId, voters, json }: Options) => {
       const { restoreBackup } = await import('@cluster/raft/node');
-      const logs = await restoreBackup(file, { dataDir, nodeId, voters });
+      const logs = await withElapsedTime('restoring', err, restoreBackup(file === '-' ? process.stdin : file, { dataDir, nodeId, voters }));
       if (json) out(`${JSON.stringify({ dataDir, nodeId, voters, logs })}\n`);
       else {
         for (const { groupId, index, takenAt } of logs)
-          out(line`Raft group ${groupId}: restored up to entry ${index}, backed up at ${takenAt}`);
+          out(line`Raft group ${groupId}: restored up to entry ${index}, backed up on ${takenAt}`);
         out(
           line`Start ${nodeId} on ${dataDir} with --voters ${voters.join(',')} --bootstrap never and an empty database: it is rebuilt from the Raft log.`,
         );

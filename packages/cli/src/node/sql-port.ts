@@ -1,0 +1,59 @@
+/** The port on which `cluster node` serves libSQL's protocol, and its `sql` settings. */
+import { ClusterError, describeError } from '@cluster/core';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ServeSqlOptions, SqlServer } from '@cluster/sql/server';
+
+/** The options of `serveSql()`, as settings of the command. */
+export const sqlSettings = {
+  'sql.bind': 'string',
+  'sql.token': 'string',
+  'sql.tokens': 'object',
+  'sql.tls.cert': 'string',
+  'sql.tls.key': 'string',
+  'sql.transactionMaxMs': 'number',
+  'sql.consistency': 'string',
+} as const;
+
+const defaultPort = 8080;
+
+const invalid = (message: string, advice: string, cause?: unknown): ClusterError =>
+  new ClusterError({ code: 'MANAGER_CONFIG_INVALID', fault: 'caller', message, advice, cause });
+
+/**
+ * Completes the address, and rejects an unprotected one before the node has touched its data.
+ * @returns null if there is no `sql.bind`.
+ */
+export async function sqlPortOptions(sql: ServeSqlOptions | undefined, hasDatabase: boolean): Promise<ServeSqlOptions | null> {
+  if (sql?.bind === undefined) return null;
+  if (!hasDatabase) throw invalid('sql.bind is set, but the node has no database.', 'Pass --database, or remove --sql.');
+  if (typeof sql.bind !== 'string') throw invalid('sql.bind must be a string.', 'Write host:port.');
+  const { completeAddress } = await import('@cluster/manager/node');
+  const { checkedAddress } = await import('@cluster/sql/server');
+  const bind = completeAddress(sql.bind, defaultPort);
+  const hasToken = sql.token !== undefined || Object.keys(sql.tokens ?? {}).length > 0;
+  checkedAddress(bind, true);
+  try {
+    checkedAddress(bind, hasToken && sql.tls !== undefined);
+  } catch (cause) {
+    throw invalid(
+      `The SQL address ${bind} is not a loopback address, so it needs a token and a TLS certificate.`,
+      'Pass --sql-token, --sql-cert and --sql-key, or set sql.token and sql.tls.',
+      cause,
+    );
+  }
+  return { ...sql, bind };
+}
+
+export async function openSqlPort(manager: ClusterNetworkManager, options: ServeSqlOptions): Promise<SqlServer> {
+  const { serveSql } = await import('@cluster/sql/server');
+  return serveSql(manager, options).catch((cause: unknown) => {
+    if (ClusterError.is(cause)) throw cause;
+    throw new ClusterError({
+      code: 'CLI_FAILED',
+      fault: 'environment',
+      message: `Cannot serve SQL on ${options.bind}: ${describeError(cause)}.`,
+      advice: 'Check that the address is free, and that the certificate and key are readable and match.',
+      cause,
+    });
+  });
+}

@@ -1,0 +1,61 @@
+/** What the commands that move a whole database share: progress, interruption, and the flags of a backup. */
+import type { BackupLog } from '@cluster/raft/node';
+import type { Command } from 'commander';
+import type { Context } from './context.ts';
+import { line } from './safe-output.ts';
+import { integer } from './usage.ts';
+
+/** What {@link withBackupFlags} adds to a command. */
+export interface BackupFlags {
+  readonly stale?: boolean;
+  readonly timeout: number;
+  readonly json?: boolean;
+}
+
+export const withBackupFlags = (command: Command): Command =>
+  command
+    .option('--stale', 'skip the read barrier: needs no quorum, but acknowledged writes may be missing')
+    .option('--timeout <seconds>', 'how long the node may send nothing', integer(1, 86_400), 600)
+    .option('--json', 'print one line of JSON');
+
+const reportMs = 2000;
+
+/** Passes the bytes on, and reports their number every two seconds. */
+export async function* withProgress(bytes: AsyncIterable<Uint8Array>, err: Context['err']): AsyncGenerator<Uint8Array> {
+  let count = 0;
+  const report = (): void => err(count === 0 ? 'waiting for data\n' : `${(count / 1e6).toFixed(1)} MB\n`);
+  const timer = setInterval(report, reportMs);
+  try {
+    for await (const chunk of bytes) {
+      count += chunk.length;
+      yield chunk;
+    }
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+/** Reports every two seconds that the work continues. */
+export async function withElapsedTime<T>(what: string, err: Context['err'], work: Promise<T>): Promise<T> {
+  const startMs = performance.now();
+  const timer = setInterval(() => err(`${what}: ${Math.round((performance.now() - startMs) / 1000)} s\n`), reportMs);
+  return work.finally(() => clearInterval(timer));
+}
+
+/** Aborts the work at SIGINT or SIGTERM, so that it can remove its temporary file. */
+export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const interrupted = new AbortController();
+  const abort = (): void => interrupted.abort();
+  process.once('SIGINT', abort).once('SIGTERM', abort);
+  try {
+    return await work(interrupted.signal);
+  } finally {
+    process.off('SIGINT', abort).off('SIGTERM', abort);
+  }
+}
+
+export const logsText = (logs: readonly BackupLog[]): string =>
+  logs
+    .map(({ groupId, index, nodeId, time }) =>
+      line`Raft group ${groupId}: index ${index}, taken on ${nodeId}${time === null ? '' : ` at ${time}`}`)
+    .join('');
