@@ -1,8 +1,10 @@
 # Three database nodes on one machine, to try things out:
-#   cluster certs certs --cluster shop --nodes db-0,db-1,db-2 --clients web
+#   cluster certs certs --cluster shop --nodes db-0,db-1,db-2 --clients web --hosts localhost,127.0.0.1
+#   openssl rand -hex 32 > certs/sql.token
 #   sudo chown -R 1000 certs   # only their owner can read the keys, and the nodes run as user 1000
 #   docker compose up
-# Clients connect to 127.0.0.1:7950, 7951 and 7952. Health probes and metrics are at 7960, 7961 and 7962.
+# libSQL clients connect to https://localhost:8080, 8081 and 8082, and ClusterClient to 127.0.0.1:7950, 7951 and 7952.
+# Health probes and metrics are at 7960, 7961 and 7962.
 x-node: &node
   image: db:1 # built from deploy/Dockerfile
   stop_grace_period: 30s
@@ -11,6 +13,8 @@ x-settings: &settings
   CLUSTER_BIND: ':7946'
   CLUSTER_TRANSPORT_BIND: ':7947'
   CLUSTER_ADMIN_BIND: ':7948'
+  CLUSTER_SQL_BIND: ':8080'
+  CLUSTER_SQL_TOKEN_FILE: /certs/sql.token
   CLUSTER_JOIN: db-0:7946,db-1:7946,db-2:7946
   CLUSTER_VOTERS_EXPECT: 3
   CLUSTER_TLS_CA: /certs/authority.crt
@@ -26,9 +30,11 @@ services:
         CLUSTER_NODE_ID: db-0,
         CLUSTER_TLS_CERT: /certs/db-0.crt,
         CLUSTER_TLS_KEY: /certs/db-0.key,
+        CLUSTER_SQL_TLS_CERT: /certs/db-0.crt,
+        CLUSTER_SQL_TLS_KEY: /certs/db-0.key,
       }
     volumes: ['./certs:/certs:ro', 'db-0:/data']
-    ports: ['127.0.0.1:7950:7947', '127.0.0.1:7960:7948']
+    ports: ['127.0.0.1:8080:8080', '127.0.0.1:7950:7947', '127.0.0.1:7960:7948']
   db-1:
     <<: *node
     environment:
@@ -37,9 +43,11 @@ services:
         CLUSTER_NODE_ID: db-1,
         CLUSTER_TLS_CERT: /certs/db-1.crt,
         CLUSTER_TLS_KEY: /certs/db-1.key,
+        CLUSTER_SQL_TLS_CERT: /certs/db-1.crt,
+        CLUSTER_SQL_TLS_KEY: /certs/db-1.key,
       }
     volumes: ['./certs:/certs:ro', 'db-1:/data']
-    ports: ['127.0.0.1:7951:7947', '127.0.0.1:7961:7948']
+    ports: ['127.0.0.1:8081:8080', '127.0.0.1:7951:7947', '127.0.0.1:7961:7948']
   db-2:
     <<: *node
     environment:
@@ -48,7 +56,9 @@ services:
         CLUSTER_NODE_ID: db-2,
         CLUSTER_TLS_CERT: /certs/db-2.crt,
         CLUSTER_TLS_KEY: /certs/db-2.key,
+        CLUSTER_SQL_TLS_CERT: /certs/db-2.crt,
+        CLUSTER_SQL_TLS_KEY: /certs/db-2.key,
       }
     volumes: ['./certs:/certs:ro', 'db-2:/data']
-    ports: ['127.0.0.1:7952:7947', '127.0.0.1:7962:7948']
+    ports: ['127.0.0.1:8082:8080', '127.0.0.1:7952:7947', '127.0.0.1:7962:7948']
 volumes: { db-0: {}, db-1: {}, db-2: {} }

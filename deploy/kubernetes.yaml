@@ -1,8 +1,10 @@
 # Three database nodes. First create the certificates as a Secret:
-#   cluster certs certs --cluster shop --nodes db-0,db-1,db-2 --clients web --hosts db
+#   cluster certs certs --cluster shop --nodes db-0,db-1,db-2 --clients web --hosts db,db-sql,db-sql.shop.svc
+#   openssl rand -hex 32 > certs/sql.token
 #   kubectl create namespace shop
 #   mv certs/authority.key .   # the CA key stays out of the Secret: store it offline
 #   kubectl create secret generic db-certs --namespace shop --from-file=certs
+# libSQL clients connect to https://db-sql:8080, with that token, and trust authority.crt.
 # Once the pods are ready, rule out a second bootstrap, even by three pods with new volumes:
 #   kubectl set env statefulset/db --namespace shop CLUSTER_BOOTSTRAP=never
 # Further pods are spares, which replace a failed voter: add their certificates to the Secret, and `kubectl scale`.
@@ -23,6 +25,17 @@ spec:
     - { name: messages, port: 7947 }
     - { name: admin, port: 7948 }
 ---
+apiVersion: v1
+kind: Service
+metadata:
+  name: db-sql
+  namespace: shop
+spec:
+  # Unlike `db`, it has only the pods that are ready.
+  selector: { app: db }
+  ports:
+    - { name: sql, port: 8080, appProtocol: https }
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -40,7 +53,8 @@ metadata:
 spec:
   serviceName: db
   replicas: 3
-  # A voter is ready only when a majority runs, so they start together.
+  # A voter is ready only when a majority runs, so they start together. A rollout waits for each updated pod, but not
+  # for a pod that was unready before it: check `cluster status` first.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector: { matchLabels: { app: db } }
@@ -69,15 +83,19 @@ spec:
       containers:
         - name: node
           image: db:1 # built from deploy/Dockerfile
-          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+          securityContext: 
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           env:
             - { name: CLUSTER_NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: CLUSTER_NAME, value: shop }
-            # IPv4 or IPv6, with the default ports 7946 and 7948.
+            # IPv4 or IPv6, with the default ports 7946, 7948 and 8080.
             - { name: CLUSTER_BIND, value: '$(POD_IP)' }
             - { name: CLUSTER_TRANSPORT_BIND, value: ':7947' }
             - { name: CLUSTER_ADMIN_BIND, value: '$(POD_IP)' }
+            - { name: CLUSTER_SQL_BIND, value: '$(POD_IP)' }
             - { name: CLUSTER_JOIN, value: 'db:7946' }
             - { name: CLUSTER_VOTERS_EXPECT, value: '3' }
             - { name: CLUSTER_DATA_DIR, value: /data }
@@ -85,10 +103,14 @@ spec:
             - { name: CLUSTER_TLS_CERT, value: '/certs/$(CLUSTER_NODE_ID).crt' }
             - { name: CLUSTER_TLS_KEY, value: '/certs/$(CLUSTER_NODE_ID).key' }
             - { name: CLUSTER_GOSSIP_KEYS_FILE, value: /certs/gossip.key }
+            - { name: CLUSTER_SQL_TOKEN_FILE, value: /certs/sql.token }
+            - { name: CLUSTER_SQL_TLS_CERT, value: '$(CLUSTER_TLS_CERT)' }
+            - { name: CLUSTER_SQL_TLS_KEY, value: '$(CLUSTER_TLS_KEY)' }
           ports:
             - { name: gossip, containerPort: 7946, protocol: UDP }
             - { name: messages, containerPort: 7947 }
             - { name: admin, containerPort: 7948 }
+            - { name: sql, containerPort: 8080 }
           # Replaying a long Raft log takes time.
           startupProbe:
             httpGet: { path: /startupz, port: admin }
