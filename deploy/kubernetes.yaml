@@ -83,7 +83,7 @@ spec:
       containers:
         - name: node
           image: db:1 # built from deploy/Dockerfile
-          securityContext: 
+          securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }

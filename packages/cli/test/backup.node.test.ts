@@ -1,6 +1,17 @@
 // The commands `backup`, `restore` and `recover`, on a real node in this process.
 import { once } from 'node:events';
-import { cpSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -125,24 +136,43 @@ it('keep the older backup when the node stops halfway or hangs', async () => {
   const half = Buffer.concat([Buffer.of(1), whole.subarray(0, -20)]);
   const node = createServer((socket) => (hangs ? socket.write(half) : socket.end(half)));
   await once(node.listen(join(stopping, 'backup.sock')), 'listening');
-  expect(await run('backup', stopping, file)).toMatchObject({ code: 1, said: expect.stringContaining('incomplete') as string });
+  expect(await run('backup', stopping, file)).toMatchObject({
+    code: 1,
+    said: expect.stringContaining('incomplete') as string,
+  });
   hangs = true;
-  expect(await run('backup', stopping, file, '--timeout', '1')).toMatchObject({ code: 1, said: expect.stringContaining('sent nothing') as string });
+  expect(await run('backup', stopping, file, '--timeout', '1')).toMatchObject({
+    code: 1,
+    said: expect.stringContaining('sent nothing') as string,
+  });
   node.close();
   expect(readdirSync(folder).filter((name) => name.startsWith('file'))).toEqual(['file']);
   const time = expect.stringMatching(/^20\d\d-/) as string;
-  expect(await run('backup', 'verify', file)).toMatchObject({ code: 0, report: { logs: [{ nodeId: 'n1', time }] } });
+  expect(await run('backup', 'verify', file)).toMatchObject({
+    code: 0,
+    report: { logs: [{ nodeId: 'n1', time }] },
+  });
   writeFileSync(file, whole.subarray(0, -1));
-  expect(await run('backup', 'verify', file)).toMatchObject({ code: 2, said: expect.stringContaining('truncated') as string });
+  expect(await run('backup', 'verify', file)).toMatchObject({
+    code: 2,
+    said: expect.stringContaining('truncated') as string,
+  });
 });
 
 it('refuse a backup without a quorum, unless it may be stale', async () => {
   const [dataDir, file] = [join(folder, 'n1'), join(folder, 'file')];
   const options = { dataDir, queryTimeoutMs: 200, attemptTimeoutMs: 100, logger: silentLogger };
-  const manager = await ClusterNetworkManager.create({ ...options, nodeId: 'n1', voters: ['n1', 'n2', 'n3'] });
+  const manager = await ClusterNetworkManager.create({
+    ...options,
+    nodeId: 'n1',
+    voters: ['n1', 'n2', 'n3'],
+  });
   running.push(manager);
   await manager.start();
-  expect(await run('backup', dataDir, file)).toMatchObject({ code: 1, said: expect.stringMatching(/knows no leader.*--stale/) as string });
+  expect(await run('backup', dataDir, file)).toMatchObject({
+    code: 1,
+    said: expect.stringMatching(/knows no leader.*--stale/) as string,
+  });
   await expect(manager.backup(file)).rejects.toMatchObject({ code: 'MANAGER_BACKUP_FAILED' });
   expect(await run('backup', dataDir, file, '--stale')).toMatchObject({ code: 0 });
   await manager.backup(file, { stale: true });

@@ -14,7 +14,10 @@ await Promise.all([import('@cluster/manager/node'), import('@cluster/sql'), impo
 const folder = mkdtempSync(join(tmpdir(), 'server-'));
 const at = (name: string): string => join(folder, name);
 
-function start(args: readonly string[], script = ''): { readonly said: { out: string; err: string }; readonly code: Promise<number> } {
+function start(
+  args: readonly string[],
+  script = '',
+): { readonly said: { out: string; err: string }; readonly code: Promise<number> } {
   const said = { out: '', err: '' };
   const code = runCli(args, {
     out: (text) => void (said.out += text),
@@ -26,7 +29,10 @@ function start(args: readonly string[], script = ''): { readonly said: { out: st
   return { said, code };
 }
 
-async function cluster(args: readonly string[], script = ''): Promise<{ code: number; out: string; err: string }> {
+async function cluster(
+  args: readonly string[],
+  script = '',
+): Promise<{ code: number; out: string; err: string }> {
   const { said, code } = start(args, script);
   return { code: await code, ...said };
 }
@@ -50,12 +56,19 @@ afterAll(async () => {
 });
 
 it('serves SQL to clients with the token, and logs only JSON', async () => {
-  const body = JSON.stringify({ requests: [{ type: 'execute', stmt: { sql: 'SELECT 6 * 7' } }, { type: 'close' }] });
+  const body = JSON.stringify({
+    requests: [{ type: 'execute', stmt: { sql: 'SELECT 6 * 7' } }, { type: 'close' }],
+  });
   const send = (token: string): Promise<Response> =>
-    fetch(`${url}/v2/pipeline`, { method: 'POST', body, headers: { 'content-type': 'application/json', authorization: `Bearer ${token}` } });
+    fetch(`${url}/v2/pipeline`, {
+      method: 'POST',
+      body,
+      headers: { 'content-type': 'application/json', authorization: `Bearer ${token}` },
+    });
   expect((await send('a guess')).status).toBe(401);
   expect(await (await send('a secret')).text()).toContain('"42"');
-  for (const line of `${node.said.out}${node.said.err}`.trim().split('\n')) expect(JSON.parse(line)).toBeTypeOf('object');
+  for (const line of `${node.said.out}${node.said.err}`.trim().split('\n'))
+    expect(JSON.parse(line)).toBeTypeOf('object');
 });
 
 it('refuses an unprotected SQL port and an empty token, before it creates a data directory', async () => {
@@ -65,13 +78,17 @@ it('refuses an unprotected SQL port and an empty token, before it creates a data
     [['--sql', '127.0.0.1:0', '--sql-token', at('empty')], 'the file is empty'],
   ] as const) {
     const { code, err } = await cluster(['node', '--data', at('refused'), ...flags]);
-    expect([code, JSON.parse(err)]).toMatchObject([2, { level: 'error', message: expect.stringContaining(message) as string }]);
+    expect([code, JSON.parse(err)]).toMatchObject([
+      2,
+      { level: 'error', message: expect.stringContaining(message) as string },
+    ]);
   }
   expect(existsSync(at('refused'))).toBe(false);
 });
 
 it('`sql` runs a script with dot commands, and stops at the first error', async () => {
-  const script = "CREATE TABLE towns (name);\nINSERT INTO towns\nVALUES ('a;\n.b');\n.tables\n.schema towns\nSELECT x;\nDROP TABLE towns;";
+  const script =
+    "CREATE TABLE towns (name);\nINSERT INTO towns\nVALUES ('a;\n.b');\n.tables\n.schema towns\nSELECT x;\nDROP TABLE towns;";
   expect(await cluster(['sql'], script)).toEqual({
     code: 2,
     out: '0 rows changed\n1 rows changed\ntowns\nCREATE TABLE towns (name);\n',
@@ -85,12 +102,16 @@ it('`sql` runs a script with dot commands, and stops at the first error', async 
 it.skipIf(spawnSync('sqlite3', ['--version']).status !== 0)(
   '`import` takes a file of sqlite3, and `export` writes one (skipped if it is not installed)',
   async () => {
-    execFileSync('sqlite3', [at('old.db'), "CREATE TABLE rivers (name); INSERT INTO rivers VALUES ('Aare'); PRAGMA user_version = 7"]);
+    execFileSync('sqlite3', [
+      at('old.db'),
+      "CREATE TABLE rivers (name); INSERT INTO rivers VALUES ('Aare'); PRAGMA user_version = 7",
+    ]);
     expect(await cluster(['import', at('old.db')])).toMatchObject({ code: 0 });
     expect(await cluster(['backup', at('monday')])).toMatchObject({ code: 0 });
     for (const source of ['data', 'monday']) {
       expect(await cluster(['export', at(source), at('new.db')])).toMatchObject({ code: 0 });
-      const check = "PRAGMA integrity_check; PRAGMA user_version; SELECT * FROM rivers; SELECT count(*) FROM sqlite_schema WHERE name GLOB '_cluster*'";
+      const check =
+        "PRAGMA integrity_check; PRAGMA user_version; SELECT * FROM rivers; SELECT count(*) FROM sqlite_schema WHERE name GLOB '_cluster*'";
       expect(execFileSync('sqlite3', [at('new.db'), check], { encoding: 'utf8' })).toBe('ok\n7\nAare\n0\n');
     }
   },
@@ -98,7 +119,16 @@ it.skipIf(spawnSync('sqlite3', ['--version']).status !== 0)(
 
 it('`certs` renews a certificate with its cluster name and hosts', async () => {
   const names = (): string | undefined => new X509Certificate(readFileSync(at('certs/a.crt'))).subjectAltName;
-  await cluster(['certs', at('certs'), '--cluster', 'shop', '--nodes', 'a', '--hosts', 'db.example,127.0.0.2,::1']);
+  await cluster([
+    'certs',
+    at('certs'),
+    '--cluster',
+    'shop',
+    '--nodes',
+    'a',
+    '--hosts',
+    'db.example,127.0.0.2,::1',
+  ]);
   const before = names();
   expect(await cluster(['certs', at('certs'), '--nodes', 'a'])).toMatchObject({ code: 0 });
   expect(names()).toBe(before);
@@ -106,6 +136,8 @@ it('`certs` renews a certificate with its cluster name and hosts', async () => {
 });
 
 it('`--version` prints the version of the package', async () => {
-  const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as { version: string };
+  const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
+    version: string;
+  };
   expect(await cluster(['--version'])).toEqual({ code: 0, out: `${version}\n`, err: '' });
 });

@@ -553,7 +553,12 @@ export class PortableManager implements AsyncDisposable {
         'MANAGER_BACKUP_FAILED',
         'Backups need a file system, which the environment of this manager does not provide.',
       );
-    const source = { log, shards: components.shards, timeMs: wallClock.nowMs(), timeoutMs: config.queryTimeoutMs };
+    const source = {
+      log,
+      shards: components.shards,
+      timeMs: wallClock.nowMs(),
+      timeoutMs: config.queryTimeoutMs,
+    };
     await writeBackup(path, backupOf(source, options));
   }
 

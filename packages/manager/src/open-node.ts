@@ -228,7 +228,11 @@ async function openNode(
       }));
 
     const endBackups = await ports.serveBackups?.((aborted, stale) =>
-      backupOf({ log, shards, timeMs: wallClock.nowMs(), timeoutMs: config.queryTimeoutMs }, { signal: aborted, stale }));
+      backupOf(
+        { log, shards, timeMs: wallClock.nowMs(), timeoutMs: config.queryTimeoutMs },
+        { signal: aborted, stale },
+      ),
+    );
     if (endBackups !== undefined) closers.push(endBackups);
 
     const { datacenter, rack, strategy } = config;

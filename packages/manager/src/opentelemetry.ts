@@ -1,5 +1,13 @@
 /** @packageDocumentation Spans of the manager for OpenTelemetry: `create({ tracing: openTelemetry() })`. */
-import { type Context, context, isSpanContextValid, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
+import {
+  type Context,
+  context,
+  isSpanContextValid,
+  ROOT_CONTEXT,
+  SpanKind,
+  SpanStatusCode,
+  trace,
+} from '@opentelemetry/api';
 import type { Tracing } from './tracing/tracing.ts';
 
 export type { Span, SpanAttributes, Tracing } from './tracing/tracing.ts';

@@ -55,7 +55,12 @@ export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {
     read: { ...waitRules, consistency: rules.oneOf(['linearizable', 'lease']), staleMsMax: rules.timeoutMs },
     transferLeadership: waitRules,
     snapshot: { signal: rules.signal },
-    backup: { signal: rules.signal, folder, timeMs: { accepts: isTime, expected: 'milliseconds since 1970' }, logs: rules.whole(1) },
+    backup: {
+      signal: rules.signal,
+      folder,
+      timeMs: { accepts: isTime, expected: 'milliseconds since 1970' },
+      logs: rules.whole(1),
+    },
     changeMembers: { ...waitRules, transition: rules.oneOf(['auto', 'joint', 'explicit', 'leave']) },
   },
 });

@@ -91,16 +91,18 @@ export const inspectLog = (dataDir: string, directory = 'wal'): Promise<WalRepor
 export const cutLog = (dataDir: string, directory = 'wal'): Promise<WalReport> =>
   alone(dataDir, lockFolder, (disk) => cutWal(disk, directory));
 
-async function alone<T>(dataDir: string, guard: typeof lockFolder | typeof checkUnlocked, work: (disk: Disk) => Task<T>): Promise<T> {
+async function alone<T>(
+  dataDir: string,
+  guard: typeof lockFolder | typeof checkUnlocked,
+  work: (disk: Disk) => Task<T>,
+): Promise<T> {
   calls.check('inspectLog', { dataDir });
   const disk = fileDisk(dataDir);
   // Taking the lock would create the folder.
   await toPromise((done) => disk.list('', done));
-  const lock = await guard(dataDir, { name: 'raft', owner: 'cutLog()' }).catch(
-    (error: unknown) => {
-      throw dataNotTaken(error);
-    },
-  );
+  const lock = await guard(dataDir, { name: 'raft', owner: 'cutLog()' }).catch((error: unknown) => {
+    throw dataNotTaken(error);
+  });
   try {
     return await toPromise<T>((done) => runTask(work(disk), done));
   } finally {

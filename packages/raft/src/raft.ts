@@ -175,7 +175,9 @@ export class Raft {
    * `.`
    * @throws ClusterError `RAFT_SNAPSHOT_FAILED`, `RAFT_ABORTED`, `RAFT_STOPPED`
    */
-  async backup(options: Pick<WaitOptions, 'signal'> & BackupLabel & { readonly folder?: string } = {}): Promise<Backup> {
+  async backup(
+    options: Pick<WaitOptions, 'signal'> & BackupLabel & { readonly folder?: string } = {},
+  ): Promise<Backup> {
     const held = await this.#call<HeldState>(calls.mistake('backup', {}, options), options, (done) =>
       this.#replica.hold(done),
     );

@@ -17,7 +17,10 @@ const folder = mkdtempSync(join(tmpdir(), 'sql-import-'));
 let manager: ClusterNetworkManager;
 let files = 0;
 beforeAll(async () => {
-  manager = await ClusterNetworkManager.create({ database: sqlite({ dir: join(folder, 'n') }), logger: silentLogger });
+  manager = await ClusterNetworkManager.create({
+    database: sqlite({ dir: join(folder, 'n') }),
+    logger: silentLogger,
+  });
   await manager.start();
 });
 afterAll(async () => {
@@ -42,14 +45,20 @@ async function contentOf(query: Query): Promise<unknown> {
     version: await query('SELECT quote(user_version) FROM pragma_user_version'),
     schema: await query("SELECT type, name FROM sqlite_schema WHERE name NOT LIKE 'sqlite%' ORDER BY name"),
   };
-  const tables = await query("SELECT name, type FROM pragma_table_list WHERE type <> 'shadow' AND name NOT LIKE 'sqlite%'");
+  const tables = await query(
+    "SELECT name, type FROM pragma_table_list WHERE type <> 'shadow' AND name NOT LIKE 'sqlite%'",
+  );
   for (const [name, type] of tables) {
     const table = quotedName(String(name));
     const columns = await query(`SELECT name FROM pragma_table_xinfo('${String(name)}') WHERE hidden <> 1`);
-    const values = columns.map(([column]) => quotedName(String(column))).map((one) => `quote(${one}) || hex(${one})`);
+    const values = columns
+      .map(([column]) => quotedName(String(column)))
+      .map((one) => `quote(${one}) || hex(${one})`);
     content[table] = await query(`SELECT ${values.join()} FROM ${table} ORDER BY 1`);
-    if (type === 'virtual') content[`${table} matches`] = await query(`SELECT quote(rowid) FROM ${table}('dog') ORDER BY 1`);
-    if (name === 'counted') content['sequence'] = await query("SELECT quote(max(seq)) FROM sqlite_sequence WHERE name = 'counted'");
+    if (type === 'virtual')
+      content[`${table} matches`] = await query(`SELECT quote(rowid) FROM ${table}('dog') ORDER BY 1`);
+    if (name === 'counted')
+      content['sequence'] = await query("SELECT quote(max(seq)) FROM sqlite_sequence WHERE name = 'counted'");
   }
   return content;
 }
@@ -69,7 +78,9 @@ async function expectSameAs(path: string): Promise<void> {
 
 /** Small pieces, which end within characters and line ends. */
 const inPieces = (bytes: Buffer): Readable =>
-  Readable.from(Array.from({ length: Math.ceil(bytes.length / 7) }, (_, at) => bytes.subarray(7 * at, 7 * at + 7)));
+  Readable.from(
+    Array.from({ length: Math.ceil(bytes.length / 7) }, (_, at) => bytes.subarray(7 * at, 7 * at + 7)),
+  );
 
 const plain = `
   CREATE TABLE books (id INTEGER PRIMARY KEY, writer REFERENCES writers (id) DEFERRABLE INITIALLY DEFERRED, changes);
@@ -97,7 +108,8 @@ const databases = { plain, 'full-text': fullText, 'vacuumed full-text': `${fullT
 
 describe.skipIf(lacks('sqlite3'))('compared with sqlite3 (skipped if it is not installed)', () => {
   describe.each(Object.entries(databases))('a %s database', (_name, script) => {
-    const dump = (): string => execFileSync('sqlite3', [loadedBySqlite3(script), '.dump'], { encoding: 'utf8' });
+    const dump = (): string =>
+      execFileSync('sqlite3', [loadedBySqlite3(script), '.dump'], { encoding: 'utf8' });
 
     it('from its dump', async () => {
       await importSql(manager, dump());
@@ -142,19 +154,32 @@ describe.skipIf(lacks('sqlite3'))('compared with sqlite3 (skipped if it is not i
       INSERT INTO t (rowid, a) VALUES (4, CAST(X'4bf66c6e' AS TEXT)), (8, 'a' || char(0) || char(13, 10)), (9, -1e999), (11, 0.1 + 0.2);`);
     await importSql(manager, dumpSqlite(path));
     await expectSameAs(path);
-    expect((await libsqlClient(manager).execute('SELECT group_concat(rowid) FROM t')).rows[0]?.[0]).toBe('4,8,9,11');
+    expect((await libsqlClient(manager).execute('SELECT group_concat(rowid) FROM t')).rows[0]?.[0]).toBe(
+      '4,8,9,11',
+    );
   });
 });
 
 it.each([
-  ['a constraint', `CREATE TABLE t (a UNIQUE);\n${[1, 2, 3, 2, 5].map((n) => `INSERT INTO t VALUES (${n});\n`).join('')}`, /^Line 5 .*UNIQUE/],
-  ['a syntax error', "CREATE TABLE t (a);\nINSERT INTO t VALUES ('a\nb');\n\n-- note\nINSERT INTO t VALUE (1);", /^Line 6 .*syntax/],
+  [
+    'a constraint',
+    `CREATE TABLE t (a UNIQUE);\n${[1, 2, 3, 2, 5].map((n) => `INSERT INTO t VALUES (${n});\n`).join('')}`,
+    /^Line 5 .*UNIQUE/,
+  ],
+  [
+    'a syntax error',
+    "CREATE TABLE t (a);\nINSERT INTO t VALUES ('a\nb');\n\n-- note\nINSERT INTO t VALUE (1);",
+    /^Line 6 .*syntax/,
+  ],
   ['a missing COMMIT', 'BEGIN;\nCREATE TABLE t (a);\nINSERT INTO t VALUES (1);\n', /^Line 3 .*truncated/],
   ['Latin-1', "CREATE TABLE t (a);\n\nINSERT INTO t VALUES ('Köln');", /^Line 3 .*UTF-8/],
   ['a ROLLBACK', 'BEGIN;\nCREATE TABLE t (a);\nROLLBACK; -- due to errors', /^Line 3 .*ROLLBACK/],
   ['an unsupported PRAGMA', '\nPRAGMA recursive_triggers = ON;', /^Line 2 .*recursive_triggers/],
 ])('a script with %s fails, and names the line', async (_name, script, message) => {
   const bytes = Buffer.from(script, 'latin1');
-  for (const input of [Readable.from([bytes]), inPieces(bytes)]) await expect(importSql(manager, input)).rejects.toThrow(message);
-  expect((await manager.query("SELECT name FROM sqlite_schema WHERE name NOT LIKE 'sqlite%'")).rows).toEqual([]);
+  for (const input of [Readable.from([bytes]), inPieces(bytes)])
+    await expect(importSql(manager, input)).rejects.toThrow(message);
+  expect((await manager.query("SELECT name FROM sqlite_schema WHERE name NOT LIKE 'sqlite%'")).rows).toEqual(
+    [],
+  );
 });

@@ -68,7 +68,9 @@ export async function sourcesOf(options: NodeOptions) {
   };
 }
 
-export async function nodeConfiguration(options: NodeOptions): Promise<CreateOptions & { readonly sql?: ServeSqlOptions }> {
+export async function nodeConfiguration(
+  options: NodeOptions,
+): Promise<CreateOptions & { readonly sql?: ServeSqlOptions }> {
   const { settings } = await import('@cluster/manager/node');
   return settings(await sourcesOf(options));
 }

@@ -43,7 +43,7 @@ export async function runCommands(
       throw usageError(
         `Missing command: choose from ${program.commands.map((one) => one.name()).join(', ')}`,
       );
-    if (args.includes('--version') && name === '' || args[0] === '-V') context.out(`${version()}\n`);
+    if ((args.includes('--version') && name === '') || args[0] === '-V') context.out(`${version()}\n`);
     else await program.parseAsync(args, { from: 'user' });
     return exitCode;
   } catch (error) {

@@ -23,9 +23,13 @@ const invalid = (message: string, advice: string, cause?: unknown): ClusterError
  * Completes the address, and rejects an unprotected one before the node has touched its data.
  * @returns null if there is no `sql.bind`.
  */
-export async function sqlPortOptions(sql: ServeSqlOptions | undefined, hasDatabase: boolean): Promise<ServeSqlOptions | null> {
+export async function sqlPortOptions(
+  sql: ServeSqlOptions | undefined,
+  hasDatabase: boolean,
+): Promise<ServeSqlOptions | null> {
   if (sql?.bind === undefined) return null;
-  if (!hasDatabase) throw invalid('sql.bind is set, but the node has no database.', 'Pass --database, or remove --sql.');
+  if (!hasDatabase)
+    throw invalid('sql.bind is set, but the node has no database.', 'Pass --database, or remove --sql.');
   if (typeof sql.bind !== 'string') throw invalid('sql.bind must be a string.', 'Write host:port.');
   const { completeAddress } = await import('@cluster/manager/node');
   const { checkedAddress } = await import('@cluster/sql/server');
@@ -44,7 +48,10 @@ export async function sqlPortOptions(sql: ServeSqlOptions | undefined, hasDataba
   return { ...sql, bind };
 }
 
-export async function openSqlPort(manager: ClusterNetworkManager, options: ServeSqlOptions): Promise<SqlServer> {
+export async function openSqlPort(
+  manager: ClusterNetworkManager,
+  options: ServeSqlOptions,
+): Promise<SqlServer> {
   const { serveSql } = await import('@cluster/sql/server');
   return serveSql(manager, options).catch((cause: unknown) => {
     if (ClusterError.is(cause)) throw cause;

@@ -22,9 +22,13 @@ export interface Shell {
 }
 
 /** In a terminal it reports an error and continues. Otherwise it stops at the first one. */
-export async function runShell({ cluster, execute, input }: Shell, { out, err, terminal }: Context): Promise<void> {
+export async function runShell(
+  { cluster, execute, input }: Shell,
+  { out, err, terminal }: Context,
+): Promise<void> {
   const { splitSql } = await import('@cluster/sql');
-  const lines = terminal === null ? createInterface({ input, crlfDelay: Infinity }) : await withHistory(terminal);
+  const lines =
+    terminal === null ? createInterface({ input, crlfDelay: Infinity }) : await withHistory(terminal);
   let read = splitSql('');
   let [isEmpty, isClosed] = [true, false];
   const prompt = (): void => {
@@ -51,9 +55,9 @@ export async function runShell({ cluster, execute, input }: Shell, { out, err, t
       if (command === '.quit' || command === '.exit') return;
       if (command.startsWith('.')) await attempt(dotCommand(cluster, command, argument).then(out));
       else {
- read = splitSql(`${read.rest}${text}\n`);
- for (const sql of read.statements) await attempt(execute(sql));
-}
+        read = splitSql(`${read.rest}${text}\n`);
+        for (const sql of read.statements) await attempt(execute(sql));
+      }
       prompt();
     }
     if (terminal !== null) return out('\n');
@@ -67,13 +71,19 @@ export async function runShell({ cluster, execute, input }: Shell, { out, err, t
 async function withHistory({ input, output }: NonNullable<Context['terminal']>): Promise<Interface> {
   const path = join(homedir(), '.cluster_history');
   const earlier = await readFile(path, 'utf8').catch(() => '');
-  const history = earlier.split('\n').filter((text) => text !== '').toReversed();
+  const history = earlier
+    .split('\n')
+    .filter((text) => text !== '')
+    .toReversed();
   let saved = Promise.resolve();
-  return createInterface({ input, output, history, historySize, terminal: true }).on('history', (all: string[]) => {
-    const text = `${all.toReversed().join('\n')}\n`;
-    // The home directory may be read-only, as in a container.
-    saved = saved.then(() => writeFile(path, text, { mode: 0o600 })).catch(() => undefined);
-  });
+  return createInterface({ input, output, history, historySize, terminal: true }).on(
+    'history',
+    (all: string[]) => {
+      const text = `${all.toReversed().join('\n')}\n`;
+      // The home directory may be read-only, as in a container.
+      saved = saved.then(() => writeFile(path, text, { mode: 0o600 })).catch(() => undefined);
+    },
+  );
 }
 
 async function dotCommand(cluster: Querying, command: string, pattern = '%'): Promise<string> {
@@ -83,7 +93,8 @@ async function dotCommand(cluster: Querying, command: string, pattern = '%'): Pr
     return rows.map(([value]) => `${String(value)}\n`).join('');
   };
   if (command === '.tables') return list('name', "type IN ('table', 'view') ORDER BY name");
-  if (command === '.schema') return list("sql || ';'", "sql IS NOT NULL ORDER BY tbl_name, type <> 'table', name");
+  if (command === '.schema')
+    return list("sql || ';'", "sql IS NOT NULL ORDER BY tbl_name, type <> 'table', name");
   if (command === '.help') return help;
   throw usageError(`Unknown command ${command}: choose from .tables, .schema, .help, .quit`, 'sql');
 }

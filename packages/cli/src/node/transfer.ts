@@ -21,7 +21,10 @@ export const withBackupFlags = (command: Command): Command =>
 const reportMs = 2000;
 
 /** Passes the bytes on, and reports their number every two seconds. */
-export async function* withProgress(bytes: AsyncIterable<Uint8Array>, err: Context['err']): AsyncGenerator<Uint8Array> {
+export async function* withProgress(
+  bytes: AsyncIterable<Uint8Array>,
+  err: Context['err'],
+): AsyncGenerator<Uint8Array> {
   let count = 0;
   const report = (): void => err(count === 0 ? 'waiting for data\n' : `${(count / 1e6).toFixed(1)} MB\n`);
   const timer = setInterval(report, reportMs);
@@ -38,7 +41,10 @@ export async function* withProgress(bytes: AsyncIterable<Uint8Array>, err: Conte
 /** Reports every two seconds that the work continues. */
 export async function withElapsedTime<T>(what: string, err: Context['err'], work: Promise<T>): Promise<T> {
   const startMs = performance.now();
-  const timer = setInterval(() => err(`${what}: ${Math.round((performance.now() - startMs) / 1000)} s\n`), reportMs);
+  const timer = setInterval(
+    () => err(`${what}: ${Math.round((performance.now() - startMs) / 1000)} s\n`),
+    reportMs,
+  );
   return work.finally(() => clearInterval(timer));
 }
 
@@ -56,6 +62,8 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
 
 export const logsText = (logs: readonly BackupLog[]): string =>
   logs
-    .map(({ groupId, index, nodeId, time }) =>
-      line`Raft group ${groupId}: index ${index}, taken on ${nodeId}${time === null ? '' : ` at ${time}`}`)
+    .map(
+      ({ groupId, index, nodeId, time }) =>
+        line`Raft group ${groupId}: index ${index}, taken on ${nodeId}${time === null ? '' : ` at ${time}`}`,
+    )
     .join('');

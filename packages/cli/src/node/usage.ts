@@ -60,7 +60,8 @@ export function failureOf(error: unknown, command: string): Failure {
   if (error instanceof RangeError && !isStackOverflow(error)) {
     return { exitCode: 2, line: usageError(capital(error.message), command).line };
   }
-  if (error instanceof Error && 'syscall' in error) return { exitCode: 1, line: `CLI_FAILED: ${describeError(error)}.` };
+  if (error instanceof Error && 'syscall' in error)
+    return { exitCode: 1, line: `CLI_FAILED: ${describeError(error)}.` };
   const line = `CLI_FAILED: ${describeError(error)} This is a bug: please report it with your command line.`;
   return { exitCode: 1, line };
 }

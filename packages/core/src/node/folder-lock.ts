@@ -17,7 +17,17 @@
  */
 import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
-import { type FileHandle, lchown, link, open, readdir, rename, stat, unlink, writeFile } from 'node:fs/promises';
+import {
+  type FileHandle,
+  lchown,
+  link,
+  open,
+  readdir,
+  rename,
+  stat,
+  unlink,
+  writeFile,
+} from 'node:fs/promises';
 import { createConnection, createServer, type Server } from 'node:net';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -76,7 +86,10 @@ export async function lockFolder(folder: string, options: FolderLockOptions): Pr
  * Checks that no process holds the lock. It writes nothing, so another process may take the lock at any time afterwards.
  * @throws ClusterError as {@link lockFolder}.
  */
-export async function checkUnlocked(folder: string, { name }: Pick<FolderLockOptions, 'name'>): Promise<undefined> {
+export async function checkUnlocked(
+  folder: string,
+  { name }: Pick<FolderLockOptions, 'name'>,
+): Promise<undefined> {
   const [path, prefix] = [resolve(folder), `${name}.lock.`];
   if (process.platform === 'win32') return;
   let short: SocketDirectory | null = null;
@@ -175,7 +188,10 @@ function listen(path: string, introduction: string): Promise<Server> {
 }
 
 /** The numbers of all sockets of this lock, dead ones included. */
-async function lockNumbers({ path, prefix }: Pick<LockTarget, 'path' | 'prefix'>): Promise<readonly number[]> {
+async function lockNumbers({
+  path,
+  prefix,
+}: Pick<LockTarget, 'path' | 'prefix'>): Promise<readonly number[]> {
   const names = await readdir(path);
   return names
     .filter((name) => name.startsWith(prefix) && /^\d{1,15}$/.test(name.slice(prefix.length)))

@@ -52,7 +52,8 @@ function adviceOn(
   if (voters.length === 0) return 'This node does not know the voters yet.';
   const down = voters.filter((voter) => !isUp(voter)).map(({ id }) => id);
   // Only a majority can remove a voter.
-  if (nodes < 0) return `This node cannot reach ${down.join(', ')}. Check the network, and restart them if they are down.`;
+  if (nodes < 0)
+    return `This node cannot reach ${down.join(', ')}. Check the network, and restart them if they are down.`;
   if (down.length > 0) return `Restart ${down.join(', ')}, or remove the nodes that will not return.`;
   if (nodes < 1) return 'Add voters: three tolerate the failure of one.';
   const largest = Math.max(0, ...datacenters.map((one) => one.voters.length));

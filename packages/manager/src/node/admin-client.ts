@@ -25,7 +25,12 @@ interface NodeConversation {
  * @param options `timeoutMs`: how long to wait for the response. Default: no limit.
  * @throws ClusterError `MANAGER_CONNECT_FAILED` if no node responds there, or the node's error with its code.
  */
-export async function askRunning(dataDir: string, path: string, body?: object, { timeoutMs }: Pick<CallOptions, 'timeoutMs'> = {}): Promise<string> {
+export async function askRunning(
+  dataDir: string,
+  path: string,
+  body?: object,
+  { timeoutMs }: Pick<CallOptions, 'timeoutMs'> = {},
+): Promise<string> {
   const { response } = await open(dataDir, path, { body: body && JSON.stringify(body), timeoutMs });
   const text = await textOf(response);
   // A probe says by its status what its text says, too.
@@ -48,7 +53,11 @@ async function talkToRunning(dataDir: string, path: string, first: object): Prom
 async function open(
   dataDir: string,
   path: string,
-  { body, first, timeoutMs }: { readonly body?: string | undefined; readonly first?: object; readonly timeoutMs?: number | undefined },
+  {
+    body,
+    first,
+    timeoutMs,
+  }: { readonly body?: string | undefined; readonly first?: object; readonly timeoutMs?: number | undefined },
 ): Promise<{ readonly response: IncomingMessage; readonly call: ReturnType<typeof request> }> {
   const noNode = (cause: unknown): ClusterError =>
     managerError('MANAGER_CONNECT_FAILED', whyUnreachable(dataDir, cause), { cause });
@@ -65,9 +74,14 @@ async function open(
       if (timeoutMs !== undefined)
         call.setTimeout(timeoutMs, () => {
           reject(
-            managerError('MANAGER_CONNECT_FAILED', `The node on ${dataDir} did not respond within ${timeoutMs} ms.`, {
-              advice: 'Its process is suspended or overloaded. A change that was requested may still be applied.',
-            }),
+            managerError(
+              'MANAGER_CONNECT_FAILED',
+              `The node on ${dataDir} did not respond within ${timeoutMs} ms.`,
+              {
+                advice:
+                  'Its process is suspended or overloaded. A change that was requested may still be applied.',
+              },
+            ),
           );
           call.destroy();
         });
@@ -99,7 +113,12 @@ export async function queryRunning(
   sql: string,
   { params = [], timeoutMs }: CallOptions & { readonly params?: readonly SqlValue[] } = {},
 ): Promise<Pick<QueryResult, 'columns' | 'rows' | 'rowsAffected'>> {
-  const answer = await askRunning(dataDir, '/sql', { sql, params: params.map(valueToJson), timeoutMs }, timeoutMs === undefined ? {} : { timeoutMs: timeoutMs + responseMs });
+  const answer = await askRunning(
+    dataDir,
+    '/sql',
+    { sql, params: params.map(valueToJson), timeoutMs },
+    timeoutMs === undefined ? {} : { timeoutMs: timeoutMs + responseMs },
+  );
   const result = JSON.parse(answer) as {
     readonly columns: readonly string[];
     readonly rows: readonly (readonly unknown[])[];
@@ -149,7 +168,9 @@ export async function restartRunning(dataDir: string, calls: RestartCalls): Prom
 /** @returns `gone` when the node that was asked has been restarted itself. */
 async function restartThrough(dataDir: string, calls: RestartCalls): Promise<'done' | 'gone'> {
   const { restart, onProgress, ...options } = calls;
-  const { nodeId: own } = JSON.parse(await askRunning(dataDir, '/status', undefined, { timeoutMs: responseMs })) as ClusterStatus;
+  const { nodeId: own } = JSON.parse(
+    await askRunning(dataDir, '/status', undefined, { timeoutMs: responseMs }),
+  ) as ClusterStatus;
   let restarted: string | null = null;
   const { lines, send, close } = await talkToRunning(dataDir, '/restart', options);
   try {

@@ -28,7 +28,9 @@ export async function writeBackupFile(path: string, bytes: AsyncIterable<Uint8Ar
     await file.close().catch(() => undefined);
     await rm(part, { force: true });
     if (ClusterError.is(error)) throw error;
-    throw managerError('MANAGER_BACKUP_FAILED', `Cannot write ${path}: ${describeError(error)}.`, { cause: error });
+    throw managerError('MANAGER_BACKUP_FAILED', `Cannot write ${path}: ${describeError(error)}.`, {
+      cause: error,
+    });
   }
 }
 
@@ -49,7 +51,11 @@ export async function serveBackups(
   if (process.platform === 'win32') return async () => undefined;
   const open = new Set<Socket>();
   const serve = (stale: boolean): Promise<() => Promise<void>> =>
-    listenInFolder(createServer((socket) => send(socket, stale)), dataDir, socketName(stale));
+    listenInFolder(
+      createServer((socket) => send(socket, stale)),
+      dataDir,
+      socketName(stale),
+    );
   const send = (socket: Socket, stale: boolean): void => {
     open.add(socket);
     const gone = new AbortController();
@@ -104,7 +110,10 @@ export interface RunningBackupOptions extends BackupOptions {
  * if the backup is complete and its checksums match.
  * @throws ClusterError `MANAGER_BACKUP_FAILED`
  */
-export async function* backupOfRunning(dataDir: string, options: RunningBackupOptions = {}): AsyncGenerator<Uint8Array> {
+export async function* backupOfRunning(
+  dataDir: string,
+  options: RunningBackupOptions = {},
+): AsyncGenerator<Uint8Array> {
   const copy = new PassThrough();
   const verified = verifyBackup(copy).catch((cause: unknown) => {
     throw managerError(
@@ -140,7 +149,8 @@ async function* received(
   const chunks = socket[Symbol.asyncIterator]() as AsyncIterableIterator<Buffer>;
   // Only the wait for the node counts, not the time that the reader takes.
   const next = async (): Promise<Buffer | undefined> => {
-    const giveUp = (): unknown => socket.destroy(failed(`The node on ${dataDir} sent nothing for ${timeoutMs} ms.`));
+    const giveUp = (): unknown =>
+      socket.destroy(failed(`The node on ${dataDir} sent nothing for ${timeoutMs} ms.`));
     const timer = timeoutMs === undefined ? undefined : setTimeout(giveUp, timeoutMs);
     try {
       return (await chunks.next()).value as Buffer | undefined;
@@ -156,9 +166,12 @@ async function* received(
     if (first === undefined) throw failed('The node closed the connection.');
     if (first[0] !== answers.bytes) {
       const text = Buffer.concat([first.subarray(1), await buffer(chunks)]).toString('utf8');
-      throw managerError('MANAGER_BACKUP_FAILED', text.replace(/^MANAGER_BACKUP_FAILED: /, ''), { advice: '' });
+      throw managerError('MANAGER_BACKUP_FAILED', text.replace(/^MANAGER_BACKUP_FAILED: /, ''), {
+        advice: '',
+      });
     }
-    for (let chunk: Buffer | undefined = first.subarray(1); chunk !== undefined; chunk = await next()) yield chunk;
+    for (let chunk: Buffer | undefined = first.subarray(1); chunk !== undefined; chunk = await next())
+      yield chunk;
   } finally {
     // If the reader stops early, e.g. because its disk is full, the node must stop too.
     socket.destroy();

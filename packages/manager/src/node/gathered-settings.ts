@@ -94,10 +94,12 @@ export async function givenSettings({
     const content = await read(file, readJsonFile);
     if (typeof content !== 'object' || content === null || Array.isArray(content))
       throw invalid(`${file} must contain a JSON object of settings.`);
-    for (const [key, value] of flat(content as Record<string, unknown>, entries)) if (key !== '$schema') add(key, value, file);
+    for (const [key, value] of flat(content as Record<string, unknown>, entries))
+      if (key !== '$schema') add(key, value, file);
   }
   const names = Object.keys(env).filter(
-    (name) => name.startsWith(prefix) && name !== fileVariable && env[name] !== undefined && !ofService.test(name),
+    (name) =>
+      name.startsWith(prefix) && name !== fileVariable && env[name] !== undefined && !ofService.test(name),
   );
   const variables = new Map(own.map((entry) => [variableOf(entry.key), entry]));
   const plainName = (name: string): string =>
@@ -120,7 +122,8 @@ export async function givenSettings({
     const text = env[name] as string;
     const content = plain === name ? text : (await read(text, readTextFile)).trim();
     // A secret that failed to mount must not turn encryption or authentication off.
-    if (plain !== name && content === '' && secret.test(entry.key)) throw invalid(`${text}, the file of ${name}, is empty.`);
+    if (plain !== name && content === '' && secret.test(entry.key))
+      throw invalid(`${text}, the file of ${name}, is empty.`);
     const value = parse(content, entry, name);
     if (entries.has(entry.key)) add(entry.key, value, name);
     else inSections.push({ key: entry.key, value, from: name });
@@ -133,7 +136,11 @@ export async function givenSettings({
   }
   const toStandardError = given.get('log.format')?.value === 'json' ? jsonLogger : lineLogger;
   for (const name of ignored)
-    (logger ?? toStandardError((line) => void process.stderr.write(line))).log('warn', 'ignoring unknown environment variable', { name });
+    (logger ?? toStandardError((line) => void process.stderr.write(line))).log(
+      'warn',
+      'ignoring unknown environment variable',
+      { name },
+    );
   return [...given.values()].toSorted((a, b) => (a.key < b.key ? -1 : 1));
 }
 
@@ -166,13 +173,18 @@ function rejectNearMiss(name: string, variables: ReadonlyMap<string, Setting>): 
   const known = [...variables.keys(), fileVariable].map((one) => one.slice(prefix.length));
   const nearest =
     closestName(typed, known) ??
-    closestName(typed, known.map((one) => `${one}${ofFile}`)) ??
+    closestName(
+      typed,
+      known.map((one) => `${one}${ofFile}`),
+    ) ??
     known.find((one) => one.startsWith(`${typed}_`));
   const isInSection = [...variables.values()].some(
     ({ key }) => key.includes('.') && name.startsWith(`${variableOf(key.slice(0, key.indexOf('.')))}_`),
   );
   if (nearest === undefined && !isInSection) return;
-  throw invalid(`${name} is not a known setting.${nearest === undefined ? '' : ` Did you mean ${prefix}${nearest}?`}`);
+  throw invalid(
+    `${name} is not a known setting.${nearest === undefined ? '' : ` Did you mean ${prefix}${nearest}?`}`,
+  );
 }
 
 const invalid = (problem: string, cause?: unknown): Error =>
@@ -224,6 +236,7 @@ function parse(text: string, { type }: Setting, name: string): unknown {
 function put(into: Record<string, unknown>, [name = '', ...rest]: readonly string[], value: unknown): void {
   if (rest.length === 0) return void (into[name] = value);
   const section = (into[name] ??= {});
-  if (typeof section !== 'object') throw invalid(`${name}.${rest.join('.')} is set, but ${name} is ${JSON.stringify(section)}.`);
+  if (typeof section !== 'object')
+    throw invalid(`${name}.${rest.join('.')} is set, but ${name} is ${JSON.stringify(section)}.`);
   put(section as Record<string, unknown>, rest, value);
 }

@@ -61,7 +61,8 @@ function inside(section: unknown, bound: (address: unknown) => unknown, port: nu
 }
 
 /** Expands a listen address: `:port` means all IPv4 interfaces, and a bare host gets the default port. */
-export const completeAddress = (address: string, defaultPort: number): string => onAll(address, defaultPort) as string;
+export const completeAddress = (address: string, defaultPort: number): string =>
+  onAll(address, defaultPort) as string;
 
 /** `:7946` is that port on all addresses. */
 const onAll = (address: unknown, port: number): unknown => withPort(address, port, '0.0.0.0');

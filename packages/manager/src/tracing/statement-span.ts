@@ -48,9 +48,7 @@ export function statementSpan(
   const attributes = { 'db.system.name': 'cluster', 'db.query.summary': summary };
   return {
     name: summary,
-    attributes: withText
-      ? { ...attributes, 'db.query.text': text.trim().slice(0, textMax) }
-      : attributes,
+    attributes: withText ? { ...attributes, 'db.query.text': text.trim().slice(0, textMax) } : attributes,
   };
 }
 

@@ -100,7 +100,10 @@ describe('the settings of a node', () => {
   it('may be written as people write them', async () => {
     const [one, two] = [1, 2].map((fill) => Buffer.alloc(32, fill).toString('base64'));
     const env = {
-      CLUSTER_CONFIG: file('schema.json', '{"$schema":"./s.json","raft":{"leaseReads":true,"heartbeatMs":9}}'),
+      CLUSTER_CONFIG: file(
+        'schema.json',
+        '{"$schema":"./s.json","raft":{"leaseReads":true,"heartbeatMs":9}}',
+      ),
       CLUSTER_BIND: '[::1]:7946',
       CLUSTER_JOIN: '[::1]:1,[2001:db8::1]:2',
       CLUSTER_RAFT_HEARTBEAT_MS: '40',
@@ -116,7 +119,9 @@ describe('the settings of a node', () => {
       gossipKeys: [one, two],
       http: { path: '{x' },
     });
-    await expect(settings({ env: { CLUSTER_GOSSIP_KEYS_FILE: file('empty', '\n') } })).rejects.toMatchObject(refused('is empty'));
+    await expect(settings({ env: { CLUSTER_GOSSIP_KEYS_FILE: file('empty', '\n') } })).rejects.toMatchObject(
+      refused('is empty'),
+    );
   });
 
   it('ignore the variables of other tools with a warning, but no near miss', async () => {
@@ -125,8 +130,15 @@ describe('the settings of a node', () => {
     const logger = { log: (_level: string, _message: string, fields?: object) => void warned.push(fields) };
     expect(await settings({ env, logger })).toEqual({});
     expect(warned).toEqual(Object.keys(env).map((name) => ({ name })));
-    for (const name of ['CLUSTER_DATA', 'CLUSTER_TLS_CERTIFICATE', 'CLUSTER_RAFT_PULSE', 'CLUSTER_GOSSIP_KEY_FILE'])
-      await expect(settings({ env: { [name]: 'x' } })).rejects.toMatchObject(refused(`${name} is not a known`));
+    for (const name of [
+      'CLUSTER_DATA',
+      'CLUSTER_TLS_CERTIFICATE',
+      'CLUSTER_RAFT_PULSE',
+      'CLUSTER_GOSSIP_KEY_FILE',
+    ])
+      await expect(settings({ env: { [name]: 'x' } })).rejects.toMatchObject(
+        refused(`${name} is not a known`),
+      );
   });
 
   it('are not what Kubernetes says of a service called cluster', async () => {

@@ -45,7 +45,11 @@ export function backupOf(held: HeldState, folder: string, label: BackupLabel = {
   return { index: held.head.index, [Symbol.asyncIterator]: () => bytesOf(held, folder, label) };
 }
 
-async function* bytesOf(held: HeldState, folder: string, { timeMs, logs }: BackupLabel): AsyncGenerator<Uint8Array> {
+async function* bytesOf(
+  held: HeldState,
+  folder: string,
+  { timeMs, logs }: BackupLabel,
+): AsyncGenerator<Uint8Array> {
   const { head, snapshot } = held;
   const writer = new BackupWriter();
   try {

@@ -3,7 +3,13 @@ import { createReadStream } from 'node:fs';
 import { ClusterError } from '@cluster/core';
 import { calls } from '../arguments.ts';
 import { backupDamaged } from '../backup/errors.ts';
-import { type BackupHead, decodeBackupHead, headLength, pieceBytesMax, preambleBytes } from '../backup/format.ts';
+import {
+  type BackupHead,
+  decodeBackupHead,
+  headLength,
+  pieceBytesMax,
+  preambleBytes,
+} from '../backup/format.ts';
 import { ByteReader } from '../bytes.ts';
 import { crc32c } from '../crc32c.ts';
 
@@ -111,7 +117,8 @@ export class BackupReader {
   async #head(): Promise<BackupHead> {
     this.#crc = 0;
     const length = headLength(await this.#take(preambleBytes));
-    if (length === null) throw this.damaged(`no supported backup header was found before offset ${this.#offset}`);
+    if (length === null)
+      throw this.damaged(`no supported backup header was found before offset ${this.#offset}`);
     const head = decodeBackupHead(await this.#take(length));
     if (head === null) throw this.damaged('its header is invalid');
     return head;
@@ -129,7 +136,7 @@ export class BackupReader {
 
   async #take(length: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(length);
-    for (let filled = 0; filled < length; ) {
+    for (let filled = 0; filled < length;) {
       if (!(await this.#hasMore())) throw this.damaged('it is truncated');
       const part = this.#unread.subarray(0, length - filled);
       bytes.set(part, filled);

@@ -54,7 +54,8 @@ async function moveInto(target: string, staging: string): Promise<void> {
   const { uid, gid } = await stat(target);
   // Root restores into the volume of the user that runs the node.
   if (process.getuid?.() === 0 && uid !== 0)
-    for (const name of await readdir(staging, { recursive: true })) await lchown(join(staging, name), uid, gid);
+    for (const name of await readdir(staging, { recursive: true }))
+      await lchown(join(staging, name), uid, gid);
   const names = (await readdir(staging)).toSorted((a, b) => Number(a === 'wal') - Number(b === 'wal'));
   for (const name of names) await renameDurably(join(staging, name), join(target, name));
   await rmdir(staging);

@@ -34,7 +34,12 @@ export async function restoreBackup(file: BackupInput, owner: NewLogOwner): Prom
   });
 }
 
-async function restoreOne(source: BackupReader, head: BackupHead, folder: string, owner: NewLogOwner): Promise<RestoredLog> {
+async function restoreOne(
+  source: BackupReader,
+  head: BackupHead,
+  folder: string,
+  owner: NewLogOwner,
+): Promise<RestoredLog> {
   const { groupId, index, nodeId: takenAt, term } = head;
   const log = new NewLog(join(folder, head.folder), groupId, term, owner);
   try {

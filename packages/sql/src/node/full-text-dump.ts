@@ -43,7 +43,10 @@ export class FullTextDump {
     // Python's dump has the rows twice. SQLite rejects these, because it has not reloaded the schema.
     if (!isCreate && this.#tables.get(target)?.isDumped === true) return [];
     const at = target.lastIndexOf('_');
-    const [owner, shadow] = [at === -1 ? undefined : this.#tables.get(target.slice(0, at)), target.slice(at + 1)];
+    const [owner, shadow] = [
+      at === -1 ? undefined : this.#tables.get(target.slice(0, at)),
+      target.slice(at + 1),
+    ];
     if (owner === undefined || !owner.isDumped || !owner.shadows.includes(shadow)) {
       if (isCreate) this.#created.add(target);
       return [sql];
@@ -71,7 +74,9 @@ export class FullTextDump {
       config: `(${quoted}, rank) SELECT k, v FROM sql_imports_config WHERE k <> 'version'`,
     };
     return [
-      ...loaded.map((shadow) => `ALTER TABLE ${quotedName(`${key}_${shadow}`)} RENAME TO sql_imports_${shadow}`),
+      ...loaded.map(
+        (shadow) => `ALTER TABLE ${quotedName(`${key}_${shadow}`)} RENAME TO sql_imports_${shadow}`,
+      ),
       sql,
       ...loaded.flatMap((shadow) => (shadow in copies ? `INSERT INTO ${quoted} ${copies[shadow]}` : [])),
       ...loaded.map((shadow) => `DROP TABLE sql_imports_${shadow}`),

@@ -8,7 +8,13 @@ import type { SqlValue } from '@cluster/transactions';
 import { sqlTokens } from '@cluster/transactions/thread';
 import { headerPragmas, type PragmaStep } from '../script.ts';
 import { StatementSplitter } from '../split.ts';
-import { beginsWithControl, type ControlStatement, controlStatement, isSameName, type Pragma } from './control-statements.ts';
+import {
+  beginsWithControl,
+  type ControlStatement,
+  controlStatement,
+  isSameName,
+  type Pragma,
+} from './control-statements.ts';
 import { FullTextDump } from './full-text-dump.ts';
 
 export interface ScriptStatement {
@@ -55,7 +61,12 @@ const sequenceStatements = [
 const skipped = /^(?:INSERT\s+INTO\s+"?sqlite_stat[2-4]\b|VACUUM$)/i;
 
 /** @param what is wrong, as a sentence. */
-export const invalidScript = (line: number, what: string, advice: string, code = 'SQL_NOT_ALLOWED'): ClusterError =>
+export const invalidScript = (
+  line: number,
+  what: string,
+  advice: string,
+  code = 'SQL_NOT_ALLOWED',
+): ClusterError =>
   new ClusterError({ code, fault: 'caller', message: `Line ${line} of the script: ${what}`, advice });
 
 /** Takes a script piece by piece, and returns the parts that are complete. Both methods throw `SQL_NOT_ALLOWED`. */
@@ -108,7 +119,9 @@ export class ImportParts {
       if (skipped.test(sql)) this.#statements++;
       else if (beginsWithControl(sql)) this.#control(sql);
       else {
-        for (const one of createSequence.test(sql) ? sequenceStatements : this.#fullText.take(sql, this.#line))
+        for (const one of createSequence.test(sql)
+          ? sequenceStatements
+          : this.#fullText.take(sql, this.#line))
           this.#append(one);
         this.#statements++;
       }
@@ -122,7 +135,11 @@ export class ImportParts {
     switch (control.kind) {
       case 'begin':
         if (this.#transaction !== null)
-          throw invalidScript(line, `the transaction on line ${this.#transaction.line} has no COMMIT.`, 'Check that the script is complete.');
+          throw invalidScript(
+            line,
+            `the transaction on line ${this.#transaction.line} has no COMMIT.`,
+            'Check that the script is complete.',
+          );
         this.#transaction = { line };
         return;
       case 'savepoint':
@@ -165,7 +182,11 @@ export class ImportParts {
     const number = Number.parseInt(value);
     if (field !== undefined) this.header.set(field, (number | 0) === number ? number : 0);
     else if (isOn && unsupportedPragmas.has(name))
-      throw invalidScript(this.#line, `PRAGMA ${name} is not supported.`, 'Run the script in sqlite3, and import the database file.');
+      throw invalidScript(
+        this.#line,
+        `PRAGMA ${name} is not supported.`,
+        'Run the script in sqlite3, and import the database file.',
+      );
     // As in SQLite, `foreign_keys` cannot change inside a transaction.
     else if (name === 'legacy_alter_table' || (name === 'foreign_keys' && this.#transaction === null)) {
       this.#finish();
@@ -209,7 +230,8 @@ export class ImportParts {
 }
 
 /** The line break ends a trailing comment. */
-export const joined = (statements: readonly ScriptStatement[]): string => statements.map(({ sql }) => sql).join('\n;');
+export const joined = (statements: readonly ScriptStatement[]): string =>
+  statements.map(({ sql }) => sql).join('\n;');
 
 function withMergedInserts(statements: readonly ScriptStatement[]): string {
   let [text, head, rows] = ['', '', 0];
@@ -236,7 +258,9 @@ function headOfLiteralInsert(sql: string): string {
 
 function readsCounters(sql: string): boolean {
   if (!/last_insert_rowid|changes/i.test(sql) || /^CREATE\b/i.test(sql)) return false;
-  const words = Array.from(sqlTokens(sql), ({ kind, start, end }) => (kind === 'quoted' ? '?' : sql.slice(start, end)));
+  const words = Array.from(sqlTokens(sql), ({ kind, start, end }) =>
+    kind === 'quoted' ? '?' : sql.slice(start, end),
+  );
   return /\b(?:last_insert_rowid|changes) \( \)/i.test(words.join(' '));
 }
 
@@ -245,7 +269,10 @@ function withBlobParameters(sql: string): Pick<ImportPart, 'sql' | 'params'> {
   const params: SqlValue[] = [];
   let [text, copied, sign] = ['', 0, -1];
   for (const { kind, start, end } of sqlTokens(sql)) {
-    const bytes = kind === 'quoted' && sign === start - 1 && sql[start] === "'" ? Buffer.from(sql.slice(start + 1, end - 1), 'hex') : null;
+    const bytes =
+      kind === 'quoted' && sign === start - 1 && sql[start] === "'"
+        ? Buffer.from(sql.slice(start + 1, end - 1), 'hex')
+        : null;
     if (bytes !== null && 2 * bytes.length === end - start - 2 && sql[end - 1] === "'") {
       params.push(new Uint8Array(bytes));
       text += `${sql.slice(copied, sign)}?${params.length}`;

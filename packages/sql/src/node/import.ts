@@ -104,7 +104,11 @@ class Import {
    * Narrows a failed part down to one statement, by bisection. Each probe inserts the part's mark twice, so it fails and changes nothing.
    * @returns all statements of the part, if no single one is at fault.
    */
-  async #culprits({ sources, settings }: ImportPart, mark: string, error: unknown): Promise<readonly ScriptStatement[]> {
+  async #culprits(
+    { sources, settings }: ImportPart,
+    mark: string,
+    error: unknown,
+  ): Promise<readonly ScriptStatement[]> {
     if (sources.length === 1 || !ClusterError.is(error) || error.fault !== 'caller') return sources;
     let [passes, fails] = [0, sources.length + 1];
     while (fails - passes > 1) {
@@ -122,7 +126,9 @@ class Import {
   async end(steps: readonly PragmaStep[]): Promise<void> {
     if (steps.length > 0) {
       const params = [packScript({ steps, counters: initialCounters, foreignKeys: 'on' })];
-      const outcome = readOutcome(await whenUpToDate(() => this.#cluster.query(scriptSql('write'), { params })));
+      const outcome = readOutcome(
+        await whenUpToDate(() => this.#cluster.query(scriptSql('write'), { params })),
+      );
       for (const result of outcome.results) succeeded(result);
     }
     if (this.#id === '') return;
@@ -148,12 +154,19 @@ class Import {
 
 const resumeAdvice = 'Call it again with the same script to resume.';
 
-function failedAt(error: unknown, culprits: readonly ScriptStatement[], { statements }: ImportProgress): unknown {
+function failedAt(
+  error: unknown,
+  culprits: readonly ScriptStatement[],
+  { statements }: ImportProgress,
+): unknown {
   if (!ClusterError.is(error)) return error;
   const { code, fault, message, retry } = error;
   const [first, last] = [culprits[0], culprits.at(-1)] as [ScriptStatement, ScriptStatement];
   const excerpt = first.sql.length > excerptLength ? `${first.sql.slice(0, excerptLength)}…` : first.sql;
-  const where = first === last ? `Line ${first.line} of the script (${excerpt})` : `Lines ${first.line} to ${last.line} of the script`;
+  const where =
+    first === last
+      ? `Line ${first.line} of the script (${excerpt})`
+      : `Lines ${first.line} to ${last.line} of the script`;
   return new ClusterError({
     code,
     fault,

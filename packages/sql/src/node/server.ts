@@ -106,8 +106,14 @@ export function checkedAddress(
   );
 }
 
-async function secureServer({ cert, key }: NonNullable<ServeSqlOptions['tls']>, listener: RequestListener): Promise<SecureServer> {
-  const load = async (): Promise<{ readonly cert: string; readonly key: string }> => ({ cert: await pemOf(cert), key: await pemOf(key) });
+async function secureServer(
+  { cert, key }: NonNullable<ServeSqlOptions['tls']>,
+  listener: RequestListener,
+): Promise<SecureServer> {
+  const load = async (): Promise<{ readonly cert: string; readonly key: string }> => ({
+    cert: await pemOf(cert),
+    key: await pemOf(key),
+  });
   let current = await load();
   const server = createSecureServer(current, listener);
   const reload = async (): Promise<void> => {

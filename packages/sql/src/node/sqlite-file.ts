@@ -81,19 +81,27 @@ function* sequenceOf(database: DatabaseFile): Generator<string> {
 function* rowsOf(database: DatabaseFile, table: string): Generator<string> {
   const described = database.prepare('SELECT name, hidden FROM pragma_table_xinfo(?)').all([table]);
   const columns = described.flatMap(([name, hidden]) => (hidden === 0n ? quotedName(String(name)) : []));
-  const [kind, isWithoutRowid] = database.prepare('SELECT type, wr FROM pragma_table_list(?)').first([table]) ?? [];
+  const [kind, isWithoutRowid] =
+    database.prepare('SELECT type, wr FROM pragma_table_list(?)').first([table]) ?? [];
   // A primary key without an index of its own is the rowid.
   const keyIsRowid = database
-    .prepare("SELECT 1 FROM pragma_table_info(?1) WHERE pk AND NOT EXISTS (SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk')")
+    .prepare(
+      "SELECT 1 FROM pragma_table_info(?1) WHERE pk AND NOT EXISTS (SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk')",
+    )
     .first([table]);
-  const rowid = ['rowid', '_rowid_', 'oid'].find((one) => !described.some(([name]) => String(name).toLowerCase() === one));
-  if (kind === 'table' && isWithoutRowid === 0n && keyIsRowid === undefined && rowid !== undefined) columns.unshift(rowid);
+  const rowid = ['rowid', '_rowid_', 'oid'].find(
+    (one) => !described.some(([name]) => String(name).toLowerCase() === one),
+  );
+  if (kind === 'table' && isWithoutRowid === 0n && keyIsRowid === undefined && rowid !== undefined)
+    columns.unshift(rowid);
   // Text is read as bytes, because the driver would replace invalid ones.
   const values = columns.map((one) => `iif(typeof(${one}) = 'text', CAST(${one} AS BLOB), quote(${one}))`);
   const encoding = String(database.prepare('PRAGMA encoding').first()?.[0]);
   const decoder = encoding === 'UTF-8' ? null : new TextDecoder(encoding, { ignoreBOM: true });
   const literal = (value: SqlValue): string =>
-    value instanceof Uint8Array ? textLiteral(decoder === null ? Buffer.from(value) : Buffer.from(decoder.decode(value))) : String(value);
+    value instanceof Uint8Array
+      ? textLiteral(decoder === null ? Buffer.from(value) : Buffer.from(decoder.decode(value)))
+      : String(value);
   // The import maps the rows of a shadow table by position.
   const head = `INSERT INTO ${quotedName(table)}${kind === 'shadow' ? '' : `(${columns.join()})`} VALUES`;
   for (const row of database.prepare(`SELECT ${values.join()} FROM ${quotedName(table)}`).rows())
@@ -101,7 +109,9 @@ function* rowsOf(database: DatabaseFile, table: string): Generator<string> {
 }
 
 const textLiteral = (bytes: Buffer): string =>
-  isUtf8(bytes) && !bytes.includes(0) ? quotedText(bytes.toString()) : `CAST(X'${bytes.toString('hex')}' AS TEXT)`;
+  isUtf8(bytes) && !bytes.includes(0)
+    ? quotedText(bytes.toString())
+    : `CAST(X'${bytes.toString('hex')}' AS TEXT)`;
 
 /**
  * Turns a Raft snapshot of the database into a plain SQLite file, in place: checks its integrity, and removes the internal tables.
@@ -115,7 +125,9 @@ export function stripInternalTables(path: string): void {
     if (verdict !== 'ok') throw new Error(String(verdict));
     // They hold the results of recent writes, which must not remain in free pages.
     database.exec('PRAGMA journal_mode = DELETE; PRAGMA secure_delete = ON');
-    const internal = database.prepare(`SELECT name FROM sqlite_schema WHERE type = 'table' AND name GLOB '${reserved}*'`);
+    const internal = database.prepare(
+      `SELECT name FROM sqlite_schema WHERE type = 'table' AND name GLOB '${reserved}*'`,
+    );
     for (const [name] of internal.all()) database.exec(`DROP TABLE ${quotedName(String(name))}`);
   } catch (cause) {
     throw unusable(path, cause);

@@ -4,15 +4,25 @@ import { Command } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
 import { localDataDir } from '../database.ts';
 import { line } from '../safe-output.ts';
-import { type BackupFlags, interruptible, logsText, withBackupFlags, withElapsedTime, withProgress } from '../transfer.ts';
+import {
+  type BackupFlags,
+  interruptible,
+  logsText,
+  withBackupFlags,
+  withElapsedTime,
+  withProgress,
+} from '../transfer.ts';
 import { usageError } from '../usage.ts';
 
-export const isDirectory = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+export const isDirectory = (path: string): boolean =>
+  statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 
 /** Backs up a running node, or verifies a backup. */
 export const backupCommand: MakeCommand = (context, done) =>
   withBackupFlags(new Command('backup'))
-    .description('write a verified backup of a running node, with every acknowledged write; `backup verify <file>` checks one')
+    .description(
+      'write a verified backup of a running node, with every acknowledged write; `backup verify <file>` checks one',
+    )
     .usage('[options] [dataDir] <file> | verify <file>')
     .argument('<dataDir>', 'data directory of a local node (default: CLUSTER_DATA_DIR, or ./cluster-data)')
     .argument('[file]', 'backup file, which is replaced atomically; - for standard output')
@@ -25,8 +35,14 @@ export const backupCommand: MakeCommand = (context, done) =>
       done(0);
     });
 
-async function backUp(dataDir: string, file: string, { stale, timeout, json }: BackupFlags, { out, err, terminal }: Context): Promise<void> {
-  if (file === '-' && terminal !== null) throw usageError('A backup is binary: redirect standard output to a file or a pipe', 'backup');
+async function backUp(
+  dataDir: string,
+  file: string,
+  { stale, timeout, json }: BackupFlags,
+  { out, err, terminal }: Context,
+): Promise<void> {
+  if (file === '-' && terminal !== null)
+    throw usageError('A backup is binary: redirect standard output to a file or a pipe', 'backup');
   const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node');
   let logs: readonly BackupLog[] = [];
   const onVerified = (verified: readonly BackupLog[]): void => void (logs = verified);
@@ -35,8 +51,12 @@ async function backUp(dataDir: string, file: string, { stale, timeout, json }: B
   const bytes =
     file === '-'
       ? await writeToStandardOutput(backup())
-      : await interruptible((signal) => writeBackupFile(file, backup(signal))).then(() => statSync(file).size);
-  (file === '-' ? err : out)(json ? `${JSON.stringify({ file, bytes, logs })}\n` : line`${file}: ${bytes} bytes` + logsText(logs));
+      : await interruptible((signal) => writeBackupFile(file, backup(signal))).then(
+          () => statSync(file).size,
+        );
+  (file === '-' ? err : out)(
+    json ? `${JSON.stringify({ file, bytes, logs })}\n` : line`${file}: ${bytes} bytes` + logsText(logs),
+  );
 }
 
 /** @returns the number of bytes. A reader that closes the pipe early has no backup, so that is a failure. */
@@ -45,7 +65,9 @@ async function writeToStandardOutput(chunks: AsyncIterable<Uint8Array>): Promise
   process.stdout.on('error', () => undefined);
   let bytes = 0;
   for await (const chunk of chunks) {
-    await new Promise<void>((resolve, reject) => process.stdout.write(chunk, (error) => (error ? reject(error) : resolve())));
+    await new Promise<void>((resolve, reject) =>
+      process.stdout.write(chunk, (error) => (error ? reject(error) : resolve())),
+    );
     bytes += chunk.length;
   }
   return bytes;
@@ -54,5 +76,9 @@ async function writeToStandardOutput(chunks: AsyncIterable<Uint8Array>): Promise
 async function verify(file: string, { json }: BackupFlags, { out, err }: Context): Promise<void> {
   const { verifyBackup } = await import('@cluster/raft/node');
   const logs = await withElapsedTime('verifying', err, verifyBackup(file === '-' ? process.stdin : file));
-  out(json ? `${JSON.stringify({ file, logs })}\n` : line`${file} is complete, and its checksums match` + logsText(logs));
+  out(
+    json
+      ? `${JSON.stringify({ file, logs })}\n`
+      : line`${file} is complete, and its checksums match` + logsText(logs),
+  );
 }

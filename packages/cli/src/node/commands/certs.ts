@@ -27,10 +27,16 @@ export const certsCommand: MakeCommand = ({ err }, done) =>
       'issue certificates and a gossip key, with the certificate authority (CA) in the directory or a new one',
     )
     .argument('<directory>', 'output directory, readable only by you')
-    .option('--cluster <name>', 'cluster name (default: that of the certificates in the directory, or "cluster")')
+    .option(
+      '--cluster <name>',
+      'cluster name (default: that of the certificates in the directory, or "cluster")',
+    )
     .option('--nodes <ids>', 'comma-separated node IDs', '')
     .option('--clients <ids>', 'comma-separated client IDs', '')
-    .option('--hosts <names>', 'comma-separated host names and IP addresses to add to the certificates (default: those of the certificate that is renewed)')
+    .option(
+      '--hosts <names>',
+      'comma-separated host names and IP addresses to add to the certificates (default: those of the certificate that is renewed)',
+    )
     .option('--days <n>', 'validity period of the certificates', integer(1, 3650), 365)
     .action(async (folder: string, options: Options) => {
       const [nodeIds, clientIds] = [list(options.nodes), list(options.clients)];
@@ -40,7 +46,11 @@ export const certsCommand: MakeCommand = ({ err }, done) =>
       await mkdir(folder, { recursive: true, mode: 0o700 });
       const known = await existing(folder);
       const earlier = await issuedIn(folder);
-      const { cluster: clusterName = [...earlier.values()][0]?.clusterName ?? 'cluster', hosts, days } = options;
+      const {
+        cluster: clusterName = [...earlier.values()][0]?.clusterName ?? 'cluster',
+        hosts,
+        days,
+      } = options;
       // Dated, so that two of them can be told apart while one follows the other.
       const name = `authority of ${clusterName} ${new Date().toISOString().slice(0, 10)}`;
       const authority = known ?? (await createAuthority({ name }));
@@ -64,7 +74,9 @@ export const certsCommand: MakeCommand = ({ err }, done) =>
     });
 
 /** The names in the certificates of a directory, by ID, so that a renewal keeps them. */
-async function issuedIn(folder: string): Promise<ReadonlyMap<string, { readonly clusterName: string; readonly hosts: string[] }>> {
+async function issuedIn(
+  folder: string,
+): Promise<ReadonlyMap<string, { readonly clusterName: string; readonly hosts: string[] }>> {
   const issued = new Map<string, { readonly clusterName: string; readonly hosts: string[] }>();
   for (const file of (await readdir(folder)).filter((name) => name.endsWith('.crt'))) {
     const names = await readTextFile(join(folder, file))
@@ -74,7 +86,8 @@ async function issuedIn(folder: string): Promise<ReadonlyMap<string, { readonly 
     const [, clusterName] = /URI:spiffe:\/\/([^/]+)\//.exec(names) ?? [];
     const hosts = Array.from(names.matchAll(/(?:DNS|IP Address):([^,]+)/g), ([, host = '']) =>
       // The short form of an IPv6 address, so that it is not added twice.
-      host.includes(':') ? new SocketAddress({ address: host, family: 'ipv6' }).address : host);
+      host.includes(':') ? new SocketAddress({ address: host, family: 'ipv6' }).address : host,
+    );
     if (clusterName !== undefined) issued.set(file.slice(0, -'.crt'.length), { clusterName, hosts });
   }
   return issued;

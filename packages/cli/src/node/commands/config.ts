@@ -11,7 +11,10 @@ interface Options {
   readonly json?: boolean;
 }
 
-const sqlSchema = { type: 'object', description: 'The SQL port: the options of serveSql(), such as `bind`, `token` and `tls`.' };
+const sqlSchema = {
+  type: 'object',
+  description: 'The SQL port: the options of serveSql(), such as `bind`, `token` and `tls`.',
+};
 
 /** Shows the settings of a node and where they come from. */
 export const configCommand: MakeCommand = ({ out }, done) =>
@@ -31,7 +34,9 @@ export const configCommand: MakeCommand = ({ out }, done) =>
       const { givenSettings, settings } = await import('@cluster/manager/node');
       const sources = await sourcesOf(config === undefined ? {} : { config });
       // Reports invalid settings as `node` would.
-      const { sql, ...others } = (await settings({ ...sources, logger: silentLogger })) as Awaited<ReturnType<typeof nodeConfiguration>>;
+      const { sql, ...others } = (await settings({ ...sources, logger: silentLogger })) as Awaited<
+        ReturnType<typeof nodeConfiguration>
+      >;
       parseManagerConfig(others);
       await sqlPortOptions(sql, true);
       const rows = (await givenSettings(sources)).map(({ key, value, from }) => ({

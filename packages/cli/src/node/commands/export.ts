@@ -16,14 +16,17 @@ export const exportCommand: MakeCommand = ({ out, err }, done) =>
     .argument('<source>', 'data directory of a running local node, or a backup file')
     .argument('<file>', 'SQLite file, which is replaced atomically')
     .action(async (source: string, file: string, { stale, timeout, json }: BackupFlags) => {
-      if (file === '-' || isDirectory(file)) throw usageError('Missing the name of the SQLite file', 'export');
+      if (file === '-' || isDirectory(file))
+        throw usageError('Missing the name of the SQLite file', 'export');
       const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node');
       const { snapshotInBackup } = await import('@cluster/raft/node');
       const { stripInternalTables } = await import('@cluster/sql');
       const temporary = `${file}.${randomBytes(4).toString('hex')}`;
       try {
         await interruptible((signal) => {
-          const backup = isDirectory(source) ? backupOfRunning(source, { stale, signal, timeoutMs: 1000 * timeout }) : source;
+          const backup = isDirectory(source)
+            ? backupOfRunning(source, { stale, signal, timeoutMs: 1000 * timeout })
+            : source;
           return writeBackupFile(temporary, withProgress(snapshotInBackup(backup), err));
         });
         if ((await stat(temporary)).size === 0) throw noDatabase(source);

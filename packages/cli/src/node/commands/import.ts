@@ -30,16 +30,20 @@ export const importCommand: MakeCommand = ({ out, err }, done) =>
       const size = found?.isFile() === true && !isDatabase ? found.size : null;
       let reportedMs = performance.now();
       const { statements } = await withCluster(options, (cluster) =>
-        importSql(cluster, isStream ? process.stdin : isDatabase ? dumpSqlite(file) : createReadStream(file), {
-          onProgress: (progress) => {
-            if (performance.now() - reportedMs < reportMs) return;
-            reportedMs = performance.now();
-            // Some characters have several bytes.
-            const share =
-              size === null ? '' : `, ${Math.min(99, Math.round((100 * progress.characters) / size))} %`;
-            err(`${progress.statements} statements${share}\n`);
+        importSql(
+          cluster,
+          isStream ? process.stdin : isDatabase ? dumpSqlite(file) : createReadStream(file),
+          {
+            onProgress: (progress) => {
+              if (performance.now() - reportedMs < reportMs) return;
+              reportedMs = performance.now();
+              // Some characters have several bytes.
+              const share =
+                size === null ? '' : `, ${Math.min(99, Math.round((100 * progress.characters) / size))} %`;
+              err(`${progress.statements} statements${share}\n`);
+            },
           },
-        }),
+        ),
       );
       out(
         options.json ? `${JSON.stringify({ file, statements })}\n` : line`${file}: ${statements} statements`,

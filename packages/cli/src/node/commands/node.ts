@@ -62,9 +62,15 @@ export const nodeCommand =
         '--admin <address>',
         'HTTP listen address for health probes and metrics, host:port; `:port` listens on all interfaces',
       )
-      .option('--sql <address>', 'listen address for libSQL clients, host:port; beyond loopback it needs a token and a certificate')
+      .option(
+        '--sql <address>',
+        'listen address for libSQL clients, host:port; beyond loopback it needs a token and a certificate',
+      )
       .option('--sql-token <file>', 'file with the token that SQL clients must send')
-      .option('--sql-cert <file>', 'certificate of the SQL port (PEM), which must name the host that clients connect to')
+      .option(
+        '--sql-cert <file>',
+        'certificate of the SQL port (PEM), which must name the host that clients connect to',
+      )
       .option('--sql-key <file>', 'private key of the SQL port (PEM)')
       .option('--datacenter <name>', 'datacenter of the node, for locality-aware routing')
       .option('--rack <name>', 'rack of the node')
@@ -182,7 +188,10 @@ async function run(
       return 0;
     }
     const { host, port } = manager.gossipAddress;
-    say('info', `${manager.nodeId} gossips at ${host}:${port}; Ctrl-C leaves the cluster (pid ${process.pid})`);
+    say(
+      'info',
+      `${manager.nodeId} gossips at ${host}:${port}; Ctrl-C leaves the cluster (pid ${process.pid})`,
+    );
     const { inspectUrl } = manager;
     if (inspectUrl !== null) say('info', `watch its steps: pnpm lab --live '${inspectUrl}'`);
     server = sql && (await openSqlPort(manager, sql));

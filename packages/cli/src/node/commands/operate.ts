@@ -87,7 +87,9 @@ const lookAgainMs = 500;
 async function untilMember(id: string, data: string, timeout: number, say: Context['err']): Promise<void> {
   const { askRunning } = await import('@cluster/manager/node');
   for (let waitedMs = 0; waitedMs < 1000 * timeout; waitedMs += lookAgainMs) {
-    const { nodes } = JSON.parse(await askRunning(data, '/status', undefined, { timeoutMs: responseMs })) as ClusterStatus;
+    const { nodes } = JSON.parse(
+      await askRunning(data, '/status', undefined, { timeoutMs: responseMs }),
+    ) as ClusterStatus;
     if (nodes.some((node) => node.id === id && node.health !== null)) return;
     if (waitedMs === 0) say(line`${id} is not a member yet: start it with --join`);
     await setTimeout(lookAgainMs);
@@ -109,7 +111,12 @@ const nodeChange =
       .action(async (id: string, { data, json, bar, timeout }: Options & { readonly bar?: true }) => {
         const { askRunning } = await import('@cluster/manager/node');
         if (name === 'add') await untilMember(id, data, timeout, err);
-        await askRunning(data, `/${name}`, { id, timeoutMs: 1000 * timeout, ...(bar && { bar }) }, { timeoutMs: 1000 * timeout + responseMs });
+        await askRunning(
+          data,
+          `/${name}`,
+          { id, timeoutMs: 1000 * timeout, ...(bar && { bar }) },
+          { timeoutMs: 1000 * timeout + responseMs },
+        );
         out(json ? `${JSON.stringify({ id })}\n` : line`${id} ${isDone}`);
         done(0);
       });

@@ -25,7 +25,11 @@ export const restoreCommand: MakeCommand = ({ out, err }, done) =>
     .option('--json', 'print one line of JSON')
     .action(async (file: string, dataDir: string, { id: nodeId, voters, json }: Options) => {
       const { restoreBackup } = await import('@cluster/raft/node');
-      const logs = await withElapsedTime('restoring', err, restoreBackup(file === '-' ? process.stdin : file, { dataDir, nodeId, voters }));
+      const logs = await withElapsedTime(
+        'restoring',
+        err,
+        restoreBackup(file === '-' ? process.stdin : file, { dataDir, nodeId, voters }),
+      );
       if (json) out(`${JSON.stringify({ dataDir, nodeId, voters, logs })}\n`);
       else {
         for (const { groupId, index, takenAt } of logs)

@@ -50,7 +50,9 @@ export const sqlCommand: MakeCommand = (context, done) =>
           if (options.json) out(renderJson({ columns, rows, rowsAffected }));
           else out(columns.length === 0 ? `${rowsAffected} rows changed\n` : renderTable(columns, rows));
         };
-        return input === undefined ? execute(statement as string) : runShell({ cluster, execute, input }, context);
+        return input === undefined
+          ? execute(statement as string)
+          : runShell({ cluster, execute, input }, context);
       });
       done(0);
     });
@@ -60,7 +62,10 @@ function pragmaAsQuery(sql: string): Parameters<Querying['query']> {
   const [, name, argument] = /^\s*PRAGMA\s+(?:main\.)?(\w+)\s*(?:\(([^()]*)\))?\s*;?\s*$/i.exec(sql) ?? [];
   if (name === undefined) return [sql];
   if (argument === undefined) return [`SELECT * FROM pragma_${name}`];
-  return [`SELECT * FROM pragma_${name}(?)`, { params: [argument.trim().replace(/^["'`[](.*)["'`\]]$/, '$1')] }];
+  return [
+    `SELECT * FROM pragma_${name}(?)`,
+    { params: [argument.trim().replace(/^["'`[](.*)["'`\]]$/, '$1')] },
+  ];
 }
 
 /** Runs the work with a way to query the cluster. */
