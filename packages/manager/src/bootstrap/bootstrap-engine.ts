@@ -63,6 +63,7 @@ export interface BootstrapPorts {
   /** Whether the node has contacted others while it knew none. */
   readonly hasJoined: () => boolean;
   readonly isAlone: () => boolean;
+  readonly isJoining?: () => boolean;
   readonly hasAskedSeeds: () => boolean;
   readonly announce: (claim: LogClaim) => void;
   /** Completes with null if the peer runs a release that does not know the request. */
@@ -459,6 +460,7 @@ export class BootstrapEngine {
       hasAskedSeeds: ports.hasAskedSeeds(),
       unasked: [...this.#unasked, ...(follower === undefined ? [] : [follower.id])],
       isAlone: ports.isAlone(),
+      isJoining: ports.isJoining?.() === true,
     };
   }
 

@@ -69,6 +69,7 @@ export const bootstrapMachine = setup({
     mayPropose: surveyed(({ participants }) => participants !== null),
     mustNotPropose: surveyed(({ participants }) => participants === null),
     hasRivals: surveyed(({ rivals }) => rivals.length > 0),
+    mustCompareNow: surveyed(({ rivals, isUrgent }) => rivals.length > 0 && isUrgent),
     hasNoRivals: surveyed(({ rivals }) => rivals.length === 0),
     hasEnoughVoters: surveyed(({ isUndersized }) => !isUndersized),
     // Raft's storage identity makes a voter with a wiped disk catch up first. A node that cannot be asked is given the benefit of the doubt.
@@ -93,6 +94,7 @@ export const bootstrapMachine = setup({
   delays: {
     settleTime: ({ context }) => context.settleMs,
     discoveryTimeout: ({ context }) => context.discoveryMs,
+    gracePeriod: ({ context }) => 3 * context.pollMs,
     pollInterval: ({ context }) => context.pollMs,
   },
   actions: {
@@ -253,7 +255,18 @@ export const bootstrapMachine = setup({
         },
         serving: {
           description: 'Accepts writes. No peer belongs to a different cluster.',
-          on: { SURVEYED: { guard: 'hasRivals', target: 'disputing' } },
+          on: { SURVEYED: { guard: 'hasRivals', target: 'suspecting' } },
+        },
+        suspecting: {
+          description:
+            'Gossip shows a rival. A node that is joining, or whose log is empty, compares the logs immediately; any other one after a grace period.',
+          after: { gracePeriod: 'disputing' },
+          on: {
+            SURVEYED: [
+              { guard: 'hasNoRivals', target: 'serving' },
+              { guard: 'mustCompareNow', target: 'disputing' },
+            ],
+          },
         },
         disputing: {
           description:

@@ -66,6 +66,8 @@ export class NodeBootstrap {
   #isAlone: boolean;
   #hasAskedSeeds: boolean;
   #hasJoined = false;
+  /** The joins in progress. */
+  #joins = 0;
   #hasReachedLog = false;
   #growingSinceMs: number | null = null;
   #hasWarned = false;
@@ -153,6 +155,15 @@ export class NodeBootstrap {
   }
 
   async join(request: JoinRequest): Promise<number> {
+    this.#joins++;
+    try {
+      return await this.#join(request);
+    } finally {
+      this.#joins--;
+    }
+  }
+
+  async #join(request: JoinRequest): Promise<number> {
     const { context, members } = this.#options;
     const { clock, config } = context;
     if (members.othersAlive().length === 0) this.#hasJoined = true;
@@ -226,6 +237,7 @@ export class NodeBootstrap {
       log: () => this.#localLog(localLogs),
       hasJoined: () => this.#hasJoined,
       isAlone: () => this.#isAlone && !localLogs.hasJoined,
+      isJoining: () => this.#joins > 0,
       hasAskedSeeds: () => this.#hasAskedSeeds,
       announce: (claim) => this.#setTag(tagNames.log, encodeClaim(claim)),
       request: (to, request, done) => void complete(() => this.#request(to, request), done),

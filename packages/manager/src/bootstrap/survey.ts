@@ -72,12 +72,16 @@ export interface Situation {
   readonly unasked: readonly string[];
   /** No `join` address belongs to another running node, and this node has never joined a cluster. */
   readonly isAlone: boolean;
+  /** A join is in progress. */
+  readonly isJoining: boolean;
 }
 
 /** The input of `manager.bootstrap`. Its size does not grow with a running cluster. */
 export interface Survey {
   readonly log: 'none' | 'opening' | 'unconfirmed' | 'provisional' | 'kept';
   readonly isFenced: boolean;
+  /** A join or the first write depends on the comparison with the rivals. */
+  readonly isUrgent: boolean;
   readonly hasAskedSeeds: boolean;
   /** The first write must wait for more voters. */
   readonly isUndersized: boolean;
@@ -171,6 +175,7 @@ export function surveyOf(situation: Situation): Survey {
   return {
     log,
     isFenced: stored.fencedBy.length > 0,
+    isUrgent: situation.isJoining || (local !== null && isDiscardable(local)),
     hasAskedSeeds,
     isUndersized: local?.content === 'none' && log === 'kept' && local.fewestVoters < settings.expect,
     holders,

@@ -12,7 +12,7 @@ const open: ClusterNetworkManager[] = [];
 let folder: string;
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'beginning-'));
+  folder = await mkdtemp(join(tmpdir(), 'bootstrap-'));
   process.env['XDG_CACHE_HOME'] = folder;
 });
 afterEach(async () => {
