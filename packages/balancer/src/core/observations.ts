@@ -18,6 +18,10 @@ const latencyMinMs = 0.01;
 const slowTimesMax = 10;
 const errorTimesMax = 5;
 
+/** An average of this age, in `latencyMemoryMs`, is outdated if a response is so many times faster. */
+const outdatedAge = 0.25;
+const recoveredTimes = 2;
+
 /** Share of the newest answer in the share of late answers. */
 const lateAlpha = 0.02;
 /** Large requests make fewer answers late than this. With more, an answer that takes long probably hangs. */
@@ -122,13 +126,18 @@ export function observeLatency(
   place: number,
   latencyMs: number,
   nowMs: number,
-  { latencyAlpha }: BalancerConfig,
+  { latencyAlpha, latencyMemoryMs }: BalancerConfig,
   isError: boolean,
 ): void {
   const sample = Math.max(latencyMinMs, latencyMs);
   const before = columns.latencyMs[place] as number;
   const mostMs = (isError ? errorTimesMax : slowTimesMax) * before;
-  if (!Number.isNaN(before))
+  const age = (nowMs - (columns.latencyAtMs[place] as number)) / latencyMemoryMs;
+  // A slow endpoint is retried only when its average has faded. If the average came back in full, it would take
+  // minutes of such retries to notice a recovery.
+  if (!isError && age >= outdatedAge && sample * recoveredTimes < before)
+    columns.latencyMs[place] = sample * (before / sample) ** Math.exp(-age);
+  else if (!Number.isNaN(before))
     columns.latencyMs[place] = averaged(before, Math.min(sample, mostMs), latencyAlpha);
   // Errors say nothing of how fast an endpoint answers.
   else if (!isError) {

@@ -118,6 +118,48 @@ describe('the reads of a client', () => {
     expect((await readFor(5000))['a'] ?? 0).toBeLessThan(0.05);
   });
 
+  it('return to a slow node that has recovered', async () => {
+    const { nodes, readFor } = await setUp();
+    nodes.a.queryMs = 100;
+    await readFor(10_000);
+    nodes.a.queryMs = 1;
+    await readFor(20_000);
+    expect((await readFor(10_000))['a']).toBeGreaterThan(0.15);
+  });
+
+  it('spread over equal nodes, also one at a time', async () => {
+    const { readFor } = await setUp();
+    const shares = await readFor(10_000);
+    expect(Math.min(...['a', 'b', 'c'].map((id) => shares[id] ?? 0))).toBeGreaterThan(0.15);
+  });
+
+  it('are not attracted by a node that fails fast', async () => {
+    const { nodes, queries, readFor } = await setUp();
+    nodes.b.queryMs = nodes.c.queryMs = 15;
+    nodes.a.error = Object.assign(new Error('too many connections'), { retryable: true });
+    const before = await readFor(3000);
+    queries.length = 0;
+    expect(Object.keys({ ...before, ...(await readFor(5000)) }).sort()).toEqual(['b', 'c']);
+    expect(queries.filter(({ to }) => to === 'a').length / queries.length).toBeLessThan(0.1);
+  });
+
+  it('succeed immediately after all nodes have failed and recovered', async () => {
+    const { nodes, readFor } = await setUp();
+    const error = Object.assign(new Error('too many connections'), { retryable: true });
+    for (const one of Object.values(nodes)) one.error = error;
+    await readFor(5000);
+    for (const one of Object.values(nodes)) one.error = undefined;
+    expect(Object.keys(await readFor(1000)).filter((id) => !(id in nodes))).toEqual([]);
+  });
+
+  it("eject no node for the caller's invalid statements", async () => {
+    const { nodes, readFor } = await setUp({ settings: { strategy: 'round-robin' } });
+    nodes.a.error = new Error('no such column');
+    await readFor(3000);
+    nodes.a.error = undefined;
+    expect(await readFor(600)).toEqual({ a: 1 / 3, b: 1 / 3, c: 1 / 3 });
+  });
+
   it.each([
     ['its datacenter', { datacenter: 'east' }],
     ['measured latency', {}],
