@@ -32,6 +32,7 @@ export {
 } from './manager/bench.ts';
 export { benchRaft } from './raft/bench.ts';
 export { type RaftBenchOptions, raftDefaults, raftQuick } from './raft/options.ts';
+export { benchRouting, type RoutingBenchOptions, routingDefaults, routingQuick } from './routing/bench.ts';
 export { benchSwim, type SwimBenchOptions, swimDefaults, swimQuick } from './swim/bench.ts';
 export { type InteropOptions, type InteropResult, runInterop } from './swim/interop.ts';
 export { benchSql, type SqlBenchOptions, sqlCases, sqlDefaults, sqlQuick } from './sql/bench.ts';

@@ -167,8 +167,9 @@ export async function startManagers(
   clusterName: string,
   folder: string,
   settings: Pick<ManagerOrder['options'], 'raft'> = {},
+  givenAuthority?: Awaited<ReturnType<typeof createAuthority>>,
 ): Promise<readonly Remote[]> {
-  const authority = await createAuthority();
+  const authority = givenAuthority ?? (await createAuthority());
   const gossipKeys = [Buffer.alloc(32, 7).toString('base64')];
   const voters = nodes.map(({ name }) => name);
   const seeds: string[] = [];

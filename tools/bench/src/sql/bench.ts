@@ -3,10 +3,9 @@
  * checkout. All of them flush each write to disk, and each node is a process of its own.
  */
 import { mkdir } from 'node:fs/promises';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { bundle, type OtherCheckout } from '@cluster/programs';
+import { join } from 'node:path';
+import type { OtherCheckout } from '@cluster/programs';
 import { startManagers } from '../manager/sessions.ts';
 import { inTurn } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
@@ -14,6 +13,7 @@ import type { Remote } from '../process/remote.ts';
 import { hasCommand, Workplace } from '../process/workplace.ts';
 import { type BenchResult, type BenchRow, pairedRow, slowerThanBefore } from '../result.ts';
 import { medianInterval, quartiles } from '../statistics.ts';
+import { bundleWithSql } from './bundle.ts';
 import { writeToDqlite } from './dqlite.ts';
 import type { SqlRun, SqlRunOrder, SqlWork } from './node-program.ts';
 
@@ -148,21 +148,7 @@ async function measured(nodes: readonly Remote[], at: Remote, order: SqlRunOrder
   return { ...run, cpuUs: ((await usedUs()) - beforeUs) / run.done };
 }
 
-async function bundlePrograms(
-  outdir: string,
-  packagesOf?: OtherCheckout,
-): Promise<{ readonly node: string; readonly worker: string }> {
-  // The native engine is loaded from where it is installed.
-  const engine = '@photostructure/sqlite';
-  const installed = dirname(createRequire(import.meta.url).resolve(`${engine}/package.json`));
-  const source = (name: string): string => join(import.meta.dirname, name);
-  return bundle({
-    programs: { node: source('node-program.ts'), worker: source('worker.ts') },
-    outdir,
-    outside: { [engine]: join(installed, 'dist/index.mjs') },
-    packagesOf,
-  });
-}
+const programs = { node: join(import.meta.dirname, 'node-program.ts') };
 
 async function startCluster(
   place: Workplace,
@@ -170,7 +156,7 @@ async function startCluster(
   profile: string | undefined,
   packagesOf?: OtherCheckout,
 ): Promise<Run> {
-  const { node, worker } = await bundlePrograms(join(place.folder, `${name}-programs`), packagesOf);
+  const { node, worker } = await bundleWithSql(join(place.folder, `${name}-programs`), programs, packagesOf);
   const nodes = ['n1', 'n2', 'n3'].map((id) => place.start(id, node, [worker], { core: null }));
   const home = join(place.folder, name);
   await mkdir(home);
@@ -185,7 +171,7 @@ async function startCluster(
 }
 
 async function startPlain(place: Workplace): Promise<Run> {
-  const { node } = await bundlePrograms(join(place.folder, 'plain-programs'));
+  const { node } = await bundleWithSql(join(place.folder, 'plain-programs'), programs);
   const plain = place.start('SQLite', node, [], { core: null });
   await plain.call('startPlain', join(place.folder, 'plain.db'));
   return async (order) => {

@@ -45,7 +45,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .description('benchmark the packages against a baseline and other projects, in one run')
     .argument(
       '[benchmarks...]',
-      'stepper, balancer, transport, raft, manager, sql, swim, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
+      'stepper, balancer, transport, raft, manager, sql, routing, swim, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
     )
     .option('--rounds <n>', 'number of rounds for each contender', integer(1, 1000))
     .option('--quick', 'smoke test: short runs with unreliable figures')
@@ -198,6 +198,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
             ),
             say,
           ),
+        routing: () => bench.benchRouting({ ...(quick ? bench.routingQuick : bench.routingDefaults), ...chosen }, say),
         sim: () =>
           bench.benchSim(
             simOptions(quick ? bench.simQuick : bench.simDefaults, bench.troubleCases, options),
