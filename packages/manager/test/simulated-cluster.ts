@@ -62,6 +62,13 @@ export class SimulatedCluster {
     return this.world.settle(this.at(name).joinCluster(this.seeds(...others)));
   }
 
+  /** Gives every link this round-trip time and bandwidth. */
+  setLinks(roundTripMs: number, megabitsPerSecond = Infinity): void {
+    const delayMinMs = roundTripMs / 2;
+    const bytesPerSecond = megabitsPerSecond * 125_000;
+    this.world.setNetwork({ delayMinMs, delayMeanMs: delayMinMs * 1.02, bytesPerSecond });
+  }
+
   /** The first value of the result, or the error code. */
   query(name: string, sql: string, timeoutMs = 20_000): Promise<unknown> {
     const result = this.at(name).query(sql, { timeoutMs, consistency: 'linearizable' });

@@ -78,7 +78,9 @@ class GroupChannels {
 
   of(groupId: number): RaftChannel {
     return {
-      send: (to, bytes) => this.#send(to, bytes),
+      send: (to, bytes, isUrgent) =>
+        isUrgent === true ? this.#transmit(to, bytes, true) : this.#send(to, bytes),
+      ...(this.#channel.links && { links: this.#channel.links }),
       onMessage: (receive) => void this.#receivers.set(groupId, receive),
       ...(this.#channel.onPeerLost && {
         onPeerLost: (lost: (peer: string) => void) => void this.#losses.set(groupId, lost),

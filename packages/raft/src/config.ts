@@ -42,10 +42,14 @@ export const raftConfigSchema = z
     heartbeatMs: milliseconds
       .default(50)
       .describe('The heartbeat interval of the leader.')
-      .meta({ unit: 'ms', advice: 'Several times the round-trip time between nodes.' }),
+      .meta({
+        unit: 'ms',
+        advice: 'Heartbeats are pipelined, so it may be shorter than the round-trip time.',
+      }),
     electionTimeoutMinMs: milliseconds.default(250).describe('The minimum election timeout.').meta({
       unit: 'ms',
-      advice: 'At least three heartbeats; longer where nodes pause or the network stalls.',
+      advice:
+        'At least three heartbeats; longer where nodes pause or the network stalls. Unless you set one of the two election timeouts, both grow on slow links, until the minimum is three round trips (at most 5 s).',
     }),
     electionTimeoutMaxMs: milliseconds
       .default(500)

@@ -14,9 +14,9 @@ export function guardedSend(channel: RaftChannel, logger: Logger): RaftChannel['
       error: describeError(error),
     });
   };
-  return (to, bytes) => {
+  return (to, bytes, isUrgent) => {
     try {
-      const sent: unknown = channel.send(to, bytes);
+      const sent: unknown = isUrgent === true ? channel.send(to, bytes, true) : channel.send(to, bytes);
       if (!isPromise(sent)) return void failing.delete(to);
       sent.then(
         () => failing.delete(to),

@@ -37,6 +37,7 @@ export { MemoryLogStorage } from './memory-storage.ts';
 export type {
   ApplyBatch,
   ByteSource,
+  ChannelLinks,
   LogStorage,
   LogWrite,
   RaftChannel,

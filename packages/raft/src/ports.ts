@@ -18,7 +18,8 @@ import type { StorageRecord } from './core/storages.ts';
  * it returns.
  */
 export interface RaftChannel {
-  send(to: string, bytes: Uint8Array): void;
+  /** @param isUrgent the message should overtake queued messages. Passed only to a channel that has `links`. */
+  send(to: string, bytes: Uint8Array, isUrgent?: boolean): void;
   /** Called once, before anything is sent. */
   onMessage(receive: (from: string, bytes: Uint8Array) => void): void;
   /**
@@ -26,6 +27,22 @@ export interface RaftChannel {
    * waiting for an election timeout. A false report only costs a pre-vote.
    */
   onPeerLost?(lost: (peer: string) => void): void;
+  /** Without it, timeouts are fixed, and a message that takes longer than the election timeout causes an election. */
+  readonly links?: ChannelLinks | undefined;
+}
+
+/** The latency and congestion of a channel, as `transport.links` reports them. They affect only timing, never safety. */
+export interface ChannelLinks {
+  /**
+   * The round-trip time to a peer, in ms; 0 if it is negligible, and null if it is unknown. Called often.
+   *
+   * @param remeasure elections keep failing, so an earlier measurement may be outdated.
+   */
+  roundTripMs(peer: string, remeasure: boolean): number | null;
+  /** The estimated time until the data that is queued for a peer has arrived, in ms. */
+  backlogMs(peer: string): number;
+  /** Registers a listener for the arrival of a part of a message. @returns a function that removes it. */
+  onReceiving(listener: (peer: string) => void): () => void;
 }
 
 /**

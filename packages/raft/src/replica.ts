@@ -45,6 +45,7 @@ import type { Draft, FailureCause, SessionKey, SessionRecord, SnapshotId } from 
 import * as errors from './errors.ts';
 import { eventBodyOf, logName, sizeOf } from './event-bodies.ts';
 import { guardedLog, guardedSend, guardedSnapshots } from './guarded-ports.ts';
+import { LinkMonitor } from './link-monitor.ts';
 import { Meter, raftMetrics, type RaftMetrics } from './metrics.ts';
 import { openStorage } from './storage-validation.ts';
 import { packStep } from './packed-steps.ts';
@@ -87,6 +88,8 @@ export class RaftReplica {
   readonly #throttle: ApplyThrottle | null;
   readonly #snapshots: SnapshotExecutor | null;
   readonly #clockWatch: ClockWatch | null;
+  readonly #linkMonitor: LinkMonitor | undefined;
+  #stopMonitoring: (() => void) | undefined;
   #phase: Phase = 'idle';
   #failure: ClusterError | null = null;
   #cause: ClusterError | null = null;
@@ -133,6 +136,16 @@ export class RaftReplica {
       awaitsFormerLeader: true,
     };
     this.core = new RaftCore(coreConfig, ports.seed, rules);
+    this.#linkMonitor =
+      channel.links &&
+      new LinkMonitor({
+        links: channel.links,
+        core: this.core,
+        clock,
+        adaptsTimeouts:
+          config.electionTimeoutMinMs === undefined && config.electionTimeoutMaxMs === undefined,
+        dispatch: (input) => this.#dispatch(input),
+      });
     this.#calls = new Calls({
       config: this.config,
       clock: ports.clock,
@@ -172,6 +185,9 @@ export class RaftReplica {
       try {
         this.#ports.channel.onMessage((from, bytes) => this.#receive(from, bytes));
         this.#ports.channel.onPeerLost?.((peer) => this.#dispatch({ type: 'PEER_LOST', peer }));
+        this.#stopMonitoring = this.#ports.channel.links?.onReceiving((peer) =>
+          this.#linkMonitor?.receiving(peer),
+        );
       } catch (cause) {
         const error = errors.channelUnusable(cause);
         this.#end(error);
@@ -485,6 +501,16 @@ export class RaftReplica {
     const decoded = decodeMessage(bytes, this.config.messageBytesMax);
     if ('problem' in decoded) this.#dispatch({ type: 'MALFORMED', from, reason: decoded.problem });
     else this.#dispatch({ type: 'MESSAGE', from, message: decoded.message, label: decoded.label });
+    this.#linkMonitor?.heard(from);
+  }
+
+  #transmit({ to, message, label }: Extract<RaftEffect, { type: 'send' }>): void {
+    const { groupId } = this.config;
+    this.#metrics.messagesSent.add();
+    if (message.type === 'leftOut') this.#metrics.leftOutTold.add();
+    const urgent = this.#linkMonitor?.urgent(to, message) ?? null;
+    if (urgent !== null) this.#send(to, encodeMessage({ groupId, message: urgent, label }), true);
+    if (urgent !== message) this.#send(to, encodeMessage({ groupId, message, label }));
   }
 
   #execute(effect: RaftEffect): void {
@@ -492,12 +518,7 @@ export class RaftReplica {
       case 'persist':
         return this.#persist(effect);
       case 'send':
-        this.#metrics.messagesSent.add();
-        if (effect.message.type === 'leftOut') this.#metrics.leftOutTold.add();
-        return this.#send(
-          effect.to,
-          encodeMessage({ groupId: this.config.groupId, message: effect.message, label: effect.label }),
-        );
+        return this.#transmit(effect);
       case 'apply':
         // A follower's write begins first, at the end of this turn, so that its disk works meanwhile.
         if (this.#writes === 0 || this.core.role === 'leader') return this.#apply(effect);
@@ -633,6 +654,7 @@ export class RaftReplica {
     this.#phase = 'stopped';
     this.#failure = error;
     this.#driver.stop();
+    this.#stopMonitoring?.();
     this.#throttle?.release();
     this.#stateMachine.stop();
     this.#calls.end(error);

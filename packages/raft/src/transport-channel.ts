@@ -1,11 +1,16 @@
 /** A Raft channel over anything with the shape of `@cluster/transport`, which this package does not import. */
 import { calls } from './arguments.ts';
-import type { RaftChannel } from './ports.ts';
+import type { ChannelLinks, RaftChannel } from './ports.ts';
 
 /** The methods of a transport that {@link channelOver} uses. */
 export interface ChannelTransport {
   /** Sends a one-way message, which may be lost. */
-  post(to: string, typeId: number, bytes: Uint8Array, options: { readonly priority: 'High' }): unknown;
+  post(
+    to: string,
+    typeId: number,
+    bytes: Uint8Array,
+    options: { readonly priority: 'High' | 'Critical' },
+  ): unknown;
   /** Registers the handler of a message type. `from` must be authenticated. */
   handle(
     typeId: number,
@@ -14,6 +19,8 @@ export interface ChannelTransport {
   ): unknown;
   /** Reports a lost connection as an event of type `down`. */
   onEvent?(listener: (event: { readonly type: string; readonly peer: string }) => void): unknown;
+  /** The latency and congestion of each link. A transport that has it must also accept the priority `Critical`. */
+  readonly links?: ChannelLinks | undefined;
 }
 
 /** Options of {@link channelOver}. */
@@ -41,7 +48,9 @@ export function channelOver(transport: ChannelTransport, options: ChannelOverOpt
     if (type === 'down') lost?.(peer);
   });
   return {
-    send: (to, bytes) => transport.post(to, typeId, bytes, { priority: 'High' }),
+    send: (to, bytes, isUrgent) =>
+      transport.post(to, typeId, bytes, { priority: isUrgent === true ? 'Critical' : 'High' }),
+    ...(transport.links && { links: transport.links }),
     onMessage: (listener) => void (receive = listener),
     ...(transport.onEvent && { onPeerLost: (listener: (peer: string) => void) => void (lost = listener) }),
   };

@@ -61,6 +61,22 @@ describe('a leader that sends a snapshot', () => {
     expect(reads(node)).toHaveLength(2);
   });
 
+  it.each([
+    ['is far away', { type: 'LINK_MEASURED', peer: 'b', roundTripMs: 900 }],
+    ['has a backlog', { type: 'LINK_BACKLOGGED', peer: 'b', forMs: 900 }],
+  ] as const)('does not resend a chunk that is still in flight to a follower that %s', (_, input) => {
+    const node = leader(id, { checkQuorum: false });
+    read(node, 0);
+    node.input(input);
+    for (let heartbeat = 0; heartbeat < 17; heartbeat++) {
+      node.pass(50);
+      answer(node, { offset: 0 });
+    }
+    expect(reads(node)).toHaveLength(1);
+    node.pass(700);
+    expect(reads(node)).toHaveLength(2);
+  });
+
   it('sends a piece again that is not answered', () => {
     const node = leader(id, { checkQuorum: false });
     read(node, 0);

@@ -6,13 +6,15 @@
 import { type Block, BlockPool, largeBlockBytes, ReadBuffer, smallBlockBytes, zeroed } from './buffers.ts';
 import type { LocalNode } from './local-node.ts';
 import { controlFlood, type Refusal, type Violation } from './peer/lifecycle/refusal.ts';
-import { empty, type OutgoingFrame } from './peer/outgoing.ts';
+import { empty, type OutgoingFrame, priorityIndex } from './peer/outgoing.ts';
 import type { PeerSession } from './peer/session.ts';
 import type { Place, SecureStream } from './ports.ts';
+import { RoundTrip } from './round-trip.ts';
 import { TrafficCounters } from './traffic.ts';
 import { floatZero } from './float-zero.ts';
 import {
   encodeFrame,
+  flagBits,
   frameTypes,
   type FrameType,
   headerBytes,
@@ -48,6 +50,8 @@ export interface ConnectedPeer {
   /** Changes with each use of the connection. */
   readonly activity: number;
   readonly isBusy: boolean;
+  /** Whether a part of a large message of this priority has arrived, and the rest has not. */
+  isAssembling(priority: number): boolean;
   receive(connection: Connection, frame: IncomingFrame): boolean;
   placeFor(
     type: FrameType,
@@ -83,6 +87,10 @@ export class Connection implements FrameSink {
   peer: ConnectedPeer | null = null;
   readonly openedMs: number;
   readonly traffic = new TrafficCounters();
+  readonly roundTrip = new RoundTrip(() => {
+    this.ping(0);
+    this.peer?.wake();
+  });
   lastHeardMs: number;
   /** A keepalive ping was sent, and nothing has been received since. */
   isPinged = false;
@@ -116,6 +124,8 @@ export class Connection implements FrameSink {
   #writes = 0;
   #reads = 0;
   #isBlocked = false;
+  /** When the first part of the incomplete High message was read. */
+  #highSinceMs: number | null = null;
   /** The stream has asked for a pause. On a fast path, more is written all the same. */
   #isDrainDue = false;
   /** When the peer last made progress, and what was unsent and unacknowledged at that time. */
@@ -196,6 +206,8 @@ export class Connection implements FrameSink {
     payload: Uint8Array,
   ): boolean {
     if (this.isClosed || this.isRefused) return false;
+    if (type !== frameTypes.chunk && (flags & flagBits.priority) === priorityIndex.High)
+      this.#highSinceMs = null;
     const frame = this.#frame;
     frame.type = type;
     frame.flags = flags;
@@ -229,6 +241,14 @@ export class Connection implements FrameSink {
     const fault = this.parser.push(bytes);
     this.#readBuffer.end();
     return fault;
+  }
+
+  /** Called after each read. @returns for how long the incomplete High message has been arriving; 0 if there is none. */
+  receivingHighMs(): number {
+    const { High } = priorityIndex;
+    if (this.parser.pendingPriority !== High && this.peer?.isAssembling(High) !== true) return 0;
+    this.#highSinceMs ??= this.lastHeardMs;
+    return this.lastHeardMs - this.#highSinceMs;
   }
 
   /** Gives a payload that stays valid after the read that brought it. It is copied only where that is necessary. */

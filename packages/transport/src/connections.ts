@@ -22,12 +22,15 @@ import { decodeHello, decodeRefusal, encodeHello, encodeRefusal } from './wire/m
 const lost = (why: string): Refusal => ({ code: 'TRANSPORT_CONNECTION_LOST', reason: why });
 const unreadable = violation('handshake', 'malformed handshake frame');
 const ignore: DuplexHandlers = { onData: () => undefined, onEnd: () => undefined, onClose: () => undefined };
+/** A message that takes longer than this to arrive noticeably delays those behind it. */
+const slowMessageMs = 10;
 const hostOf = ({ stream }: Connection): string => stream?.remote.host ?? '';
 const sentence = ({ message }: Error): string => message.replace(/\.$/, '');
 
 export class Connections {
   readonly #local: LocalNode;
   readonly #watched: () => void;
+  readonly #receiving: (peer: string) => void;
   readonly #open = new Map<number, Connection>();
   readonly #watchEveryMs: number;
   #watchTimer: TimerHandle | null = null;
@@ -37,12 +40,16 @@ export class Connections {
   readonly #handshakes: Handshakes<Connection>;
   #admitted = 0;
 
-  /** @param watched called after each regular check of all connections. */
-  constructor(local: LocalNode, watched: () => void) {
+  /**
+   * @param watched called after each regular check of all connections.
+   * @param receiving called after each read that continues a slow High message.
+   */
+  constructor(local: LocalNode, watched: () => void, receiving: (peer: string) => void) {
     const { handshakesMax, keepaliveIdleMs, writeTimeoutMs } = local.config;
     this.#handshakes = new Handshakes(handshakesMax);
     this.#local = local;
     this.#watched = watched;
+    this.#receiving = receiving;
     this.#watchEveryMs = Math.max(5, Math.floor(Math.min(keepaliveIdleMs, writeTimeoutMs) / 6));
   }
 
@@ -232,6 +239,7 @@ export class Connections {
     if (connection.isClosed || connection.isRefused) return;
     const nowMs = clock.nowMs();
     connection.lastHeardMs = nowMs;
+    connection.roundTrip.read(nowMs);
     if (connection.isPinged) {
       connection.isPinged = false;
       this.#local.dispatch({ type: 'HEARD', connection: connection.id });
@@ -245,6 +253,7 @@ export class Connections {
     connection.traffic.received(frames, bytes.length, nowMs);
     if (fault === null) connection.peer?.acknowledge();
     else connection.break(violation(fault, `invalid frame header: ${fault}`));
+    if (session !== null && connection.receivingHighMs() >= slowMessageMs) this.#receiving(session.peer);
   }
 
   // The handshake.
@@ -253,6 +262,7 @@ export class Connections {
   greet({ connection: id, type, hello }: HelloEffect, received: number): void {
     const connection = this.#open.get(id);
     if (connection === undefined) return;
+    connection.roundTrip.greeted(this.#local.clock.nowMs());
     const isFirst = type === 'sendHello';
     // Only who has dialled knows of a relay.
     const more = isFirst && connection.isRelayed ? [relayedCapability] : [];

@@ -25,6 +25,7 @@ export type {
   StreamWaitOptions,
   TransportStream,
 } from './stream.ts';
+export type { Links } from './links.ts';
 export type { ChannelStatus, ConnectionStatus, PeerEvent, PeerStatus, StreamStatus } from './status.ts';
 export type { CallOptions, SendOptions } from './peer/calls.ts';
 export { RemoteHandlerError } from './errors.ts';

@@ -40,6 +40,7 @@ import {
 } from './peer/lifecycle/refusal.ts';
 import { isShut } from './peer/lifecycle/state.ts';
 import { type Priority, priorityIndex } from './peer/outgoing.ts';
+import { PeerLinks } from './links.ts';
 import { Peer } from './peer/peer.ts';
 import type { NodeStreams, StreamAcceptor } from './peer/streams.ts';
 import type { TransportPorts } from './ports.ts';
@@ -89,6 +90,7 @@ export class TransportEngine {
   /** The peer that was looked up last: most messages go to the same peer as the one before. */
   #last: Peer | undefined;
   readonly #connections: Connections;
+  readonly links: PeerLinks;
   readonly #listeners = new Set<(event: LineEvent) => void>();
   #listener: DuplexListener | null = null;
   readonly #whenClosed: (() => void)[] = [];
@@ -109,13 +111,15 @@ export class TransportEngine {
       get: (key) => this.#peers.get(key),
       getOrAdd: (key) => this.#getOrAdd(key),
     });
-    this.#connections = new Connections(this.#local, () => {
+    this.links = new PeerLinks(this.#local, this.#peers);
+    const watched = (): void => {
       let queued = 0;
       for (const { session } of this.#peers.values()) queued += session.queue.size;
       this.metrics.queueDepth.set(queued);
       this.#bulk.remind();
       this.#local.payloads.releaseUnused();
-    });
+    };
+    this.#connections = new Connections(this.#local, watched, (peer) => this.links.receiving(peer));
   }
 
   get config(): TransportConfig {

@@ -20,6 +20,7 @@ import { calls } from './arguments.ts';
 import type { TransportConfigInput } from './generated/options.ts';
 import { type Cancellable, TransportEngine } from './transport-engine.ts';
 import type { EngineHandler, HandlerOptions, MessageContext } from './handlers.ts';
+import type { Links } from './links.ts';
 import type { ByteStream, StreamHandlers } from './peer/byte-stream.ts';
 import type { ChannelStatus, PeerEvent, PeerStatus } from './status.ts';
 import { aborted, handlerError } from './errors.ts';
@@ -277,6 +278,11 @@ export class Transport {
   /** The connection state and queue sizes of each known peer. */
   peers(): readonly PeerStatus[] {
     return this.#engine.peers();
+  }
+
+  /** The latency and congestion of each link, for protocols that must tell a slow link from a dead peer. */
+  get links(): Links {
+    return this.#engine.links;
   }
 
   /** Shows each peer, its connections and its streams, with their counters, times and windows. */

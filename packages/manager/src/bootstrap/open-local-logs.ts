@@ -48,7 +48,7 @@ function initialVoters(
 /** Drops all Raft messages while the node is isolated. */
 const mutable = (channel: RaftChannel, local: LocalLogs): RaftChannel => ({
   ...channel,
-  send: (to, bytes) => (local.isIsolated ? undefined : channel.send(to, bytes)),
+  send: (to, bytes, isUrgent) => (local.isIsolated ? undefined : channel.send(to, bytes, isUrgent)),
   onMessage: (receive) =>
     channel.onMessage((from, bytes) => (local.isIsolated ? undefined : receive(from, bytes))),
 });

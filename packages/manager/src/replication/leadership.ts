@@ -4,7 +4,8 @@
  * `isLeader` turns false as soon as `leave()` or `stop()` is called or the Raft log fails. A partitioned leader reports
  * false once no quorum has responded for `raft.electionTimeoutMinMs` (250 ms). That is checked against the clock at each
  * call, so it also holds right after a process pause. Followers start no election earlier than that, so two nodes report
- * `isLeader` concurrently for at most one message delay.
+ * `isLeader` concurrently for at most one message delay. Slow links only lengthen the followers' timeouts: this bound
+ * keeps the configured value, because each node measures its own round trips.
  *
  * This bound needs every heartbeat, so the Raft group quiesces only until the application first uses `leadership` or
  * subscribes to events.

@@ -1,5 +1,5 @@
 /**
- * Raft messages over the transport: one-way, ordered and unacknowledged. They are dropped when the queue is full, and
+ * Raft messages over the transport: one-way, unacknowledged, and ordered unless they are urgent. They are dropped when the queue is full, and
  * Raft retransmits.
  */
 import type { RaftChannel } from '@cluster/raft';
@@ -9,12 +9,16 @@ import type { IsFar } from '../messaging/ports.ts';
 
 /** @param isFar entries and snapshots for these nodes are compressed, where the transport finds that it pays. */
 export function raftChannel(
-  transport: Pick<Transport, 'handle' | 'post' | 'onEvent'>,
+  transport: Pick<Transport, 'handle' | 'post' | 'onEvent'> & Partial<Pick<Transport, 'links'>>,
   isFar?: IsFar,
 ): RaftChannel {
   return {
-    send: (to, bytes) =>
-      void transport.post(to, controlTypeIds.raft, bytes, { priority: 'High', compress: isFar?.(to) }),
+    send: (to, bytes, isUrgent) =>
+      void transport.post(to, controlTypeIds.raft, bytes, {
+        priority: isUrgent === true ? 'Critical' : 'High',
+        compress: isFar?.(to),
+      }),
+    links: transport.links,
     onMessage: (receive) =>
       transport.handle(
         controlTypeIds.raft,

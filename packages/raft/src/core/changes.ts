@@ -62,7 +62,7 @@ export class Changes {
     this.#shared = shared;
     this.#replication = replication;
     this.#registration = registration;
-    this.#promotions = new Promotions(shared.config.electionTimeoutMinMs);
+    this.#promotions = new Promotions((id) => shared.config.electionTimeoutMinMs * shared.links.scale(id));
     this.#machine = new MachineInstance('configuration', stepper, (action, nowMs, out) => {
       if (action.type === 'tellMembers') this.#reportMembers(out);
       else this.#append(nowMs, out);

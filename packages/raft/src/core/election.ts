@@ -133,11 +133,12 @@ export class Election {
    *
    * If two nodes asked each other at once and both agreed, both would stand, split the vote and wait for another
    * election timeout. So if their logs are equal, the one that comes later in the candidate order gives way. It does so
-   * for one heartbeat, in which the other can be expected to stand.
+   * for one heartbeat and one round trip, in which the other can be expected to stand.
    */
   #comesBefore(from: string, { lastIndex, lastTerm }: VoteRequest, nowMs: number): boolean {
-    const { role, config, log, candidateOrder } = this.#shared;
-    const hasJustAsked = role === 'preCandidate' && nowMs - this.#askedMs < config.heartbeatMs;
+    const { role, config, log, candidateOrder, links } = this.#shared;
+    const hasJustAsked =
+      role === 'preCandidate' && nowMs - this.#askedMs < config.heartbeatMs + links.roundTripMs(from);
     const isEqual = lastIndex === log.lastIndex && lastTerm === log.lastTerm;
     return hasJustAsked && isEqual && candidateOrder.compare(config.nodeId, from) < 0;
   }

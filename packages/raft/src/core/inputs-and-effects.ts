@@ -63,6 +63,12 @@ export type RaftInput =
     }
   /** The connection to a peer broke. This is only a hint: the peer may still be running. */
   | { readonly type: 'PEER_LOST'; readonly peer: string }
+  /** The round-trip time to a peer has changed; 0 if it is negligible, and null if it is no longer known. */
+  | { readonly type: 'LINK_MEASURED'; readonly peer: string; readonly roundTripMs: number | null }
+  /** A part of a slow message has arrived from a peer. Its later messages wait behind the rest. */
+  | { readonly type: 'LINK_RECEIVING'; readonly peer: string }
+  /** The data that is queued for a peer will take about `forMs` to arrive. */
+  | { readonly type: 'LINK_BACKLOGGED'; readonly peer: string; readonly forMs: number }
   /** A peer sent bytes that are no valid message. */
   | { readonly type: 'MALFORMED'; readonly from: string; readonly reason: string }
   | { readonly type: 'PROPOSE'; readonly proposals: readonly Proposal[] }

@@ -3,6 +3,7 @@ import type { Sink } from '@cluster/core';
 import type { Applying } from './applying.ts';
 import { type Election, isProspective } from './election.ts';
 import type { Following } from './following.ts';
+import { heartbeatRound } from './links.ts';
 import type { Proposals } from './proposals.ts';
 import type { ReadRounds } from './read-rounds.ts';
 import type { Reads } from './reads.ts';
@@ -103,9 +104,21 @@ export class MessageHandler {
     this.#standInTurn(rank, nowMs, out);
   }
 
+  /**
+   * A part of a message has arrived, and heartbeats or their responses may be queued behind it. It counts as one of
+   * them. A follower responds, so that the leader sees its progress.
+   */
+  receiving(peer: string, nowMs: number, out: Out): void {
+    const { shared, replication, quiescence } = this.#parts;
+    if (shared.isLeader) return replication.heard(peer, nowMs);
+    if (peer !== shared.leaderId || shared.leaderContactMs === null || quiescence.isFollowing) return;
+    this.#hearLeader(nowMs);
+    this.#confirm(peer, heartbeatRound, out);
+  }
+
   #standInTurn(rank: number, nowMs: number, out: Out): void {
     this.#parts.quiescence.interrupt('LEADER_LOST', nowMs, out);
-    this.#timerBaseMs = nowMs - this.#parts.shared.config.electionTimeoutMaxMs;
+    this.#timerBaseMs = nowMs - this.#parts.shared.timeouts.electionTimeoutMaxMs;
     this.#raise({ type: 'LEADER_LOST', rank }, nowMs, out);
   }
 
@@ -222,6 +235,7 @@ export class MessageHandler {
       case 'snapshotAnswer':
         return isOld || !shared.isLeader ? null : replication.answered(from, message, nowMs, out);
       case 'confirmed':
+        if (!isOld && shared.isLeader && message.round === heartbeatRound) replication.heard(from, nowMs);
         if (!isOld && shared.isLeader && replication.counts(from))
           readRounds.confirmed(from, message.round, out);
         return null;

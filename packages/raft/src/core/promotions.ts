@@ -14,10 +14,10 @@ export interface PromotionsCheckpoint {
 }
 
 export class Promotions {
-  readonly #roundMaxMs: number;
+  readonly #roundMaxMs: (id: string) => number;
   readonly #rounds = new Map<string, Round>();
 
-  constructor(roundMaxMs: number) {
+  constructor(roundMaxMs: (id: string) => number) {
     this.#roundMaxMs = roundMaxMs;
   }
 
@@ -32,7 +32,7 @@ export class Promotions {
     for (const id of staged) {
       const round = this.#rounds.get(id);
       const isOver = round !== undefined && matchOf(id) >= round.goal;
-      if (isOver && nowMs - round.startedMs < this.#roundMaxMs) return id;
+      if (isOver && nowMs - round.startedMs < this.#roundMaxMs(id)) return id;
       if (isOver || round === undefined) this.#rounds.set(id, { goal: lastIndex, startedMs: nowMs });
     }
     return null;

@@ -308,9 +308,10 @@ export class Proposals {
 
   /** Whether to submit a proposal again: it has been waiting for a leader, or the message or its answer may be lost. */
   #isStale({ at, sentMs }: Pending, nowMs: number): boolean {
-    return (
-      (at === 'waiting' || at === 'forwarded') && nowMs - sentMs >= this.#shared.config.electionTimeoutMinMs
-    );
+    const { config, links, leaderId } = this.#shared;
+    if (at !== 'waiting' && at !== 'forwarded') return false;
+    if (leaderId === null) return nowMs - sentMs >= config.electionTimeoutMinMs;
+    return links.waitedMs(leaderId, sentMs, nowMs) >= config.electionTimeoutMinMs * links.scale(leaderId);
   }
 
   #submit(proposals: readonly Pending[], nowMs: number, out: Out): void {

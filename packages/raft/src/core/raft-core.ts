@@ -206,6 +206,8 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     if (!this.#started || this.hasFailed) return;
     this.#parts.snapshots.advance(nowMs, out);
     this.#parts.changes.advance(nowMs, out);
+    // The voters may have changed.
+    if (input.type === 'TIMER') this.#adjustTimeouts(nowMs, out);
     if (this.#parts.shared.isLeader) {
       this.#parts.registration.advance(nowMs, out);
       if (isWork(input, this.#parts.shared.peers)) this.#parts.quiescence.activity(nowMs, out);
@@ -232,6 +234,14 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       case 'PEER_LOST':
         this.#parts.proposals.peerLost(input.peer, out);
         return this.#parts.messageHandler.peerLost(input.peer, nowMs, out);
+      case 'LINK_MEASURED':
+        this.#parts.shared.links.measured(input.peer, input.roundTripMs);
+        return this.#adjustTimeouts(nowMs, out);
+      case 'LINK_RECEIVING':
+        this.#parts.shared.links.busy(input.peer, 0, nowMs);
+        return this.#parts.messageHandler.receiving(input.peer, nowMs, out);
+      case 'LINK_BACKLOGGED':
+        return this.#parts.shared.links.busy(input.peer, input.forMs, nowMs);
       case 'PERSISTED':
         return this.#persisted(input.sequence, nowMs, out);
       case 'PROPOSE':
@@ -427,6 +437,12 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     return 0;
   }
 
+  #adjustTimeouts(nowMs: number, out: Out): void {
+    const { timeouts } = this.#parts.shared;
+    if (timeouts.electionTimeoutMaxMs !== this.#role.context.electionTimeoutMaxMs)
+      this.#raise({ type: 'TIMEOUTS_CHANGED', timeouts }, nowMs, out);
+  }
+
   /** The members may have changed: only a node with a vote may stand for election. */
   #adjustRole(nowMs: number, out: Out): void {
     const { role, membership, identity } = this.#parts.shared;
@@ -521,10 +537,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   }
 }
 
-/** Whether an input is more than time that passes, the answer to a heartbeat, or the broken connection of an outsider. */
+/** Whether an input is more than time that passes, a link measurement, the answer to a heartbeat, or the broken connection of an outsider. */
 function isWork(input: RaftInput | TimerInput, peers: readonly string[]): boolean {
   if (input.type === 'PEER_LOST') return peers.includes(input.peer);
-  if (input.type !== 'MESSAGE') return input.type !== 'TIMER';
+  if (input.type !== 'MESSAGE') return input.type !== 'TIMER' && !input.type.startsWith('LINK_');
   const { type } = input.message;
   return type !== 'appendAccepted' && type !== 'rested';
 }

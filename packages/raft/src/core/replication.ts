@@ -401,8 +401,9 @@ export class Replication {
     if (best !== undefined) this.#shared.send(out, best, { type: 'timeoutNow', term });
   }
 
-  #isHeard({ contactMs }: Peer, nowMs: number): boolean {
-    return nowMs - Math.max(contactMs, this.silentUntilMs) < this.#shared.config.electionTimeoutMaxMs;
+  #isHeard({ id, contactMs }: Peer, nowMs: number): boolean {
+    const { config, links } = this.#shared;
+    return nowMs - Math.max(contactMs, this.silentUntilMs) < config.electionTimeoutMaxMs * links.scale(id);
   }
 
   #feedAll(out: Out): void {

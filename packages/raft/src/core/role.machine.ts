@@ -7,13 +7,16 @@
 import { effect, Prng, type PrngState } from '@cluster/core';
 import { assign, setup } from 'xstate';
 
-export interface RoleInput {
+export interface RoleTimeouts {
   readonly electionTimeoutMinMs: number;
   readonly electionTimeoutMaxMs: number;
-  readonly preVote: boolean;
-  readonly checkQuorum: boolean;
   /** Time between two voters in the order in which they stand after a leader fell silent. */
   readonly turnMs: number;
+}
+
+export interface RoleInput extends RoleTimeouts {
+  readonly preVote: boolean;
+  readonly checkQuorum: boolean;
   readonly prng: PrngState;
 }
 
@@ -57,6 +60,8 @@ export type RoleEvent =
    * change is committed.
    */
   | { readonly type: 'BECAME_LEARNER' }
+  /** The round-trip time between the voters has changed. A running timer keeps its delay. */
+  | { readonly type: 'TIMEOUTS_CHANGED'; readonly timeouts: RoleTimeouts }
   /** The disk or the state machine failed. */
   | { readonly type: 'FAILED' };
 
@@ -93,6 +98,11 @@ export const roleMachine = setup({
   types: { context: {} as RoleContext, events: {} as RoleEvent, input: {} as RoleInput },
   actions: {
     drawElectionTimeout: assign(({ context }) => draw(context)),
+    adoptTimeouts: assign(({ context, event }) =>
+      event.type === 'TIMEOUTS_CHANGED'
+        ? { ...event.timeouts, ...draw({ ...context, ...event.timeouts }) }
+        : {},
+    ),
     waitForTheRest: assign(({ context, event }) =>
       event.type === 'ELECTION_DUE'
         ? { waitMs: Math.ceil(patienceMs(context, event.rank) - event.silentMs) }
@@ -132,7 +142,7 @@ export const roleMachine = setup({
   id: 'raft.role',
   context: ({ input }) => ({ ...input, ...draw(input) }),
   initial: 'follower',
-  on: { FAILED: '.failed' },
+  on: { FAILED: '.failed', TIMEOUTS_CHANGED: { actions: 'adoptTimeouts' } },
   states: {
     follower: {
       description:

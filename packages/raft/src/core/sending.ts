@@ -55,6 +55,8 @@ const unansweredMax = 2;
 // With every heartbeat the follower reports how much it has. After this many reports without the piece, the piece was
 // lost, or will not be written for a long time.
 const unmovedMax = 3;
+// After this many election timeouts a chunk is resent even on a busy link, which other traffic may never leave idle.
+const inFlightTimeoutsMax = 20;
 const noSnapshot: SnapshotId = { index: 0, term: 0, bytes: 0, crc: 0 };
 
 export class Sending {
@@ -84,7 +86,8 @@ export class Sending {
     const machine = this.#machineOf(peer);
     this.#transfers.set(peer, { id: null, offset: 0, readMs: nowMs, unanswered: 0, unmoved: 0, machine });
     const paceMs = Math.ceil((snapshotPieceBytes * 1000) / snapshotBytesPerSecondMax);
-    machine.start({ answerMs: electionTimeoutMaxMs, paceMs }, nowMs, out);
+    const answerMs = Math.round(electionTimeoutMaxMs * this.#shared.links.scale(peer));
+    machine.start({ answerMs, paceMs }, nowMs, out);
     this.snapshotAvailable(nowMs, out);
   }
 
@@ -152,11 +155,29 @@ export class Sending {
     transfer.offset = Math.min(offset, transfer.id.bytes);
     if (transfer.offset === transfer.id.bytes) transfer.machine.send({ type: 'ALL_THERE' }, nowMs, out);
     else if (moved) transfer.machine.send({ type: 'MOVED', tookMs: nowMs - transfer.readMs }, nowMs, out);
-    else if (++transfer.unmoved === unmovedMax) transfer.machine.send({ type: 'MISSED' }, nowMs, out);
+    else if (!this.#mayBeInFlight(peer, transfer, nowMs) && ++transfer.unmoved === unmovedMax)
+      transfer.machine.send({ type: 'MISSED' }, nowMs, out);
   }
 
   fire(timer: string, nowMs: number, out: Out): boolean {
-    return [...this.#transfers.values()].some(({ machine }) => machine.fire(timer, nowMs, out));
+    for (const [peer, transfer] of this.#transfers) {
+      const { machine } = transfer;
+      if (!machine.pendingTimers().some((pending) => pending.timer === timer)) continue;
+      if (!machine.in('awaitingAnswer') || !this.#mayBeInFlight(peer, transfer, nowMs))
+        return machine.fire(timer, nowMs, out);
+      out.emit({ type: 'setTimer', timer, delayMs: machine.context.answerMs });
+      return true;
+    }
+    return false;
+  }
+
+  /** Resending a chunk that is still in flight would only congest a slow link further. */
+  #mayBeInFlight(peer: string, { readMs }: SnapshotTransfer, nowMs: number): boolean {
+    const { links, config } = this.#shared;
+    if (nowMs - readMs > inFlightTimeoutsMax * config.electionTimeoutMaxMs) return false;
+    const waitedMs = links.waitedMs(peer, readMs, nowMs);
+    const wasBusy = waitedMs < nowMs - readMs;
+    return waitedMs < links.roundTripMs(peer) + (wasBusy ? config.electionTimeoutMaxMs : 0);
   }
 
   #machineOf(peer: string): Machine {

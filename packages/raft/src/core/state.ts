@@ -3,8 +3,10 @@
  * messages to peers.
  */
 import { Durability, type DurabilityCheckpoint } from './durability.ts';
+import { Links, type LinksCheckpoint } from './links.ts';
 import { type LogCheckpoint, RaftLog } from './log.ts';
 import { Membership, type MembershipCheckpoint } from './membership.ts';
+import type { RoleTimeouts } from './role.machine.ts';
 import { type Rules, type Steppers, steppersOf } from './rules.ts';
 import type { RaftMessage } from './messages.ts';
 import type { PersistEffect, RaftOut } from './inputs-and-effects.ts';
@@ -71,6 +73,7 @@ export interface SharedCheckpoint {
   readonly holdsProposals: boolean;
   readonly holdsApplying: boolean;
   readonly staysAwake?: true;
+  readonly links?: LinksCheckpoint;
   readonly log: LogCheckpoint;
   readonly durability: DurabilityCheckpoint;
   readonly membership: MembershipCheckpoint;
@@ -87,6 +90,7 @@ export class Shared {
   readonly membership: Membership;
   readonly identity: StorageIdentity;
   readonly candidateOrder: CandidateOrder;
+  readonly links: Links;
   term = 0;
   vote: string | null = null;
   /** The role as the role machine has decided it. */
@@ -111,6 +115,7 @@ export class Shared {
     this.membership = new Membership(config.nodeId, config.voters, rules);
     this.identity = new StorageIdentity(config, this.membership, this.log, this.steppers.identity);
     this.candidateOrder = new CandidateOrder(config.priorities);
+    this.links = new Links(config.electionTimeoutMinMs);
   }
 
   get isLeader(): boolean {
@@ -119,6 +124,17 @@ export class Shared {
 
   get mayQuiesce(): boolean {
     return this.config.rests === true && !this.staysAwake;
+  }
+
+  /** The election timeouts, and the time between two candidates, stretched to the round-trip time between the voters. */
+  get timeouts(): RoleTimeouts {
+    const { electionTimeoutMinMs, electionTimeoutMaxMs, heartbeatMs } = this.config;
+    const scale = this.links.electionScale(this.membership.electorate);
+    return {
+      electionTimeoutMinMs: Math.round(electionTimeoutMinMs * scale),
+      electionTimeoutMaxMs: Math.round(electionTimeoutMaxMs * scale),
+      turnMs: Math.round(heartbeatMs * scale),
+    };
   }
 
   /** All nodes that get the log from a leader, without this node. */
@@ -248,6 +264,7 @@ export class Shared {
 
   checkpoint(hasCommands: boolean): SharedCheckpoint {
     const { term, vote, role, leaderId, leaderContactMs, commitIndex, holdsProposals, holdsApplying } = this;
+    const links = this.links.checkpoint();
     return {
       term,
       vote,
@@ -258,6 +275,7 @@ export class Shared {
       holdsProposals,
       holdsApplying,
       ...(this.staysAwake && { staysAwake: true }),
+      ...(links && { links }),
       log: this.log.checkpoint(hasCommands),
       durability: this.durability.checkpoint(),
       membership: this.membership.checkpoint(),
@@ -275,6 +293,7 @@ export class Shared {
     this.holdsProposals = from.holdsProposals;
     this.holdsApplying = from.holdsApplying;
     this.staysAwake = from.staysAwake === true;
+    this.links.restore(from.links);
     this.log.restore(from.log);
     this.durability.restore(from.durability);
     this.membership.restore(from.membership);

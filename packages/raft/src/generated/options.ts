@@ -13,9 +13,9 @@ export type RaftConfigInput = {
   voters: RaftConfigInputValues['voters'];
   /** Election priority by node: when the leader fails, the highest campaigns first. Default: 0, with ties broken by name. Use the same values on every node. A healthy leader is never preempted; use transferLeadership. Default `{}`. */
   priorities?: RaftConfigInputValues['priorities'];
-  /** The heartbeat interval of the leader. Several times the round-trip time between nodes. Default `50` ms, 1 to 3600000. */
+  /** The heartbeat interval of the leader. Heartbeats are pipelined, so it may be shorter than the round-trip time. Default `50` ms, 1 to 3600000. */
   heartbeatMs?: RaftConfigInputValues['heartbeatMs'];
-  /** The minimum election timeout. At least three heartbeats; longer where nodes pause or the network stalls. Default `250` ms, 1 to 3600000. */
+  /** The minimum election timeout. At least three heartbeats; longer where nodes pause or the network stalls. Unless you set one of the two election timeouts, both grow on slow links, until the minimum is three round trips (at most 5 s). Default `250` ms, 1 to 3600000. */
   electionTimeoutMinMs?: RaftConfigInputValues['electionTimeoutMinMs'];
   /** The maximum election timeout. Far enough above the minimum to make split votes rare. Default `500` ms, 1 to 3600000. */
   electionTimeoutMaxMs?: RaftConfigInputValues['electionTimeoutMaxMs'];

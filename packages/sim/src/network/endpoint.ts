@@ -14,6 +14,8 @@ import { type MessageLog, retransmitMs, type SegmentFlight } from './message-log
 
 // With more bytes than this on their way, a writer is told to wait.
 const writeBufferBytes = 64 * 1024;
+/** On a link of limited bandwidth, a large write arrives gradually, in parts of the size of a TLS record. */
+const segmentBytes = 16_384;
 // The most bytes that arrive at once.
 const pieceBytesMax = 64 * 1024;
 // The share of pieces that are cut at a random place.
@@ -71,7 +73,12 @@ export class Endpoint implements Duplex {
     if (!this.isOpen || this.#ended) return false;
     if (bytes.length === 0) return true;
     this.#unread += bytes.length;
-    this.#transmit(bytes);
+    const isLimited =
+      this.#peer !== null && this.#fabric.links.of(this.#host, this.#peer.#host).bytesPerSecond < Infinity;
+    if (!isLimited) this.#transmit(bytes);
+    else
+      for (let at = 0; at < bytes.length; at += segmentBytes)
+        this.#transmit(bytes.subarray(at, at + segmentBytes));
     this.#owesDrain ||= this.#unread > writeBufferBytes;
     return !this.#owesDrain;
   }

@@ -79,6 +79,13 @@ export class InFlight {
     return this.#roundTripMs === Infinity ? null : this.#roundTripMs;
   }
 
+  /** How long the path takes for so many bytes. Until a rate is measured: how long the first sample has taken so far. */
+  deliveryMs(bytes: number, nowMs: number): number {
+    const rate = this.bytesPerMs;
+    if (rate !== null) return bytes / rate;
+    return this.#isMarked ? nowMs - this.#markedMs : 0;
+  }
+
   heldBack(): void {
     this.#hasHeldBack = true;
   }

@@ -348,6 +348,10 @@ export class Peer implements ConnectedPeer {
     return this.#assembly.place(laneOf(flags, isChunk ? typeId === 1 : isAnswerType(type)), length);
   }
 
+  isAssembling(priority: number): boolean {
+    return this.#assembly.total(priority) > 0;
+  }
+
   /** To be called when everything that was read has been handled, or a handler has finished: sends an acknowledgement now or later. */
   acknowledge(): void {
     const { session, connection } = this;
@@ -405,6 +409,7 @@ export class Peer implements ConnectedPeer {
       connection.answer(frameTypes.pong, undefined, stream);
       this.wake();
     } else if (type === frameTypes.pong) {
+      if (stream === 0) connection.roundTrip.ponged(connection.lastHeardMs);
       const call = this.calls.get(stream);
       if (call?.plan.until === 'pong') call.succeed(empty);
     } else if (type === frameTypes.goaway) {

@@ -99,6 +99,11 @@ export class FrameParser {
     return this.#gathering === null ? this.#have : headerBytes + this.#gathering.length;
   }
 
+  /** The priority of the frame whose payload is not complete; null if there is none. */
+  get pendingPriority(): number | null {
+    return this.#gathering === null ? null : (this.#header[5] as number) & flagBits.priority;
+  }
+
   #check(length: number, type: number, flags: number): FrameFault | null {
     if (length > this.payloadBytesMax) return 'oversized';
     if (!isFrameType(type)) return 'type';

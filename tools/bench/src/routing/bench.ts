@@ -39,7 +39,9 @@ export async function benchRouting(
       client: join(import.meta.dirname, 'client-program.ts'),
     });
     const authority = await createAuthority();
-    const nodes = ['n1', 'n2', 'n3'].map((id) => place.start(id, programs.node, [programs.worker], { core: null }));
+    const nodes = ['n1', 'n2', 'n3'].map((id) =>
+      place.start(id, programs.node, [programs.worker], { core: null }),
+    );
     await startManagers(nodes, clusterName, place.folder, {}, authority);
     const leaderId = await (nodes[0] as Remote).call<string>('waitForLeader');
     const follower = nodes.find(({ name }) => name !== leaderId) as Remote;
@@ -54,7 +56,11 @@ export async function benchRouting(
     };
     const proxyFailures: Error[] = [];
     if (hasHaproxy)
-      await startClient(haproxy, 'useHttp', await startHaproxy(place, addresses, (error) => proxyFailures.push(error)));
+      await startClient(
+        haproxy,
+        'useHttp',
+        await startHaproxy(place, addresses, (error) => proxyFailures.push(error)),
+      );
     for (const strategy of ['adaptive', 'round-robin']) {
       const tls = await issueClientCertificate(authority, { clusterName, clientId: strategy });
       const seeds = addresses.map(({ transport }) => transport);
@@ -87,7 +93,11 @@ export async function benchRouting(
   });
 }
 
-function rowOf(name: string, figure: 'p50Ms' | 'p99Ms', runs: ReadonlyMap<string, readonly LoadRun[]>): BenchRow {
+function rowOf(
+  name: string,
+  figure: 'p50Ms' | 'p99Ms',
+  runs: ReadonlyMap<string, readonly LoadRun[]>,
+): BenchRow {
   const valuesOf = (contender: string): number[] => runs.get(contender)?.map((run) => run[figure]) ?? [];
   return pairedRow({
     case: `read with one slow node of three, ${name}`,

@@ -37,7 +37,9 @@ function useHttp(address: string): void {
   read = async (id) => {
     const stmt = { sql, args: [{ type: 'integer', value: String(id) }] };
     const body = await new Promise((resolve, reject) => {
-      request(`http://${address}/v2/pipeline`, { method: 'POST', agent }, (response) => resolve(json(response)))
+      request(`http://${address}/v2/pipeline`, { method: 'POST', agent }, (response) =>
+        resolve(json(response)),
+      )
         .on('error', reject)
         .end(JSON.stringify({ requests: [{ type: 'execute', stmt }, { type: 'close' }] }));
     });

@@ -198,7 +198,8 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
             ),
             say,
           ),
-        routing: () => bench.benchRouting({ ...(quick ? bench.routingQuick : bench.routingDefaults), ...chosen }, say),
+        routing: () =>
+          bench.benchRouting({ ...(quick ? bench.routingQuick : bench.routingDefaults), ...chosen }, say),
         sim: () =>
           bench.benchSim(
             simOptions(quick ? bench.simQuick : bench.simDefaults, bench.troubleCases, options),
