@@ -108,7 +108,7 @@ export class Executor {
       case 'countDroppedBroadcast':
         this.#parts.limitedLogger.log(
           'warn',
-          'dropping broadcast: the queue is full, or it exceeds packetBytesMax',
+          'dropping a gossip broadcast: either the broadcast queue is full, or the message is larger than packetBytesMax',
         );
         return metrics.droppedBroadcasts.add();
     }
