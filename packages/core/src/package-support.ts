@@ -54,3 +54,4 @@ export { TokenBuckets } from './token-buckets.ts';
 export { askUser, callUser } from './user-callback.ts';
 export { emptyView, OwnValues } from './view-difference.ts';
 export { liveState } from './tracing/live-state.ts';
+export { detached } from './async-context.ts';

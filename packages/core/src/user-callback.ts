@@ -1,10 +1,11 @@
+import { detached } from './async-context.ts';
 import { isPromise } from './complete.ts';
 import { describeError } from './errors.ts';
 import type { Logger } from './ports.ts';
 
 /**
  * Calls a user's callback whose result is not needed. If it throws, or returns a promise that rejects, the error is logged as
- * "`name` threw" and never reaches the caller or becomes an unhandled rejection. The callback is not awaited.
+ * "`name` threw" and never reaches the caller or becomes an unhandled rejection. The callback is not awaited, and runs outside the caller's async context.
  *
  * @param name identifies the callback in the log, e.g. `'event listener'` or `'onFailure callback'`.
  */
@@ -15,7 +16,7 @@ export function callUser<Args extends readonly unknown[]>(
   ...args: Args
 ): void {
   try {
-    const result = callback?.(...args);
+    const result = callback && detached(() => callback(...args));
     if (isPromise(result)) result.then(undefined, (error: unknown) => logFailure(logger, name, error));
   } catch (error) {
     logFailure(logger, name, error);
@@ -30,7 +31,7 @@ export function askUser<Args extends readonly unknown[], Result>(
   ...args: Args
 ): Result | undefined {
   try {
-    const result = callback(...args);
+    const result = detached(() => callback(...args));
     if (!isPromise(result)) return result;
     result.then(undefined, (error: unknown) => logFailure(logger, name, error));
     logFailure(logger, name, 'it returned a promise, but must be synchronous');

@@ -8,6 +8,7 @@ import {
   type Clock,
   ClusterError,
   describeError,
+  detached,
   type Done,
   isPromise,
   type Logger,
@@ -150,7 +151,7 @@ export class StateMachineCaller implements StateMachine {
       answer(this.#failure(call, error));
     };
     try {
-      const returned = start(answer);
+      const returned = detached(() => start(answer));
       if (isPromise(returned)) returned.then(undefined, fail);
     } catch (error) {
       fail(error);

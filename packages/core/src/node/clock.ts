@@ -1,6 +1,8 @@
 // Imported, because the global `performance` is a getter, which would make each reading of the clock slower.
 import { performance } from 'node:perf_hooks';
+import { provideDetach } from '../async-context.ts';
 import type { Clock, WallClock } from '../ports.ts';
+import { withoutAsyncContext } from './async-context.ts';
 
 /** Whether the timers of a clock keep the process alive. */
 export interface SystemClockOptions {
@@ -51,6 +53,7 @@ const late = new LateTimers();
  * counts from the cached time of its loop turn, in whole milliseconds.
  */
 export function makeSystemClock(options: SystemClockOptions = {}): Clock {
+  provideDetach(withoutAsyncContext);
   return {
     nowMs: () => performance.now(),
     setTimer(delayMs, fire) {

@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { normalizePath } from '../memory-disk.ts';
 import { diskError } from '../port-errors.ts';
 import type { Disk, DiskFile, Done } from '../ports.ts';
+import { syncFile, writeFileAt } from './file-threads.ts';
 import { makeFolder, syncFolder } from './make-folder.ts';
 import { fromDiskFailure } from './system-error.ts';
 
@@ -79,6 +80,9 @@ class OpenFile implements DiskFile {
    */
   #durable: number | null = null;
   #closed = false;
+  /** Writes and syncs in flight. A descriptor that was closed before they run could by then belong to another file. */
+  #inFlight = 0;
+  #closeWhenIdle: (() => void) | null = null;
   readonly writeDurably?: NonNullable<DiskFile['writeDurably']>;
 
   constructor(path: string, full: string, descriptor: number) {
@@ -134,10 +138,11 @@ class OpenFile implements DiskFile {
     });
   }
 
-  #write(descriptor: number, offset: number, bytes: Uint8Array, done: Done<void>): void {
+  #write(descriptor: number, offset: number, bytes: Uint8Array, given: Done<void>): void {
+    const done = this.#counted(given);
     // The system may write only a part, e.g. just before the volume is full.
     const more = (at: number): void => {
-      fs.write(descriptor, bytes, at, bytes.length - at, offset + at, (error, count) => {
+      writeFileAt(descriptor, bytes.subarray(at), offset + at, (error, count) => {
         if (error) done({ ok: false, error: fromDiskFailure(error, `Cannot write the file ${this.#full}`) });
         else if (at + count === bytes.length) done({ ok: true, value: undefined });
         else if (count === 0)
@@ -153,7 +158,7 @@ class OpenFile implements DiskFile {
 
   sync(done: Done<void>): void {
     this.#whileOpen(done, () =>
-      fs.fdatasync(this.#descriptor, finish(done, `Cannot sync the file ${this.#full}`)),
+      syncFile(this.#descriptor, finish(this.#counted(done), `Cannot sync the file ${this.#full}`)),
     );
   }
 
@@ -178,11 +183,22 @@ class OpenFile implements DiskFile {
     this.#whileOpen(done, () => {
       this.#closed = true;
       const finished = finish(done, `Cannot close the file ${this.#full}`);
-      fs.close(this.#descriptor, (error) => {
-        if (this.#durable === null) finished(error ?? null);
-        else fs.close(this.#durable, (second) => finished(error ?? second ?? null));
-      });
+      const close = (): void =>
+        fs.close(this.#descriptor, (error) => {
+          if (this.#durable === null) finished(error ?? null);
+          else fs.close(this.#durable, (second) => finished(error ?? second ?? null));
+        });
+      if (this.#inFlight === 0) close();
+      else this.#closeWhenIdle = close;
     });
+  }
+
+  #counted(done: Done<void>): Done<void> {
+    this.#inFlight++;
+    return (outcome) => {
+      if (--this.#inFlight === 0) this.#closeWhenIdle?.();
+      done(outcome);
+    };
   }
 
   #whileOpen(done: Done<never>, body: () => void): void {

@@ -8,7 +8,6 @@ import type { AppliedEntry } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, remotePermissionError } from '../errors.ts';
 import type { ClusterMessage } from '../messaging/messages.ts';
-import type { OwnWrites } from '../queries/own-writes.ts';
 import { decodeChange } from './wire.ts';
 
 /** Options of `changes()`. */
@@ -30,7 +29,7 @@ export interface ChangeFeedOptions {
     signal: AbortSignal | undefined,
   ) => Promise<ClusterMessage | undefined>;
   /** Learns of each change to the main database before the reader does, so that a query after a change sees it. */
-  readonly own: Pick<OwnWrites, 'observed'>;
+  readonly own: { observed(index: number): void };
   /** False once the manager leaves or stops. */
   readonly isOpen: () => boolean;
 }

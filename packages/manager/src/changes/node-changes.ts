@@ -2,16 +2,15 @@
 import type { Clock } from '@cluster/core';
 import type { AppliedEntry } from '@cluster/transactions';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
-import type { OwnWrites } from '../queries/own-writes.ts';
 import type { Replicas } from '../replication/replicas.ts';
-import { type ChangeOptions, followChanges } from './change-feed.ts';
+import { type ChangeFeedOptions, type ChangeOptions, followChanges } from './change-feed.ts';
 import { ChangeSource, patienceMs } from './change-source.ts';
 
 export interface NodeChangesOptions {
   readonly context: { readonly nodeId: string; readonly clock: Clock };
   readonly dispatcher: Dispatcher;
   readonly replicas: Replicas;
-  readonly own: OwnWrites;
+  readonly own: ChangeFeedOptions['own'];
   readonly isOpen: () => boolean;
 }
 

@@ -28,3 +28,23 @@ it(
     expect(seen).toEqual([undefined, undefined, undefined, undefined]);
   },
 );
+
+it("never shows a state machine or an event listener a caller's context", { timeout: 60_000 }, async () => {
+  const user = new AsyncLocalStorage<string>();
+  onTestFinished(() => user.disable());
+  const seen = { apply: new Set<unknown>(), listener: new Set<unknown>() };
+  await using manager = await ClusterNetworkManager.create({
+    logger: silentLogger,
+    stateMachine: {
+      restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
+      apply: ({ entries }, done) => {
+        seen.apply.add(user.getStore());
+        done({ ok: true, value: entries.map(({ command }) => command) });
+      },
+    },
+  });
+  manager.onEvent(() => seen.listener.add(user.getStore()));
+  await user.run('root', () => manager.start());
+  await Promise.all(['ann', 'bob'].map((name) => user.run(name, () => manager.propose(Uint8Array.of(1)))));
+  expect(seen).toEqual({ apply: new Set([undefined]), listener: new Set([undefined]) });
+});

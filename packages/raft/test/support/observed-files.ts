@@ -1,5 +1,7 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
+import { Worker } from 'node:worker_threads';
+import { vi } from 'vitest';
 
 /** As the kernel tells, of a descriptor of this process (Linux). */
 function described(fd: number): { readonly path: string; readonly flags: number } {
@@ -38,9 +40,25 @@ export function observeFiles(folder: string): ObservedFiles {
   fs.write = noting(original.write as Call, nameOfWrite) as typeof fs.write;
   fs.fdatasync = noting(original.fdatasync as Call, () => 'fdatasync') as typeof fs.fdatasync;
   syncBuiltinESMExports();
+  // Once a file thread is online, it makes these calls, one at a time.
+  const post = Reflect.get(Worker.prototype, 'postMessage');
+  const posting = vi.spyOn(Worker.prototype, 'postMessage').mockImplementation(function (
+    this: Worker,
+    ...call
+  ) {
+    const { descriptor, write } = call[0] as { readonly descriptor: number; readonly write?: object };
+    const { path, flags } = described(descriptor);
+    if (path.startsWith(root)) {
+      const name = write === undefined ? 'fdatasync' : nameOfWrite(flags);
+      steps.push(name);
+      this.prependOnceListener('message', () => steps.push(`${name} done`));
+    }
+    post.apply(this, call);
+  });
   return {
     steps,
     [Symbol.dispose]: () => {
+      posting.mockRestore();
       Object.assign(fs, original);
       syncBuiltinESMExports();
     },
