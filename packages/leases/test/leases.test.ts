@@ -1,6 +1,6 @@
 import type { ClusterError } from '@cluster/core';
 import { settle } from '@cluster/sim/testing';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { Coordination } from '../src/coordination.ts';
 import type { HeldLease, Leases } from '../src/locks/leases.ts';
 import { nodeLeaseRecord } from '../src/store/keys.ts';
@@ -43,6 +43,37 @@ function nodesWithLeases(...names: string[]) {
     cluster.store.records.read(['lease/']).entries.map(({ key }) => key.slice(0, key.lastIndexOf('/')));
   return { cluster, at, within, held, claims };
 }
+
+describe('many locks', () => {
+  it('are granted to hundreds of waiters in order, without a read of the queue for each', async () => {
+    const { cluster, at, held } = nodesWithLeases('a', 'b');
+    await (await held(at('b').acquire('warm-up'))).release();
+    const first = await held(at('a').acquire('hot'));
+    const order: number[] = [];
+    for (let i = 0; i < 300; i++)
+      void at(i % 2 === 0 ? 'a' : 'b')
+        .acquire('hot')
+        .then((lock) => (order.push(i), lock.release()));
+    await cluster.clock.advance(100);
+    const read = vi.spyOn(cluster.store.records, 'read');
+    void first.release();
+    while (order.length < 300 && cluster.clock.nowMs() < 60_000) await cluster.clock.advance(10);
+    expect(order).toEqual(Array.from({ length: 300 }, (_, i) => i));
+    expect(read.mock.calls.filter(([spans]) => spans.includes('lease/hot/'))).toEqual([]);
+  });
+
+  it('reach the control store a part at a time', async () => {
+    const cluster = new TestCluster();
+    const { leases } = cluster.add('a', { commitMs: 10, readMs: 10 });
+    clusters.push({ stop: () => cluster.kill('a') });
+    const job = leases.acquire('job');
+    await cluster.clock.advance(1000);
+    const locks = Array.from({ length: 1000 }, (_, i) => leases.acquire(`lock-${i}`));
+    expect(cluster.store.records.read(['lease/']).entries).toHaveLength(1 + 128);
+    await cluster.clock.advance(1000);
+    expect((await Promise.all([job, ...locks])).every((lock) => lock.isHeld())).toBe(true);
+  });
+});
 
 describe('leases by name', () => {
   it('cause no work for the lease controller', async () => {

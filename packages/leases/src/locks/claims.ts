@@ -4,14 +4,23 @@
  * A claim is valid as long as its node lease is. An unresponsive node therefore loses its locks together with
  * everything else it owns, and locks need no heartbeats of their own.
  */
-import { type Clock, type ClusterError, Driver, type TimerHandle, type Tracer } from '@cluster/core';
+import {
+  type Clock,
+  type ClusterError,
+  type Done,
+  Driver,
+  type TimerHandle,
+  type Tracer,
+} from '@cluster/core';
 import { leasesError } from '../errors.ts';
 import type { NodeLease, NodeLeaseChange } from '../node-lease/node-lease.ts';
-import type { Cancellable, ControlStore } from '../store/control-store.ts';
+import type { Cancellable, Commit, ControlStore } from '../store/control-store.ts';
 import { claimRecord } from '../store/keys.ts';
+import type { OwnedCommit } from '../store/own-record.ts';
 import type { RecordsView } from '../store/records-view.ts';
 import { ClaimsCore, type ClaimsEffect, type ClaimsInput } from './claims-core.ts';
 import { encodeName, type Line, LockQueues } from './lock-queues.ts';
+import { Throttle } from './throttle.ts';
 
 /** Ports of a node's distributed locks. A `Coordination` provides most of them. */
 export interface ClaimsOptions {
@@ -72,6 +81,9 @@ export class Claims {
   readonly #core: ClaimsCore;
   readonly #driver: Driver<ClaimsInput, ClaimsEffect>;
   readonly #queues: LockQueues;
+  readonly #writes = new Throttle();
+  /** Separate from the writes, so that a release does not wait behind new claims. */
+  readonly #removals = new Throttle();
   readonly #watches: readonly Cancellable[];
   readonly #claims = new Map<string, OwnClaim>();
   /** The records of these claims, and whether each is in the control store, as far as this node was told. */
@@ -125,7 +137,11 @@ export class Claims {
     return {
       begin: () => {
         this.#claims.set(claim, own);
-        own.following = this.#queues.follow(name, (queue) => this.#queueChanged(claim, queue));
+        own.following = this.#queues.follow(
+          name,
+          (queue) => this.#queueChanged(claim, queue),
+          () => own.sent?.key,
+        );
         this.#driver.dispatch({ type: 'WANTED', claim, name });
       },
       isHeld: () => !this.#isStopped && this.#core.stateOf(claim) === 'held' && this.#countsOn(own),
@@ -141,6 +157,11 @@ export class Claims {
   /** Calls the listener with a lock's current wait queue, and again whenever it may have changed. */
   follow(name: string, listener: (queue: Line) => void): Cancellable {
     return this.#queues.follow(name, listener);
+  }
+
+  /** Reads a lock's current wait queue. */
+  read(name: string, done: Done<Line>): void {
+    this.#queues.readOnce(name, done);
   }
 
   /** Drops all claims locally. Other nodes see them end when this node's lease ends. */
@@ -195,8 +216,8 @@ export class Claims {
     const sent = (own.sent = { key: put.key, by: lease.id });
     this.#keys.set(put.key, false);
     const change = { if: [{ key: put.key, revision: 0 }], put: [put], remove: [] };
-    lease.commit(
-      change,
+    this.#writes.run<OwnedCommit>(
+      (done) => this.#commit(sent.by, change, done),
       (outcome) => {
         if (this.#isStopped || own.sent !== sent) return;
         if (!outcome.ok) {
@@ -207,7 +228,6 @@ export class Claims {
         // Refused: an earlier attempt, whose answer was lost, has written the claim.
         this.#dispatch(outcome.value.result === 'lost' ? 'ENDED' : 'WRITTEN', claim);
       },
-      { timeoutMs: Infinity },
     );
   }
 
@@ -216,15 +236,21 @@ export class Claims {
     const { sent } = own;
     if (sent === null || sent.by !== lease.id)
       return void clock.setTimer(0, () => this.#dispatch('ENDED', claim));
-    lease.commit(
-      { ...nothing, remove: [sent.key] },
+    this.#removals.run<OwnedCommit>(
+      (done) => this.#commit(sent.by, { ...nothing, remove: [sent.key] }, done),
       (outcome) => {
         if (this.#isStopped) return;
         if (outcome.ok) this.#dispatch('REMOVED', claim);
         else clock.setTimer(pauseMs, () => this.#remove(claim, own));
       },
-      { timeoutMs: Infinity },
     );
+  }
+
+  /** @param by the node lease for which the commit was queued. */
+  #commit(by: string, change: Commit, done: Done<OwnedCommit>): void {
+    const { lease } = this.#options;
+    if (this.#isStopped || lease.id !== by) done({ ok: true, value: { result: 'lost', revision: 0 } });
+    else lease.commit(change, done, { timeoutMs: Infinity });
   }
 
   #countsOn({ sent }: OwnClaim): boolean {

@@ -15,7 +15,7 @@ import {
 import { leasesError } from '../errors.ts';
 import { nodeOfLease } from '../store/keys.ts';
 import { type Claim, Claims, type ClaimsOptions } from './claims.ts';
-import { type Line, readQueue } from './lock-queues.ts';
+import type { Line } from './lock-queues.ts';
 
 /** The holder of a lock. */
 export interface LeaseHolder {
@@ -126,7 +126,7 @@ export class Leases implements NamedLeases {
 
   async holder(name: string): Promise<LeaseHolder | null> {
     leaseCalls.check('leases.holder', { name });
-    return holderIn(await toPromise<Line>((done) => readQueue(this.#options.controlStore, name, done)));
+    return holderIn(await toPromise<Line>((done) => this.claims.read(name, done)));
   }
 
   watch(name: string, options: Pick<CallOptions, 'signal'> = {}): AsyncIterableIterator<LeaseHolder | null> {

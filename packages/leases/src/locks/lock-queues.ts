@@ -1,11 +1,12 @@
 /**
- * The wait queue of each lock that this node holds, waits for or watches. A queue is read from the control store only
- * when it may have changed, so a lock costs nothing on nodes that do not use it.
+ * The wait queue of each lock that this node holds, waits for or watches. A queue is read from the control store when
+ * this node adds a claim, and then follows the removals. A lock costs nothing on nodes that do not use it.
  */
-import type { Clock, Outcome } from '@cluster/core';
+import type { Clock, Done } from '@cluster/core';
 import type { Cancellable, ControlStore, Snapshot } from '../store/control-store.ts';
 import { claimRecord, formatRecord, nodeLeaseRecord, nodeOfLease } from '../store/keys.ts';
 import type { RecordsView } from '../store/records-view.ts';
+import { Throttle } from './throttle.ts';
 
 /** A valid claim in a lock's wait queue: its node lease has not ended. */
 export interface Place {
@@ -31,10 +32,29 @@ export interface LockQueuesOptions {
   readonly records: RecordsView;
 }
 
+/** A snapshot from which removed claims are deleted. Each has the revision of its record. */
+interface Queue extends Line {
+  readonly places: Map<string, Place & { readonly revision: number }>;
+}
+
+/** The removal of a claim, at some revision above `afterRevision`. */
+interface Removal {
+  readonly key: string;
+  readonly afterRevision: number;
+}
+
+type Listener = (queue: Line) => void;
+
 interface Followed {
-  readonly listeners: Set<(queue: Line) => void>;
-  queue: Line | null;
-  isReading: boolean;
+  readonly name: string;
+  readonly watchers: Set<Listener>;
+  /** The listeners of this node's claims, and the current key of each. */
+  readonly claimants: Map<Listener, () => string | undefined>;
+  /** The same listeners, by their keys at the last read. */
+  byKey: ReadonlyMap<string | undefined, Listener>;
+  queue: Queue | null;
+  /** The removals since the read in flight began. Null: there is no such read. */
+  removedMeanwhile: Removal[] | null;
   isOutdated: boolean;
 }
 
@@ -42,22 +62,20 @@ const pauseMs = 200;
 /** Revisions begin anew with new records, and eras rise by one each second. No store makes so many commits in a second. */
 const revisionsPerEra = 2 ** 20;
 
+const prefixOf = (name: string): string => claimRecord.key(`${encodeName(name)}/`);
+
 /** The records that tell the queue of a name, all at one revision. */
-const spansOf = (name: string): string[] => [
-  claimRecord.key(`${encodeName(name)}/`),
-  nodeLeaseRecord.prefix,
-  formatRecord.key(),
-];
+const spansOf = (name: string): string[] => [prefixOf(name), nodeLeaseRecord.prefix, formatRecord.key()];
 
 /** A slash would end the name within a key. */
 export const encodeName = (name: string): string => name.replace(/[%/]/g, encodeURIComponent);
 
 /** Reads the queue of a name once. */
-export function readQueue(
-  controlStore: Pick<ControlStore, 'read'>,
-  name: string,
-  done: (outcome: Outcome<Line>) => void,
-): void {
+export function readQueue(controlStore: Pick<ControlStore, 'read'>, name: string, done: Done<Line>): void {
+  readMutable(controlStore, name, done);
+}
+
+function readMutable(controlStore: Pick<ControlStore, 'read'>, name: string, done: Done<Queue>): void {
   controlStore.read(spansOf(name), (outcome) =>
     done(outcome.ok ? { ok: true, value: queueIn(outcome.value) } : outcome),
   );
@@ -66,50 +84,71 @@ export function readQueue(
 /** The wait queues that this node watches. */
 export class LockQueues {
   readonly #options: LockQueuesOptions;
+  /** By the prefix of the lock's claims. */
   readonly #followed = new Map<string, Followed>();
+  readonly #reads = new Throttle();
   readonly #watch: Cancellable;
+  /** The revision of the view before the changes that it reports next. */
+  #seenRevision: number;
   #isStopped = false;
 
   constructor(options: LockQueuesOptions) {
     this.#options = options;
-    this.#watch = options.records.onChange((keys) => this.#recordsChanged(keys));
+    this.#seenRevision = options.records.revision;
+    this.#watch = options.records.onChange((keys, removed) => this.#recordsChanged(keys, removed));
   }
 
-  /** Calls the listener with the queue as it is, and whenever it may have changed. */
-  follow(name: string, listener: (queue: Line) => void): Cancellable {
-    const followed: Followed = this.#followed.get(name) ?? {
-      listeners: new Set(),
+  /**
+   * Calls the listener with the queue as it is, and whenever it may have changed.
+   * @param keyOf makes it the listener of one claim, which is called after each `read`, and when that claim is removed or becomes the first.
+   */
+  follow(name: string, listener: Listener, keyOf?: () => string | undefined): Cancellable {
+    const prefix = prefixOf(name);
+    const followed: Followed = this.#followed.get(prefix) ?? {
+      name,
+      watchers: new Set(),
+      claimants: new Map(),
+      byKey: new Map(),
       queue: null,
-      isReading: false,
+      removedMeanwhile: null,
       isOutdated: false,
     };
-    this.#followed.set(name, followed);
-    followed.listeners.add(listener);
+    const { watchers, claimants } = followed;
+    this.#followed.set(prefix, followed);
+    if (keyOf === undefined) watchers.add(listener);
+    else claimants.set(listener, keyOf);
     this.#options.records.start();
-    this.read(name);
+    if (keyOf === undefined) this.read(name);
     return {
       cancel: () => {
-        if (followed.listeners.delete(listener) && followed.listeners.size === 0) this.#followed.delete(name);
+        const wasFollowing = watchers.delete(listener) || claimants.delete(listener);
+        if (wasFollowing && watchers.size + claimants.size === 0) this.#followed.delete(prefix);
       },
     };
   }
 
   /** Reads a followed queue again. One read answers all changes before it. */
   read(name: string): void {
-    const followed = this.#followed.get(name);
+    const followed = this.#followed.get(prefixOf(name));
     if (followed === undefined || this.#isStopped) return;
     followed.isOutdated = true;
-    if (followed.isReading) return;
-    followed.isReading = true;
+    if (followed.removedMeanwhile !== null) return;
+    const removals: Removal[] = (followed.removedMeanwhile = []);
     followed.isOutdated = false;
-    readQueue(this.#options.controlStore, name, (outcome) => {
-      followed.isReading = false;
-      if (this.#isStopped || this.#followed.get(name) !== followed) return;
+    this.readOnce(name, (outcome) => {
+      followed.removedMeanwhile = null;
+      if (this.#isStopped || this.#followed.get(prefixOf(name)) !== followed) return;
       if (!outcome.ok) return void this.#options.clock.setTimer(pauseMs, () => this.read(name));
-      followed.queue = outcome.value;
-      for (const listener of followed.listeners) listener(outcome.value);
+      const queue = (followed.queue = outcome.value);
+      followed.byKey = new Map(Array.from(followed.claimants, ([listener, keyOf]) => [keyOf(), listener]));
+      for (const listener of [...followed.watchers, ...followed.claimants.keys()]) listener(queue);
+      for (const removal of removals) this.#claimRemoved(followed, removal);
       if (followed.isOutdated) this.read(name);
     });
+  }
+
+  readOnce(name: string, done: Done<Queue>): void {
+    this.#reads.run<Queue>((read) => readMutable(this.#options.controlStore, name, read), done);
   }
 
   stop(): void {
@@ -117,30 +156,52 @@ export class LockQueues {
     this.#watch.cancel();
   }
 
-  #recordsChanged(keys: ReadonlySet<string>): void {
-    if (this.#followed.size === 0) return;
+  #recordsChanged(keys: ReadonlySet<string>, removed: ReadonlySet<string>): void {
     const { records } = this.#options;
-    const claims = [...keys].filter((key) => claimRecord.nameOf(key) !== null);
-    const isNodeLeaseChanged = [...keys].some((key) => nodeLeaseRecord.nameOf(key) !== null);
+    const afterRevision = this.#seenRevision;
+    this.#seenRevision = records.revision;
+    if (this.#followed.size === 0) return;
     // The view has read the records anew, and does not know which claims have changed.
-    const isAnyChanged = keys.has(claimRecord.prefix);
-    for (const [name, { queue }] of this.#followed) {
-      const prefix = claimRecord.key(`${encodeName(name)}/`);
-      const places = queue?.places ?? new Map<string, Place>();
-      // A claim behind others changes nothing for them.
-      const isChanged = claims.some(
-        (key) => places.has(key) || (places.size === 0 && key.startsWith(prefix)),
-      );
-      const hasEnded = (): boolean => [...places.values()].some(({ by }) => !records.stands(by));
-      if (isAnyChanged || isChanged || (isNodeLeaseChanged && hasEnded())) this.read(name);
+    if (keys.has(claimRecord.prefix)) {
+      for (const { name } of this.#followed.values()) this.read(name);
+      return;
     }
+    for (const key of keys) {
+      const followed = this.#followed.get(key.slice(0, key.lastIndexOf('/') + 1));
+      if (followed === undefined) continue;
+      if (removed.has(key)) {
+        followed.removedMeanwhile?.push({ key, afterRevision });
+        this.#claimRemoved(followed, { key, afterRevision });
+      } else if (followed.queue?.places.has(key) === true || isWatchedWhileFree(followed))
+        this.read(followed.name);
+    }
+    if (![...keys].some((key) => nodeLeaseRecord.nameOf(key) !== null)) return;
+    for (const { name, queue } of this.#followed.values())
+      if ([...(queue?.places.values() ?? [])].some(({ by }) => !records.stands(by))) this.read(name);
+  }
+
+  /** Advances the queue without a read where possible, so that a release costs the same however many callers wait. */
+  #claimRemoved({ name, queue, watchers, byKey }: Followed, { key, afterRevision }: Removal): void {
+    const place = queue?.places.get(key);
+    if (queue === null || place === undefined) return;
+    // Watchers also need the later claims. A removal that may precede the claim's write says nothing: a retried commit can rewrite a key.
+    if (watchers.size > 0 || afterRevision < place.revision) return this.read(name);
+    queue.places.delete(key);
+    const advanced = { ...queue, ended: [] };
+    byKey.get(key)?.(advanced);
+    const [first] = queue.places.keys();
+    if (first !== undefined) byKey.get(first)?.(advanced);
   }
 }
+
+/** A new claim matters only to the watchers of a lock that has no holder, or may have none once the read in flight completes. */
+const isWatchedWhileFree = ({ watchers, queue, removedMeanwhile }: Followed): boolean =>
+  watchers.size > 0 && (removedMeanwhile !== null || (queue?.places.size ?? 0) === 0);
 
 /** The keys of all claims among these records whose nodes have lost their leases. */
 export const endedClaimsIn = (snapshot: Snapshot): string[] => [...queueIn(snapshot).ended];
 
-function queueIn({ revision, entries }: Snapshot): Line {
+function queueIn({ revision, entries }: Snapshot): Queue {
   /** The lease of each node. Undefined: its record cannot be read, so any claim of the node may count. */
   const leases = new Map<string, string | null | undefined>();
   const claims: (Place & { readonly key: string })[] = [];
@@ -168,7 +229,7 @@ function queueIn({ revision, entries }: Snapshot): Line {
       claims
         .filter(stands)
         .sort((a, b) => a.fence - b.fence)
-        .map(({ key, by, fence }) => [key, { by, fence: era * revisionsPerEra + fence }]),
+        .map(({ key, by, fence }) => [key, { by, fence: era * revisionsPerEra + fence, revision: fence }]),
     ),
     ended: claims.filter((claim) => !stands(claim)).map(({ key }) => key),
   };

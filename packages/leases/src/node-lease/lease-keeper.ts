@@ -7,6 +7,7 @@
  */
 import {
   callUser,
+  detached,
   type Clock,
   ClockWatch,
   type Done,
@@ -219,7 +220,7 @@ export class LeaseKeeper implements NodeLease {
   #notify(change: NodeLeaseChange): void {
     for (const listener of this.#listeners) {
       // The engines are listeners too, so a synchronous throw must reach the caller.
-      const result: unknown = listener(change);
+      const result: unknown = detached(() => listener(change));
       callUser(this.#options.logger, 'lease listener', () => result);
     }
   }

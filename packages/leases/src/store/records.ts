@@ -14,6 +14,8 @@ import {
 export type Verdict = 'committed' | 'refused' | 'full';
 
 const kindOf = (key: string): string => key.slice(0, key.indexOf('/') + 1);
+/** The part of a key up to its second `/`, such as the prefix of one lock's claims. Empty if it has none. */
+const groupOf = (key: string): string => key.slice(0, key.indexOf('/', key.indexOf('/') + 1) + 1);
 const byteLengthOf = ({ key, value }: { readonly key: string; readonly value: string }): number =>
   sizeOf(key) + sizeOf(value);
 const byKey = (a: Entry, b: Entry): number => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0);
@@ -28,6 +30,8 @@ export interface RecordsImage {
 export class Records {
   /** Records by the part of their key up to the first `/`, so that reading a prefix does not look at all other records. */
   readonly #kinds = new Map<string, Map<string, Entry>>();
+  /** The same by {@link groupOf}, so that reading one lock does not look at all other locks. */
+  readonly #groups = new Map<string, Map<string, Entry>>();
   readonly #changesMax: number;
   /** The latest changes, oldest first, without those under `tx/`. */
   #changes: Change[] = [];
@@ -62,7 +66,9 @@ export class Records {
         if (entry !== undefined) found.set(span, entry);
         continue;
       }
-      for (const [key, entry] of this.#kinds.get(kindOf(span)) ?? [])
+      const group = groupOf(span);
+      for (const [key, entry] of (group === '' ? this.#kinds.get(kindOf(span)) : this.#groups.get(group)) ??
+        [])
         if (key.startsWith(span)) found.set(key, entry);
     }
     return { revision: this.#revision, entries: [...found.values()].sort(byKey) };
@@ -102,6 +108,7 @@ export class Records {
   /** Installs a snapshot. Watches from before it are reset. */
   install({ revision, entries }: RecordsImage): void {
     this.#kinds.clear();
+    this.#groups.clear();
     this.#bytes = 0;
     for (const entry of entries) this.#set(entry);
     this.#changes = [];
@@ -120,6 +127,9 @@ export class Records {
     if (kind === undefined) this.#kinds.set(name, (kind = new Map()));
     this.#bytes += byteLengthOf(entry) - this.#byteLengthAt(key);
     kind.set(key, entry);
+    const group = groupOf(key);
+    if (group !== '')
+      this.#groups.set(group, (this.#groups.get(group) ?? new Map<string, Entry>()).set(key, entry));
     if (!key.startsWith(unwatchedPrefix)) this.#changes.push(entry);
   }
 
@@ -128,6 +138,8 @@ export class Records {
     if (weight === 0) return;
     this.#bytes -= weight;
     this.#kinds.get(kindOf(key))?.delete(key);
+    const group = this.#groups.get(groupOf(key));
+    if (group?.delete(key) === true && group.size === 0) this.#groups.delete(groupOf(key));
     if (!key.startsWith(unwatchedPrefix)) this.#changes.push({ key, value: null, revision });
   }
 
