@@ -4,6 +4,7 @@ import { coordinationConfigSchema } from '@cluster/leases';
 import { sessionsConfigSchema } from '@cluster/sessions';
 import * as z from 'zod';
 import { managerError } from './errors.ts';
+import { withStallTolerance } from './base/stall-tolerance.ts';
 
 // A type alias, because `meta` of zod does not take an interface: it needs an index signature.
 type Notes = { readonly description: string; readonly unit?: string; readonly advice?: string };
@@ -278,6 +279,21 @@ export const managerConfigSchema = z
           },
         ),
       ),
+    stallToleranceMs: z
+      .int()
+      .min(0)
+      .max(30_000)
+      .optional()
+      .meta(
+        meta(
+          'The longest event loop stall that a node survives without losing its locks, sessions or leadership. The node lease TTL and the timeouts of Raft, gossip, the transport and queries follow from it, unless they are set. Default: 0.',
+          {
+            unit: 'ms',
+            advice:
+              'Use the same value on every node. Failover after a real crash takes up to seven times this much longer.',
+          },
+        ),
+      ),
     stopTimeoutMs: milliseconds(100, 60_000, 5_000).meta(meta('Timeout of stop().', { unit: 'ms' })),
     queryTimeoutMs: milliseconds(1, 3_600_000, 10_000).meta(
       meta('Default timeout of query(), propose() and read().', { unit: 'ms' }),
@@ -511,7 +527,12 @@ export const farewellMs = ({ leaveTimeoutMs }: ManagerConfig): number => Math.mi
 
 /** @throws ClusterError `MANAGER_CONFIG_INVALID` naming every bad key. */
 export function parseManagerConfig(input: z.input<typeof managerConfigSchema>): ManagerConfig {
-  const { voters, ...config } = parseConfig(managerConfigSchema, input, 'MANAGER_CONFIG_INVALID');
+  const parse = (settings: unknown): z.output<typeof managerConfigSchema> =>
+    parseConfig(managerConfigSchema, settings, 'MANAGER_CONFIG_INVALID');
+  const given = parse(input);
+  const { stallToleranceMs = 0 } = given;
+  const { voters, ...config } =
+    stallToleranceMs === 0 ? given : parse(withStallTolerance(input, stallToleranceMs));
   if (voters === undefined) return config;
   return 'expect' in voters ? { ...config, autopilot: voters } : { ...config, voters };
 }

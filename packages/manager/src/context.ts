@@ -8,7 +8,7 @@ import type {
   Tracer,
   WallClock,
 } from '@cluster/core';
-import type { AsyncContext } from '@cluster/sessions';
+import type { AsyncContext, KnownSessionStore } from '@cluster/sessions';
 import type { Database, Participant } from '@cluster/transactions';
 import type { ManagerConfig } from './config.ts';
 import { Deadline } from './deadline.ts';
@@ -29,6 +29,8 @@ export interface NodeContext {
   readonly tracer: Tracer | undefined;
   /** Recent event loop utilization, 0 … 1. */
   readonly utilization: () => number;
+  /** Whether other code can block the event loop. False in virtual time. */
+  readonly canStall?: boolean | undefined;
   /** Defers a function to the end of this event loop iteration. Absent: it runs immediately. */
   readonly afterTurn?: ((run: () => void) => void) | undefined;
   /** Defers a function until the current callback and its microtasks have run. */
@@ -37,6 +39,8 @@ export interface NodeContext {
   readonly asyncContext?: <V>() => AsyncContext<V>;
   /** Prevents session handlers from transferring memory that the node still uses. */
   readonly markShared?: MarkShared | undefined;
+  /** Keeps the sessions that this node has called across a restart. Absent without a data directory. */
+  readonly knownSessions?: KnownSessionStore | undefined;
   /** Resolves the entries of `join` to addresses. Absent: they are addresses already. */
   readonly seedsOf?: (join: readonly string[]) => Promise<readonly string[]>;
 }

@@ -334,7 +334,7 @@ export class Runtime {
     const context = this.#environment;
     const { clock, config, nodeId } = context;
     if (this.#isQuiescenceDisabled) this.disableQuiescence();
-    this.health.serve(node);
+    this.#own(this.health).serve(node);
     this.#own({ stop: events.watch(components, replicas.databases) });
     this.#own(
       new CommandVersions({

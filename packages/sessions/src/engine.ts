@@ -17,6 +17,7 @@ import { BatchedRequests, isBatched, type SendMessage } from './calls/batched-ca
 import { sessionsError } from './errors.ts';
 import type { OpenSession } from './handler.ts';
 import type { SessionLimits } from './limits.ts';
+import { EventOutboxes } from './serving/event-outboxes.ts';
 import { type HomeOptions, Homes } from './serving/homes.ts';
 import { answerListing, isListing } from './serving/listing.ts';
 import type { PendingRequest } from './serving/request-queue.ts';
@@ -37,6 +38,7 @@ import {
   type Reply,
   type SessionRequest,
 } from './wire/call-wire.ts';
+import { isEventChannel } from './wire/event-channel-wire.ts';
 
 /** Requests to other nodes. Each completes with one response or an error. */
 export interface SessionChannel {
@@ -121,6 +123,7 @@ export class SessionEngine {
   readonly #options: SessionEngineOptions;
   readonly #store: SessionStore;
   readonly #batched: BatchedRequests;
+  readonly #outboxes: EventOutboxes;
   readonly #watches: Cancellable[] = [];
   /** The nodes whose messages the present callback has handled. */
   readonly #heard: string[] = [];
@@ -140,6 +143,7 @@ export class SessionEngine {
     this.usage = new Usage(limits);
     this.#store = new SessionStore(this.usage, limits.idleMs);
     this.#batched = new BatchedRequests(clock);
+    this.#outboxes = new EventOutboxes(clock, options.afterTurn);
     this.slots = new Slots({
       ...options,
       wallClock: options.wallClock ?? clock,
@@ -169,7 +173,8 @@ export class SessionEngine {
       table: this.table,
       afterTurn: options.afterTurn,
       markShared: options.markShared,
-      send: (to, bytes, timeoutMs, done) => channel.call(to, bytes, timeoutMs, this.#hearing(to, done)),
+      send: (to, bytes, timeoutMs, done, traceparent) =>
+        channel.call(to, bytes, timeoutMs, this.#hearing(to, done), traceparent),
       receive: (slot, request, from, reply, nowMs) => {
         this.#homes?.count(slot, self);
         return this.slots.receive(slot, request, from, reply, nowMs);
@@ -256,6 +261,8 @@ export class SessionEngine {
     const handle = (request: SessionRequest, reply: Reply): void =>
       this.#receive(request, sender, reply, fail);
     if (sender.role === 'node' && isListing(bytes)) answer(answerListing(bytes, this.slots));
+    else if (sender.role === 'node' && isEventChannel(bytes))
+      this.#outboxes.receive(bytes, sender.identity, handle, answer);
     else if (sender.role === 'node' && isBatched(bytes))
       this.slots.together(() => this.#batched.receive(bytes, handle, answer));
     else
@@ -321,6 +328,7 @@ export class SessionEngine {
     this.#homes?.stop();
     this.slots.stop();
     this.#batched.stop();
+    this.#outboxes.stop();
     this.caller.stop(error);
     this.#running.stop();
   }

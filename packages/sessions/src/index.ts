@@ -5,6 +5,8 @@ export {
   type AnswerEpochs,
   CallNumbers,
   type CallNumbersOptions,
+  type KnownSession,
+  type KnownSessionStore,
   type NumberedCall,
   randomCaller,
 } from './calls/call-numbers.ts';

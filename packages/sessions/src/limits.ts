@@ -13,7 +13,11 @@ export interface SessionLimits {
 /** Bytes of one state that `save` returns, and of one answer. */
 export const sessionBytesMax = 64 * 1024;
 /** Requests that may wait for one session. */
-export const waitingMax = 64;
+export const waitingMax = 128;
+/** Calls that one process has in flight to one session. It queues further ones, so that several callers together stay below `waitingMax`. */
+export const inFlightMax = 16;
+/** Calls that one process queues, for all sessions together. */
+export const queuedMax = 65_536;
 /** Number of callers whose answers a session stores. */
 export const callersMax = 64;
 /** Number of answers that a session stores. An answer that its caller has not received keeps all later answers to that caller here, too. */
@@ -37,7 +41,11 @@ export const eventLengthMax = 16 * 1024;
 export const eventBytesMax = 64 * 1024;
 /** The reserved caller ID under which events are stored in the deduplication cache. */
 export const eventsCaller = Number.MAX_SAFE_INTEGER;
-/** How many listeners may wait at one node. The others ask again and again. */
-export const listenersMax = 1024;
+/** How many requests for events may wait at one node. Further listeners poll. */
+export const listenersMax = 262_144;
+/** Timeout of a request for events that has a message of its own. */
+export const eventPollMs = 10_000;
+/** Timeout of a request for events on an event channel, which detects failures by itself. */
+export const eventWaitMs = 300_000;
 /** How many called sessions a process remembers. */
 export const calledSessionsMax = 1_000_000;

@@ -8,13 +8,14 @@ import {
   type RecordsView,
 } from '@cluster/leases';
 import { noOptions, sessionCalls } from './calls/call-arguments.ts';
-import { randomCaller } from './calls/call-numbers.ts';
+import { type KnownSessionStore, randomCaller } from './calls/call-numbers.ts';
 import type { CallListener } from './calls/caller.ts';
 import { EventStreams, type ListenOptions, type SessionEvent } from './calls/event-stream.ts';
 import { SessionCalls } from './calls/session-calls.ts';
 import type { SessionChannel, SessionEngine } from './engine.ts';
 import { sessionsError, type SessionsErrorCode } from './errors.ts';
 import type { OpenSession } from './handler.ts';
+import { eventWaitMs } from './limits.ts';
 import {
   answerListing,
   decodeFound,
@@ -38,7 +39,7 @@ export interface Sessions extends SessionManager {
   serve(open: OpenSession): void;
   /**
    * Sends a request to a session's owner, opening the session if needed. The request is applied exactly once, even
-   * across a failover or migration. Concurrent requests may be reordered. The timeout defaults to `queryTimeoutMs` and
+   * across a failover or migration. Concurrent calls are queued and sent in order, but a retry may reorder them. The timeout defaults to `queryTimeoutMs` and
    * is at most 30 s. `request` may be reused immediately. The response may share its `buffer`: copy it before you
    * transfer it.
    * @throws ClusterError `MANAGER_SESSION_LOST` (once, if the state was lost), `MANAGER_SESSION_TIMEOUT`,
@@ -74,6 +75,10 @@ export interface SessionServiceOptions {
   readonly idleMs: number;
   /** Called when a call starts. The returned function is called when it ends. */
   readonly beginCall?: (() => () => void) | undefined;
+  /** The current trace context. It is read at the call, because a request may be sent in the async context of another. */
+  readonly traceparent?: (() => string | undefined) | undefined;
+  /** Absent: after a restart, this node is not told that a session was lost. */
+  readonly knownSessions?: KnownSessionStore | undefined;
 }
 
 const pauseMs = 50;
@@ -96,7 +101,12 @@ export class SessionService implements Sessions {
       },
     };
     this.#calls = new SessionCalls({ ...shared, callers: () => engine.callers });
-    this.#events = new EventStreams(shared);
+    this.#events = new EventStreams({ ...shared, waitMs: eventWaitMs });
+  }
+
+  /** Saves the called sessions to `knownSessions`. */
+  stop(): void {
+    this.#calls.stop();
   }
 
   serve(open: OpenSession): void {

@@ -22,6 +22,7 @@ export const healthCheckNames = [
   'partition',
   'members',
   'paths',
+  'eventLoop',
 ] as const;
 
 /**
@@ -39,6 +40,7 @@ export const healthCheckNames = [
  * - `sessions`: on a node that has just started serving sessions, every session has a backup replica.
  * - `partition`: with `quorum`, this node is on the majority side.
  * - `members`, `paths`: the other nodes, and the network paths to them.
+ * - `eventLoop`: in the last 30 s, this process has not stalled for longer than 1.5 s and `stallToleranceMs`.
  */
 export type HealthCheckName = (typeof healthCheckNames)[number];
 
@@ -105,6 +107,8 @@ export interface HealthInput {
   readonly needsLog: boolean;
   /** How long the database has served no query while others had to wait. */
   readonly stuckMs: number;
+  /** A recent event loop stall. Absent: there was none. */
+  readonly eventLoopProblem?: string | undefined;
   /** Why the records in etcd cannot be reached; null: they can. */
   readonly recordsProblem: string | null;
   /** What a node that has just begun to serve sessions waits for. Null: nothing. */
@@ -165,6 +169,8 @@ function ownChecks(input: HealthInput): HealthCheck[] {
   // Whoever replaces nodes one by one takes the next one down as soon as this one is ready.
   if (sessionsAwait !== null)
     checks.push({ name: 'sessions', ok: false, detail: sessionsAwait, isRequired: true });
+  if (input.eventLoopProblem !== undefined)
+    checks.push({ name: 'eventLoop', ok: false, detail: input.eventLoopProblem, isRequired: false });
   // Queries go on without the records.
   if (recordsProblem !== null)
     checks.push({ name: 'records', ok: false, detail: recordsProblem, isRequired: false });

@@ -26,6 +26,7 @@ import {
   nodeHealth,
   surveyStatus,
 } from './cluster-status.ts';
+import { EventLoopWatch } from './event-loop-watch.ts';
 import { assessHealth, type HealthReport } from './health-check.ts';
 import { surveyPaths } from './path-survey.ts';
 import { encodeMatrix } from './path-wire.ts';
@@ -61,6 +62,7 @@ export interface HealthReporterOptions {
 
 export class HealthReporter {
   readonly #options: HealthReporterOptions;
+  #eventLoop: EventLoopWatch | null = null;
 
   constructor(options: HealthReporterOptions) {
     this.#options = options;
@@ -68,7 +70,9 @@ export class HealthReporter {
 
   /** Serves the health of this node to other nodes, and the path matrix to clients. */
   serve(node: MonitoredNode): void {
-    const { guard, lifecycle } = this.#options;
+    const { context, guard, lifecycle } = this.#options;
+    if (context.canStall === true)
+      this.#eventLoop = new EventLoopWatch(context.clock, context.config.stallToleranceMs);
     const { messenger } = node.components;
     /** A survey queries every node, so concurrent requests share one. */
     let survey: Promise<Uint8Array> | null = null;
@@ -82,6 +86,10 @@ export class HealthReporter {
       return survey;
     });
     messenger.handle(controlTypeIds.nodeHealth, ['node'], async () => encodeNodeHealth(this.#summary(node)));
+  }
+
+  stop(): void {
+    this.#eventLoop?.stop();
   }
 
   /** @param started null before the start. */
@@ -118,6 +126,7 @@ export class HealthReporter {
       logFailure: started?.replicas.failure ?? null,
       voters: node?.replicas.voters() ?? [],
       needsLog: database !== null || hasStateMachine || (started?.sessions?.isServing === true && !hasEtcd),
+      eventLoopProblem: this.#eventLoop?.problem() ?? undefined,
       recordsProblem: components?.coordination?.problem?.() ?? null,
       stuckMs: node === null ? 0 : (loadOf(database, context.logger)?.stuckMs ?? 0),
       sessionsAwait: node?.sessions?.awaits() ?? null,

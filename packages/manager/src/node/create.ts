@@ -32,6 +32,7 @@ import { writeBackupFile } from './backup-file.ts';
 import { folderBesideDatabase, ownerOfFolder } from './data-folder.ts';
 import { seedsOf } from './seeds.ts';
 import { checkParts } from './given-parts.ts';
+import { knownSessionsFile } from './known-sessions.ts';
 import { nodePorts } from './ports.ts';
 import { CertificateRenewal } from './renewal.ts';
 import { hasFiles, identityIn, type LoadedTls, loadTls, type TlsInput } from './tls.ts';
@@ -162,11 +163,13 @@ export class ClusterNetworkManager extends PortableManager {
       recording,
       admin,
       utilization: eventLoopUtilization(),
+      canStall: true,
       afterTurn: (run) => void setImmediate(run),
       // A tick that is asked for in a microtask waits until there are no more microtasks.
       afterCallback: (run) => void Promise.resolve().then(() => process.nextTick(run)),
       asyncContext: <V>() => Object.assign(new AsyncLocalStorage<V>(), { detach: withoutAsyncContext }),
       markShared,
+      knownSessions: knownSessionsFile(config, logger),
       seedsOf,
       writeBackup: writeBackupFile,
     });

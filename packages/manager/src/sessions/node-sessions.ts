@@ -36,6 +36,8 @@ export interface NodeSessionsOptions {
   readonly logger: NodeContext['logger'];
   readonly running: AsyncContext<PendingRequest> | undefined;
   readonly markShared: NodeContext['markShared'];
+  readonly knownSessions?: NodeContext['knownSessions'];
+  readonly traceparent?: (() => string | undefined) | undefined;
   readonly afterTurn: NodeContext['afterTurn'];
   readonly afterCallback: NodeContext['afterCallback'];
   readonly tracer: Tracer | undefined;
@@ -120,6 +122,8 @@ export class NodeSessions {
       timeoutMs,
       idleMs,
       beginCall: options.beginCall,
+      knownSessions: options.knownSessions,
+      traceparent: options.traceparent,
     });
     for (const reconciler of sessionReconcilers({
       clock,
@@ -210,6 +214,7 @@ export class NodeSessions {
   }
 
   stop(): void {
+    this.service.stop();
     this.#agent.stop();
     this.restarts.stop();
     this.#replacement.stop();
@@ -226,7 +231,8 @@ function channelOver(messenger: Pick<MessengerComponent, 'request'>): SessionCha
     done: Done<Uint8Array>,
   ): void => void complete(() => messenger.request(to, typeId, bytes, options), done);
   return {
-    call: (to, bytes, timeoutMs, done) => send(to, typeOf(bytes), bytes, { timeoutMs }, done),
+    call: (to, bytes, timeoutMs, done, traceparent) =>
+      send(to, typeOf(bytes), bytes, { timeoutMs, traceparent }, done),
     copy: (to, bytes, { isUrgent, timeoutMs }, done) =>
       send(to, controlTypeIds.sessionCopy, bytes, { timeoutMs, priority: isUrgent ? 'High' : 'Low' }, done),
   };

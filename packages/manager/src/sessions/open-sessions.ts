@@ -13,6 +13,7 @@ import type { BalancerComponent } from '../queries/ports.ts';
 import type { LogComponent } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { RestartGroup } from '../restart/agent.ts';
+import type { Tracing } from '../tracing/tracing.ts';
 import type { NodeTransactions } from '../transactions/node-transactions.ts';
 import type { ClusterEvent } from '../types.ts';
 import { NodeSessions, type NodeSessionsOptions } from './node-sessions.ts';
@@ -21,7 +22,7 @@ export interface OpenSessionsOptions extends Pick<
   NodeSessionsOptions,
   'datacenterOf' | 'guard' | 'messenger'
 > {
-  readonly context: NodeContext;
+  readonly context: NodeContext & { readonly tracing?: Tracing | undefined };
   readonly controlStore: CoordinationComponent | null;
   readonly membership: MembershipComponent;
   readonly members: NodeMembership;
@@ -43,7 +44,7 @@ const downSteps: ReadonlySet<string> = new Set(['draining', 'restarting', 'retur
 /** Null if `coordination` is false, because then there are no records of who owns which slot. */
 export function openSessions(options: OpenSessionsOptions): NodeSessions | null {
   const { balancer, context, controlStore, events, members, metrics, replicas } = options;
-  const { config, clock, nodeId, tracer, wallClock } = context;
+  const { config, clock, nodeId, tracer, tracing, wallClock } = context;
   const settings = coordinationSettings(config.coordination);
   if (controlStore === null || settings === null) return null;
   /** The node that gets no queries, because a rolling restart takes it down. */
@@ -56,6 +57,8 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
     logger: context.logger,
     running: context.asyncContext?.(),
     markShared: context.markShared,
+    traceparent: tracing && (() => tracing.current()),
+    knownSessions: context.knownSessions,
     afterTurn: context.afterTurn,
     afterCallback: context.afterCallback,
     tracer,

@@ -92,7 +92,10 @@ export const tracedMessenger = (messenger: MessengerComponent, tracing: Tracing)
       to,
       typeId,
       bytes,
-      traced.has(typeId) ? { ...options, traceparent: tracing.current() } : options,
+      // Session calls are batched and queued, so each brings its own context.
+      traced.has(typeId) && traced.get(typeId) !== 'session'
+        ? { ...options, traceparent: tracing.current() }
+        : options,
     ),
   handle: (typeId, roles, handler, options) => {
     const name = traced.get(typeId);

@@ -1,7 +1,9 @@
 // Sessions that speak, and those who listen to them.
-import type { OpenSession, SessionEvent } from '@cluster/sessions';
+import { decodeSessionRequest, type OpenSession, type SessionEvent } from '@cluster/sessions';
 import { decode, encode } from '@cluster/sim/testing';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { controlTypeIds } from '../../src/messaging/messages.ts';
+import type { ByteResponder } from '../../src/messaging/ports.ts';
 import { ManagerCluster } from '../manager-cluster.ts';
 
 let cluster: ManagerCluster;
@@ -101,6 +103,51 @@ describe('a listener', () => {
     const { heard } = hear('b', number);
     await cluster.clock.advance(100);
     expect(texts(heard)).toEqual(['Overflow', 'new']);
+  });
+
+  test('costs no messages of its own while it is idle, and hears an event immediately', async () => {
+    const { sessions } = cluster.manager('outside');
+    const heard: number[] = [];
+    for (let i = 0; i < 2000; i++)
+      void sessions
+        .listen(`user-${i}`, { after: 0 })
+        .next()
+        .then(() => heard.push(i));
+    await cluster.clock.advance(1000);
+    cluster.sent.length = 0;
+    await cluster.clock.advance(60_000);
+    const types: readonly number[] = [controlTypeIds.sessionCall, controlTypeIds.sessionRequest];
+    // One poll per owner every 20 s.
+    expect(cluster.sent.filter(({ typeId }) => types.includes(typeId)).length).toBeLessThanOrEqual(9);
+    await cluster.ended(sessions.call('user-1999', encode('hello')));
+    await cluster.clock.advance(5);
+    expect(heard).toEqual([1999]);
+  });
+
+  test('shares its request with others at the same position, and outlasts them', async () => {
+    const [first, second] = [hear('outside', 0), hear('outside', 0)];
+    await cluster.clock.advance(100);
+    first.stop();
+    await say('a', 'one');
+    await cluster.clock.advance(100);
+    expect([texts(first.heard), texts(second.heard)]).toEqual([[], ['one']]);
+  });
+
+  test('polls an owner of an older release, which rejects event channels', async () => {
+    for (const id of ['a', 'b', 'c']) {
+      const handlers = cluster.nodes.get(id)?.messenger.handlers;
+      const handle = handlers?.get(controlTypeIds.sessionCall) as ByteResponder;
+      handlers?.set(controlTypeIds.sessionCall, async (bytes, peer) => {
+        // An older release reads the mark as the flags of a request.
+        if (bytes[0] === 0x42) decodeSessionRequest(bytes);
+        return handle(bytes, peer);
+      });
+    }
+    const { heard } = hear('outside', 0);
+    await cluster.clock.advance(70_000);
+    await say('a', 'one two');
+    await cluster.clock.advance(100);
+    expect(texts(heard)).toEqual(['one', 'two']);
   });
 
   test('ends with its signal, and with its node', async () => {

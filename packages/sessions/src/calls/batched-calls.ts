@@ -29,6 +29,7 @@ import {
   writeSessionAnswer,
   writeSessionRequest,
 } from '../wire/call-wire.ts';
+import { isEventChannel } from '../wire/event-channel-wire.ts';
 import { Packer, refused, Unpacker } from '../wire/packing.ts';
 
 /** First byte of a batch. The first byte of a single request is smaller, and that of a question about sessions is larger. */
@@ -50,7 +51,13 @@ const slowForMs = 100;
 const aloneMax = 8;
 
 /** Sends a message to a node, which gets one answer or an error. The bytes are copied before it returns. */
-export type SendMessage = (to: string, bytes: Uint8Array, timeoutMs: number, done: Done<Uint8Array>) => void;
+export type SendMessage = (
+  to: string,
+  bytes: Uint8Array,
+  timeoutMs: number,
+  done: Done<Uint8Array>,
+  traceparent?: string,
+) => void;
 
 /** A request as it is sent this time. */
 export interface BatchedCall extends SessionAttempt {
@@ -59,6 +66,8 @@ export interface BatchedCall extends SessionAttempt {
   readonly attempt: number;
   /** The answer will take a while, so other requests should not have to wait for it. */
   readonly isSlow: boolean;
+  /** The span of the call. A batch belongs to the span of its first call. */
+  readonly traceparent?: string | undefined;
 }
 
 export interface BatchedCallsOptions<T extends BatchedCall> {
@@ -97,6 +106,8 @@ export class BatchedCalls<T extends BatchedCall> {
   send(to: string, call: T, timeoutMs: number): void {
     const { request, epoch, isRepeated, attempt } = call;
     if (request.body.length > bodyBytesMax || request.extras !== undefined) {
+      // It must not overtake the calls before it.
+      if (request.extras === undefined) this.flush(to);
       const bytes = encodeSessionRequest(request, { epoch, isRepeated, timeoutMs });
       return this.#sendAlone(to, bytes, timeoutMs, call, attempt);
     }
@@ -152,8 +163,12 @@ export class BatchedCalls<T extends BatchedCall> {
         this.#sendAlone(to, unpacker.bytes(), timeoutMs, call, attempts[at] as number),
       );
     } else
-      this.#options.send(to, bytes, timeoutMs, (outcome) =>
-        this.#ended(to, isSlow, calls, attempts, outcome),
+      this.#options.send(
+        to,
+        bytes,
+        timeoutMs,
+        (outcome) => this.#ended(to, isSlow, calls, attempts, outcome),
+        calls[0]?.traceparent,
       );
     // `send` has copied the bytes, so the packer is free again.
     this.#packers.push(message);
@@ -161,10 +176,16 @@ export class BatchedCalls<T extends BatchedCall> {
 
   #sendAlone(to: string, bytes: Uint8Array, timeoutMs: number, call: T, attempt: number): void {
     const { send, onAnswer, onFailure } = this.#options;
-    send(to, bytes, timeoutMs, (outcome) => {
-      if (outcome.ok) onAnswer(call, attempt, new Unpacker(outcome.value));
-      else onFailure(call, attempt, outcome.error);
-    });
+    send(
+      to,
+      bytes,
+      timeoutMs,
+      (outcome) => {
+        if (outcome.ok) onAnswer(call, attempt, new Unpacker(outcome.value));
+        else onFailure(call, attempt, outcome.error);
+      },
+      call.traceparent,
+    );
   }
 
   #ended(
@@ -184,7 +205,11 @@ export class BatchedCalls<T extends BatchedCall> {
       const failure = asClusterError(error);
       return calls.forEach((call, at) => onFailure(call, attempts[at] as number, failure));
     }
-    if (!isSlow && answers.includes(null)) this.#slowUntilMs.set(to, clock.nowMs() + slowForMs);
+    if (!isSlow && answers.includes(null)) {
+      // Later calls join a slow batch, which must not overtake the batch of earlier ones.
+      this.flush(to);
+      this.#slowUntilMs.set(to, clock.nowMs() + slowForMs);
+    }
     calls.forEach((call, at) => onAnswer(call, attempts[at] as number, answers[at] as Unpacker | null));
   }
 }
@@ -246,8 +271,9 @@ export class BatchedRequests {
   }
 }
 
-/** The requests in a message, as views into it. For simulations. */
+/** The requests in a message, as views into it, except those of an event channel. For simulations. */
 export function requestsIn(bytes: Uint8Array): readonly Uint8Array[] {
+  if (isEventChannel(bytes)) return [];
   if (!isBatched(bytes)) return [bytes];
   const requests: Uint8Array[] = [];
   for (const unpacker = new Unpacker(bytes, 1); unpacker.left > 0;) requests.push(unpacker.bytes());

@@ -28,6 +28,15 @@ export interface AnswerEpochs {
   readonly isLost: boolean;
 }
 
+/** A session that a process has called, and the epoch of its last response. */
+export type KnownSession = readonly [sessionId: string, epoch: number];
+
+/** Keeps the called sessions across an orderly restart. Neither method throws. */
+export interface KnownSessionStore {
+  load(): readonly KnownSession[];
+  save(known: readonly KnownSession[]): void;
+}
+
 /** How many sessions a process remembers, and for how long. */
 export interface CallNumbersOptions {
   /** How many sessions are remembered. Calls to further sessions are refused until the process has forgotten some. */
@@ -94,6 +103,25 @@ export class CallNumbers {
   epochOf(sessionId: string): number {
     const known = this.#recent.get(sessionId) ?? this.#earlier.get(sessionId) ?? 0;
     return typeof known === 'object' ? known.epoch : known;
+  }
+
+  /** The number of calls in flight to a session. */
+  inFlight(sessionId: string): number {
+    const known = this.#recent.get(sessionId) ?? this.#earlier.get(sessionId);
+    return typeof known !== 'object' || known.first === 0 ? 0 : 1 + (known.later?.length ?? 0);
+  }
+
+  /** The sessions that have responded, and the epoch of the last response. */
+  known(): KnownSession[] {
+    return [...this.#earlier.keys(), ...this.#recent.keys()]
+      .map((sessionId): KnownSession => [sessionId, this.epochOf(sessionId)])
+      .filter(([, epoch]) => epoch > 0);
+  }
+
+  /** Continues with what an earlier process knew, so that this one learns of a loss of that state. Call it before the first `begin`. */
+  restore(known: readonly KnownSession[], nowMs: number): void {
+    this.#earlier = new Map(known);
+    this.#rotatedMs = nowMs;
   }
 
   /** The session has ended, so its state cannot be lost any more. */

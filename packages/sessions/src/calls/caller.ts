@@ -14,6 +14,7 @@ import {
   type MarkShared,
 } from '@cluster/core';
 import { sessionsError } from '../errors.ts';
+import { eventPollMs } from '../limits.ts';
 import type { SlotTable } from '../slots/table.ts';
 import {
   type AnswerKind,
@@ -25,7 +26,13 @@ import {
   type SessionRequest,
 } from '../wire/call-wire.ts';
 import type { Unpacker } from '../wire/packing.ts';
-import { type BatchedCall, BatchedCalls, type SendMessage } from './batched-calls.ts';
+import {
+  type BatchedCall,
+  BatchedCalls,
+  type BatchedCallsOptions,
+  type SendMessage,
+} from './batched-calls.ts';
+import { EventChannels } from './event-channels.ts';
 
 export interface CallerOptions {
   readonly nodeId: string;
@@ -49,6 +56,8 @@ export interface CallerOptions {
 export interface CallListener {
   /** Aborts when the caller cancels. */
   readonly signal?: AbortSignal | undefined;
+  /** The W3C trace context of the call. */
+  readonly traceparent?: string | undefined;
   /** Whether the caller has ever had an answer from this session. If not, the loss of the state does not concern it. */
   hasKnown(): boolean;
   /**
@@ -95,6 +104,10 @@ export class OutgoingCall implements Due, BatchedCall {
     this.epoch = request.epoch;
     this.isRepeated = request.isRepeated;
   }
+
+  get traceparent(): string | undefined {
+    return this.listener.traceparent;
+  }
 }
 
 /** A call that will be sent again after a pause, unless it is sent earlier for another reason. */
@@ -110,6 +123,7 @@ export class Caller {
   readonly #actor: string;
   readonly #due: DueTimes<OutgoingCall>;
   readonly #batched: BatchedCalls<OutgoingCall>;
+  readonly #channels: EventChannels<OutgoingCall>;
   readonly #retries: DueTimes<Retry>;
   /** The slots whose records have changed in this turn. */
   readonly #changed = new Set<number>();
@@ -122,11 +136,13 @@ export class Caller {
     this.#retries = new DueTimes(options.clock, ({ call, attempt }) => {
       if (call.attempt === attempt) this.#send(call);
     });
-    this.#batched = new BatchedCalls({
+    const sending: BatchedCallsOptions<OutgoingCall> = {
       ...options,
       onAnswer: (call, attempt, answer) => this.#receive(call, attempt, answer),
       onFailure: (call, attempt, error) => this.#failed(call, attempt, error),
-    });
+    };
+    this.#batched = new BatchedCalls(sending);
+    this.#channels = new EventChannels(sending);
     options.table.onChange((slot) => {
       if (this.#due.size === 0) return;
       if (this.#changed.size === 0) options.afterTurn(() => this.#followSlots());
@@ -169,7 +185,7 @@ export class Caller {
     const last = new OutgoingCall(call.slot, givenUp, 0, call.listener);
     // Nobody waits for its answer.
     last.isOver = true;
-    if (owner !== null) this.#batched.send(owner, last, giveUpMs);
+    if (owner !== null) this.#sendTo(owner, last, giveUpMs);
   }
 
   /** Sends now the requests that would be sent to a node at the end of the turn. */
@@ -183,6 +199,7 @@ export class Caller {
     for (const call of this.#due.values().sort(byNumber)) this.#end(call)?.onError(error);
     this.#due.clear();
     this.#retries.clear();
+    this.#channels.stop();
   }
 
   /** @returns the listener to tell. Null: the call was over already. */
@@ -190,6 +207,7 @@ export class Caller {
     if (call.isOver) return null;
     call.isOver = true;
     this.#due.delete(call);
+    if (call.request.extras !== undefined) this.#channels.forget(call);
     return call.listener;
   }
 
@@ -217,14 +235,25 @@ export class Caller {
     call.sentEpoch = epochNow;
     if (call.epoch === 0) call.epoch = call.sentEpoch;
     const timeoutMs = Math.max(1, call.dueMs - nowMs);
-    if (owner !== nodeId) return this.#batched.send(owner, call, timeoutMs);
+    if (owner !== nodeId) return this.#sendTo(owner, call, timeoutMs);
     const { request, epoch, isRepeated } = call;
     // The body of this answer is a view into the session's memory, so it has to be copied. Not into a shared block: a program may transfer its buffer.
     const reply: Reply = (kind, answerEpoch, body) =>
       this.#answered(call, attempt, kind, answerEpoch, new Uint8Array(body));
     const isUnchanged = epoch === request.epoch && attempt === 1 && nowMs + request.timeoutMs === call.dueMs;
     const own = isUnchanged ? request : { ...request, epoch, isRepeated, timeoutMs };
-    if (!receive(call.slot, own, request.actor ?? this.#actor, reply, nowMs)) this.#sendLater(call);
+    if (receive(call.slot, own, request.actor ?? this.#actor, reply, nowMs)) return;
+    // The slot belongs to an earlier lease of this node, so this attempt has not run.
+    call.isInFlight = false;
+    this.#sendLater(call);
+  }
+
+  #sendTo(owner: string, call: OutgoingCall, timeoutMs: number): void {
+    const { extras } = call.request;
+    // A request for the position of a new listener is sent immediately, so that no later call overtakes it.
+    if (extras?.asks !== 'events' || extras.after === null) this.#batched.send(owner, call, timeoutMs);
+    else if (!this.#channels.send(owner, call, timeoutMs))
+      this.#batched.send(owner, call, Math.min(timeoutMs, eventPollMs));
   }
 
   /** @param answer null: the request was unfinished when others from the same message were answered. */

@@ -1,5 +1,6 @@
 /** The events of a session as a stream. It asks for the next events when its reader is ready for them, so a slow reader holds nobody up. */
 import { type Clock, ClusterError, interruptible, onAbort } from '@cluster/core';
+import { eventPollMs } from '../limits.ts';
 import { answerKinds, decodeFailure, noBytes, type SessionRequest } from '../wire/call-wire.ts';
 import { decodeEventPage, type EventPage } from '../wire/event-history.ts';
 import { sessionCalls } from './call-arguments.ts';
@@ -27,10 +28,18 @@ export interface EventStreamOptions {
   /** The number of this process, as in its calls. */
   readonly caller: number;
   readonly send: SendSessionRequest;
+  /** How long a request may wait for events. Default 10 s. */
+  readonly waitMs?: number;
 }
 
-/** How long one question for events may take. */
-const questionMs = 10_000;
+/** A request for events. All listeners at the same position of a session share it. */
+interface SharedRequest {
+  /** Null: no node could respond. */
+  readonly response: Promise<Uint8Array | null>;
+  readonly controller: AbortController;
+  listeners: number;
+}
+
 /** A listener that got no events at once pauses, because too many others wait at that node. */
 const pauseMs = 250;
 /** After these errors the next question may succeed. */
@@ -41,6 +50,8 @@ const ending: ReadonlySet<string> = new Set(['MANAGER_STOPPED', 'TRANSPORT_CLOSE
 /** The session event streams of one process. */
 export class EventStreams {
   readonly #options: EventStreamOptions;
+  /** The requests in flight, by position and session. */
+  readonly #shared = new Map<string, SharedRequest>();
   #questions = 0;
 
   constructor(options: EventStreamOptions) {
@@ -88,7 +99,51 @@ export class EventStreams {
   }
 
   /** Null: no node could answer. */
-  #ask(sessionId: string, after: number | null, signal: AbortSignal | undefined): Promise<EventPage | null> {
+  async #ask(
+    sessionId: string,
+    after: number | null,
+    signal: AbortSignal | undefined,
+  ): Promise<EventPage | null> {
+    const bytes = await (after === null
+      ? this.#request(sessionId, null, signal)
+      : this.#share(sessionId, after, signal));
+    return bytes && decodeEventPage(bytes);
+  }
+
+  #share(sessionId: string, after: number, signal: AbortSignal | undefined): Promise<Uint8Array | null> {
+    const key = `${after} ${sessionId}`;
+    const shared = this.#shared.get(key) ?? this.#startShared(key, sessionId, after);
+    shared.listeners++;
+    return new Promise((resolve, reject) => {
+      const stopWaiting = onAbort(signal, () => {
+        resolve(null);
+        if (--shared.listeners > 0) return;
+        this.#unshare(key, shared);
+        shared.controller.abort();
+      });
+      void shared.response.then(resolve, reject).then(stopWaiting);
+    });
+  }
+
+  #startShared(key: string, sessionId: string, after: number): SharedRequest {
+    const controller = new AbortController();
+    const response = this.#request(sessionId, after, controller.signal).finally(() =>
+      this.#unshare(key, shared),
+    );
+    const shared: SharedRequest = { response, controller, listeners: 0 };
+    this.#shared.set(key, shared);
+    return shared;
+  }
+
+  #unshare(key: string, shared: SharedRequest): void {
+    if (this.#shared.get(key) === shared) this.#shared.delete(key);
+  }
+
+  #request(
+    sessionId: string,
+    after: number | null,
+    signal: AbortSignal | undefined,
+  ): Promise<Uint8Array | null> {
     const number = ++this.#questions;
     const request: SessionRequest = {
       sessionId,
@@ -99,7 +154,7 @@ export class EventStreams {
       isRepeated: false,
       isRouted: true,
       isGivenUp: false,
-      timeoutMs: questionMs,
+      timeoutMs: after === null ? eventPollMs : (this.#options.waitMs ?? eventPollMs),
       actor: null,
       body: noBytes,
       extras: { asks: 'events', callers: [], after },
@@ -117,7 +172,7 @@ export class EventStreams {
         onAnswer: (kind, _epoch, body) => {
           stopWaiting();
           try {
-            if (kind === answerKinds.answered) resolve(decodeEventPage(body));
+            if (kind === answerKinds.answered) resolve(body);
             else fail(decodeFailure(body));
           } catch (error) {
             fail(error);

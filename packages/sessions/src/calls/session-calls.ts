@@ -1,6 +1,7 @@
 /** The requests of this process to sessions, as promises. Each has a number, and ends with an answer, an error, its deadline or its signal. */
 import {
   aborted,
+  asClusterError,
   BlockCopier,
   type CallOptions,
   type Clock,
@@ -20,7 +21,8 @@ import {
   type SessionRequest,
 } from '../wire/call-wire.ts';
 import { isUsualCall, sessionCalls } from './call-arguments.ts';
-import { type AnswerEpochs, CallNumbers } from './call-numbers.ts';
+import { type AnswerEpochs, CallNumbers, type KnownSessionStore } from './call-numbers.ts';
+import { CallQueues } from './call-queues.ts';
 import type { CallListener } from './caller.ts';
 
 /** Sends a request, retrying until it gets a response. @returns a function that cancels the request. */
@@ -42,17 +44,30 @@ export interface SessionCallsOptions {
   readonly callers?: () => readonly CallingRequest[];
   /** Called when a call begins. What it returns is called when the call has ended. */
   readonly beginCall?: (() => () => void) | undefined;
+  /** The current trace context. It is read at the call, because a request may be sent in the async context of another. */
+  readonly traceparent?: (() => string | undefined) | undefined;
+  /** Absent: after a restart, this process is not told that a session was lost. */
+  readonly knownSessions?: KnownSessionStore | undefined;
 }
 
 /** The session calls of one process, as promises. */
 export class SessionCalls {
   readonly #options: SessionCallsOptions;
   readonly #numbers: CallNumbers;
+  readonly #queues: CallQueues;
   readonly #bodies = new BlockCopier();
 
   constructor(options: SessionCallsOptions) {
     this.#options = options;
     this.#numbers = new CallNumbers({ sessionsMax: calledSessionsMax, keptMs: options.idleMs });
+    this.#queues = new CallQueues(options.clock, (sessionId) => this.#numbers.inFlight(sessionId));
+    if (options.knownSessions !== undefined)
+      this.#numbers.restore(options.knownSessions.load(), options.clock.nowMs());
+  }
+
+  /** Saves the called sessions for the next process. */
+  stop(): void {
+    this.#options.knownSessions?.save(this.#numbers.known());
   }
 
   /** @throws ClusterError, see `SessionService.call`. */
@@ -85,6 +100,40 @@ export class SessionCalls {
       throw sessionsError('MANAGER_SESSION_TIMEOUT', 'The call timed out before it was sent.', {
         retry: 'safe',
       });
+    // Callers may reuse their buffer immediately, and the request may have to be sent again later.
+    const copy = this.#bodies.copy(body);
+    const traceparent = this.#options.traceparent?.();
+    const limitMs = Math.min(timeoutMs, repeatMsMax);
+    // The queued calls may be waiting for the very handler that makes this one.
+    if ((extras?.callers.length ?? 0) > 0 || !this.#queues.mustWait(sessionId))
+      return this.#sendNow(sessionId, copy, limitMs, signal, extras, traceparent);
+    const ended = this.#options.beginCall?.();
+    return new Promise<Uint8Array>((resolve, reject) => {
+      const send = (leftMs: number): void => {
+        try {
+          resolve(this.#sendNow(sessionId, copy, leftMs, signal, extras, traceparent));
+        } catch (error) {
+          reject(asClusterError(error));
+        }
+      };
+      this.#queues.add({
+        sessionId,
+        dueMs: this.#options.clock.nowMs() + limitMs,
+        signal,
+        send,
+        fail: reject,
+      });
+    }).finally(ended);
+  }
+
+  #sendNow(
+    sessionId: string,
+    body: Uint8Array,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+    extras: RequestExtras | undefined,
+    traceparent: string | undefined,
+  ): Promise<Uint8Array> {
     const { clock, caller, send, beginCall } = this.#options;
     const nowMs = clock.nowMs();
     const { number, floor, epoch } = this.#numbers.begin(sessionId, nowMs);
@@ -97,14 +146,22 @@ export class SessionCalls {
       isRepeated: false,
       isRouted: true,
       isGivenUp: false,
-      timeoutMs: Math.min(timeoutMs, repeatMsMax),
+      timeoutMs,
       actor: null,
-      // Callers may reuse their buffer immediately, and the request may have to be sent again later.
-      body: this.#bodies.copy(body),
+      body,
       extras,
     };
     return new Promise((resolve, reject) => {
-      const pending = new PendingCall(this.#numbers, request, signal, resolve, reject, beginCall?.());
+      const pending = new PendingCall(
+        this.#numbers,
+        this.#queues,
+        request,
+        signal,
+        resolve,
+        reject,
+        beginCall?.(),
+      );
+      pending.traceparent = traceparent;
       const cancel = send(request, pending, nowMs);
       if (signal !== undefined) pending.endWith(signal, cancel);
     });
@@ -121,7 +178,9 @@ const withoutLargeBuffer = (answer: Uint8Array): Uint8Array =>
 /** A call that has no answer yet. It is a class instead of closures to save memory, because there may be many. */
 class PendingCall implements CallListener {
   readonly signal: AbortSignal | undefined;
+  traceparent: string | undefined;
   readonly #numbers: CallNumbers;
+  readonly #queues: CallQueues;
   readonly #request: SessionRequest;
   readonly #resolve: (answer: Uint8Array) => void;
   readonly #reject: (error: ClusterError) => void;
@@ -131,6 +190,7 @@ class PendingCall implements CallListener {
 
   constructor(
     numbers: CallNumbers,
+    queues: CallQueues,
     request: SessionRequest,
     signal: AbortSignal | undefined,
     resolve: (answer: Uint8Array) => void,
@@ -138,6 +198,7 @@ class PendingCall implements CallListener {
     ended: (() => void) | undefined,
   ) {
     this.#numbers = numbers;
+    this.#queues = queues;
     this.#request = request;
     this.signal = signal;
     this.#resolve = resolve;
@@ -174,6 +235,7 @@ class PendingCall implements CallListener {
     this.#isOver = true;
     const { sessionId, number } = this.#request;
     this.#numbers.end(sessionId, number, answer);
+    this.#queues.callEnded(sessionId);
     this.#removeAbortListener?.();
     this.#ended?.();
   }

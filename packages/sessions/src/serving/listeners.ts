@@ -24,6 +24,7 @@ const waitShare = 0.75;
 export class Listeners {
   readonly #clock: Clock;
   readonly #bySession = new Map<string, Set<Listener>>();
+  readonly #bySlot = new Map<OwnedSlot, Set<Listener>>();
   readonly #due: DueTimes<Listener>;
 
   constructor(clock: Clock) {
@@ -41,9 +42,8 @@ export class Listeners {
     if (after === null || lastShown(session) > after || this.#due.size >= listenersMax)
       return this.#answer(listener);
     this.#due.add(listener);
-    let listeners = this.#bySession.get(sessionId);
-    if (listeners === undefined) this.#bySession.set(sessionId, (listeners = new Set()));
-    listeners.add(listener);
+    addTo(this.#bySession, sessionId, listener);
+    addTo(this.#bySlot, slot, listener);
   }
 
   /** To be called when the copy has new events of a session. */
@@ -59,17 +59,16 @@ export class Listeners {
 
   /** To be called when this lease has lost a slot. Its listeners are sent to the next owner. */
   release(slot: OwnedSlot, epoch: number): void {
-    for (const listeners of this.#bySession.values())
-      for (const listener of listeners) {
-        if (listener.slot !== slot) continue;
-        this.#delete(listener);
-        listener.reply(answerKinds.moved, epoch, noBytes);
-      }
+    for (const listener of this.#bySlot.get(slot) ?? []) {
+      this.#delete(listener);
+      listener.reply(answerKinds.moved, epoch, noBytes);
+    }
   }
 
   stop(): void {
     this.#due.clear();
     this.#bySession.clear();
+    this.#bySlot.clear();
   }
 
   #answer(listener: Listener): void {
@@ -87,12 +86,19 @@ export class Listeners {
   }
 
   #delete(listener: Listener): void {
-    const { sessionId } = listener.request;
     this.#due.delete(listener);
-    const listeners = this.#bySession.get(sessionId);
-    listeners?.delete(listener);
-    if (listeners?.size === 0) this.#bySession.delete(sessionId);
+    deleteFrom(this.#bySession, listener.request.sessionId, listener);
+    deleteFrom(this.#bySlot, listener.slot, listener);
   }
+}
+
+function addTo<Key>(index: Map<Key, Set<Listener>>, key: Key, listener: Listener): void {
+  index.set(key, (index.get(key) ?? new Set<Listener>()).add(listener));
+}
+
+function deleteFrom<Key>(index: Map<Key, Set<Listener>>, key: Key, listener: Listener): void {
+  const listeners = index.get(key);
+  if (listeners?.delete(listener) === true && listeners.size === 0) index.delete(key);
 }
 
 /** Later events are not at the copy yet. If this node died now, others could get their numbers. */

@@ -1,5 +1,5 @@
 /** The requests of a session: one that is running, and those that wait for it. */
-import type { WallClock } from '@cluster/core';
+import { detached, type WallClock } from '@cluster/core';
 import { sessionsError } from '../errors.ts';
 import type { SessionCall } from '../handler.ts';
 import { eventLengthMax } from '../limits.ts';
@@ -178,7 +178,7 @@ class CallContext implements SessionCall {
 
   abort(): void {
     this.#isOver = true;
-    this.#controller?.abort();
+    if (this.#controller !== null) detached(() => this.#controller?.abort());
   }
 
   #running(what: string): PendingRequest {

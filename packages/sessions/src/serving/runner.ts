@@ -379,6 +379,12 @@ export class SessionRunner {
     return handler;
   }
 
+  #save({ handler }: Session): Uint8Array | null {
+    return handler?.save === undefined
+      ? null
+      : (this.#options.running.detached(() => handler.save?.()) ?? null);
+  }
+
   #finish(
     slot: OwnedSlot,
     session: Session,
@@ -393,7 +399,7 @@ export class SessionRunner {
     let state: Uint8Array | null;
     try {
       checkBytes('handle', answer);
-      state = pending.endsSession ? null : (session.handler?.save?.() ?? null);
+      state = pending.endsSession ? null : this.#save(session);
       this.#requireSync('save', state);
       if (state !== null) checkBytes('save', state);
     } catch (error) {
