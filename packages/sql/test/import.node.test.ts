@@ -85,6 +85,8 @@ it('loads full-text tables with their text, and builds an index over another tab
      INSERT INTO docs_content VALUES(5,'running dogs','it''s one');
      INSERT INTO docs_content VALUES(9,'cats','two');
      ${schema('over_posts', "title, content='posts', content_rowid='id'")}
+     CREATE VIRTUAL TABLE direct USING fts5(title);
+     CREATE TABLE IF NOT EXISTS 'direct_data'(id INTEGER PRIMARY KEY, block BLOB);
      PRAGMA writable_schema=OFF;`,
   );
   const { rows } = await manager.query(

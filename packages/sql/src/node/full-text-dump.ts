@@ -47,7 +47,7 @@ export class FullTextDump {
       at === -1 ? undefined : this.#tables.get(target.slice(0, at)),
       target.slice(at + 1),
     ];
-    if (owner === undefined || !owner.isDumped || !owner.shadows.includes(shadow)) {
+    if (owner === undefined || !owner.shadows.includes(shadow)) {
       if (isCreate) this.#created.add(target);
       return [sql];
     }
