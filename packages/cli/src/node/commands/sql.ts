@@ -15,13 +15,12 @@ export interface ClusterOptions extends Partial<RemoteOptions> {
   readonly json?: boolean;
 }
 
-/** In seconds. */
-const timeoutDefault = 30;
+const responseMs = 30_000;
 
 /** Adds the flags that locate a local node or remote nodes. */
 export const atCluster = (command: Command): Command =>
   onNode(command)
-    .option('--timeout <seconds>', 'timeout of each statement', integer(1, 3600), timeoutDefault)
+    .option('--timeout <seconds>', 'timeout of each statement (default: `queryTimeoutMs`)', integer(1, 3600))
     .option(
       '--nodes <addresses>',
       'comma-separated transport addresses of remote nodes, as id=host:port',
@@ -70,16 +69,18 @@ function pragmaAsQuery(sql: string): Parameters<Querying['query']> {
 
 /** Runs the work with a way to query the cluster. */
 export async function withCluster<T>(
-  { data, nodes, cluster, ca, cert, key, timeout = timeoutDefault }: ClusterOptions,
+  { data, nodes, cluster, ca, cert, key, timeout }: ClusterOptions,
   work: (cluster: Querying) => Promise<T>,
 ): Promise<T> {
-  const limit = { timeoutMs: 1000 * timeout };
+  const limit = timeout === undefined ? {} : { timeoutMs: 1000 * timeout };
   if (nodes === undefined && cluster !== undefined && isConnectionFile(cluster)) {
     await using client = await connectByFile(cluster);
     return await work({ query: (sql, options) => client.query(sql, { ...options, ...limit }) });
   }
   if (nodes === undefined) {
-    const { queryRunning } = await import('@cluster/manager/node');
+    const { askRunning, queryRunning } = await import('@cluster/manager/node');
+    // The node enforces its own `queryTimeoutMs`, unless it is frozen.
+    if (timeout === undefined) await askRunning(data, '/livez', undefined, { timeoutMs: responseMs });
     return work({ query: (sql, { params = [] } = {}) => queryRunning(data, sql, { params, ...limit }) });
   }
   if (ca === undefined || cert === undefined || key === undefined)
