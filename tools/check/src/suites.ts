@@ -3,13 +3,15 @@
 /** Tells vitest.config.ts to exclude the nightly tests, when it is `regular`. */
 export const suiteVariable = 'TEST_SUITE';
 
-/** Slow tests of the test tools themselves, which `pnpm test` runs only when they are named. Tests of the packages always run in CI. */
+/** Slow tests of the test tools and the deployment files, which `pnpm test` runs only when they are named. Tests of the packages always run in CI. */
 export const nightlyTests: readonly string[] = [
   // Seed sweeps that look for injected bugs, to verify the simulator's checkers.
   'tools/worlds/test/manager-mutants.test.ts',
   'tools/worlds/test/quorum-mutants.test.ts',
   'tools/worlds/test/raft-mutants.test.ts',
   'tools/worlds/test/transport-mutants.test.ts',
+  // The deployment files under a real Kubernetes control plane and Prometheus.
+  'tools/release/test/deploy-files.node.test.ts',
   // Trial runs of whole benchmarks.
   'tools/bench/test/balancer.test.ts',
   'tools/bench/test/raft.node.test.ts',
