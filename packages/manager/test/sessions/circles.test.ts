@@ -46,7 +46,7 @@ test('a circle of calls is an error at once, which names it', async () => {
   const beganMs = cluster.clock.nowMs();
   await expect(call('u v w v')).rejects.toMatchObject({
     code: 'MANAGER_SESSION_CIRCLE',
-    message: 'Session calls form a cycle: v → w → v.',
+    message: 'Session calls form a cycle and would deadlock: v → w → v.',
   });
   expect(cluster.clock.nowMs() - beganMs).toBeLessThan(200);
   // Calls side by side are no circle.

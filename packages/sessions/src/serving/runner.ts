@@ -525,7 +525,10 @@ function circleOf({ id, queue }: Session, { extras }: SessionRequest): ClusterEr
   );
   if (begin < 0) return null;
   const names = [...extras.callers.slice(begin).map(({ sessionId }) => sessionId), id];
-  return sessionsError('MANAGER_SESSION_CIRCLE', `Session calls form a cycle: ${names.join(' → ')}.`);
+  return sessionsError(
+    'MANAGER_SESSION_CIRCLE',
+    `Session calls form a cycle and would deadlock: ${names.join(' → ')}.`,
+  );
 }
 
 const full = (): ClusterError =>
