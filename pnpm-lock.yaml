@@ -812,6 +812,15 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
     devDependencies:
+      '@cluster/sql':
+        specifier: workspace:^
+        version: link:../../packages/sql
+      '@opentelemetry/api':
+        specifier: ~1.9.0
+        version: 1.9.1
+      '@opentelemetry/sdk-trace-node':
+        specifier: ^2.12.0
+        version: 2.12.2(@opentelemetry/api@1.9.1)
       '@types/pg':
         specifier: 'catalog:'
         version: 8.23.1
