@@ -39,13 +39,10 @@ export const raftConfigSchema = z
       .describe(
         'Election priority by node: when the leader fails, the highest campaigns first. Default: 0, with ties broken by name. Use the same values on every node. A healthy leader is never preempted; use transferLeadership.',
       ),
-    heartbeatMs: milliseconds
-      .default(50)
-      .describe('The heartbeat interval of the leader.')
-      .meta({
-        unit: 'ms',
-        advice: 'Heartbeats are pipelined, so it may be shorter than the round-trip time.',
-      }),
+    heartbeatMs: milliseconds.default(50).describe('The heartbeat interval of the leader.').meta({
+      unit: 'ms',
+      advice: 'Heartbeats are pipelined, so it may be shorter than the round-trip time.',
+    }),
     electionTimeoutMinMs: milliseconds.default(250).describe('The minimum election timeout.').meta({
       unit: 'ms',
       advice:

@@ -58,7 +58,7 @@ export interface QueryOptions extends CallOptions {
    * parameters changes nothing and returns the first result. A different write with that key fails with `SQL_IDEMPOTENCY_KEY_REUSED`.
    * 1 to 256 characters. Reads ignore it.
    */
-  readonly idempotencyKey?: string;
+  readonly idempotencyKey?: string | undefined;
   /** The key that the query accesses. It selects the `replicas` of the key, and enables hot key mitigation. */
   readonly key?: string;
   /** Sticky session: reads with the same ID go to the same node while it responds. */
