@@ -211,3 +211,8 @@ await Promise.all(nodes.map((node) => node.stop()));
   await manager.start();
   await manager.stop();
 }
+
+{
+  const manager = await ClusterNetworkManager.create({ stallToleranceMs: 2000 });
+  await manager.stop();
+}

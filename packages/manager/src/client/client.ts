@@ -114,12 +114,12 @@ export class PortableClient implements AsyncDisposable {
     sql: string,
     options: ClientQueryOptions & AsObjects,
   ): Promise<RowObjects<Row>>;
-  /* oxlint-disable no-unused-vars, typescript/unified-signatures -- only with equal type parameters can a wrapper of the overloads infer its own parameters */
+  /* oxlint-disable no-unused-vars -- only with equal type parameters can a wrapper of the overloads infer its own parameters */
   /** The same signature as the manager's, so that `query` can be called on a union of both. */
   query<_Row = unknown>(sql: string, options?: QueryOptions): Promise<QueryResult>;
   /** Without `rows: 'objects'`, each row is an array. */
   query<_Row = unknown>(sql: string, options?: ClientQueryOptions): Promise<QueryResult>;
-  /* oxlint-enable no-unused-vars, typescript/unified-signatures */
+  /* oxlint-enable no-unused-vars */
   async query(sql: string, options: ClientQueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
     calls.check('client.query', { sql }, options);
     return withRowsAs(options, await this.#query(sql, options));

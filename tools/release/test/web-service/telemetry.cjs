@@ -1,4 +1,5 @@
 // The host's preload: the OpenTelemetry SDK for Node, exporting to memory. It records each process and thread that loads it.
+/* oxlint-disable typescript/no-require-imports -- `node --require` needs CommonJS */
 const { appendFileSync } = require('node:fs');
 const { threadId } = require('node:worker_threads');
 const {
