@@ -209,8 +209,31 @@ export function readSessionAnswer(unpacker: Unpacker): SessionAnswer {
   return { kind: kind as AnswerKind, epoch: unpacker.number(), body: unpacker.rest() };
 }
 
-export const encodeFailure = (error: ClusterError): Uint8Array => encodeJson(failureOf(error));
+// The released failure schema is strict, so the code of a handler's own error travels at the end of the message.
+const handlerCode = /^(.*) Error code: (\S{1,128})$/s;
+const handlerMessageMax = 9000;
+
+export function encodeFailure(error: ClusterError): Uint8Array {
+  const failure = failureOf(error);
+  const { code } = (error.cause ?? {}) as { readonly code?: unknown };
+  const hasCode =
+    error.code === 'MANAGER_SESSION_FAILED' && (typeof code === 'string' || typeof code === 'number');
+  return encodeJson(
+    hasCode
+      ? {
+          ...failure,
+          message: `${failure.message.slice(0, handlerMessageMax)} Error code: ${String(code).slice(0, 128)}`,
+        }
+      : failure,
+  );
+}
 
 /** @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
-export const decodeFailure = (bytes: Uint8Array): ClusterError =>
-  new ClusterError(decodeJson(failureSchema, bytes, { expected: 'error', bytesMax: 256 * 1024 }));
+export function decodeFailure(bytes: Uint8Array): ClusterError {
+  const failure = decodeJson(failureSchema, bytes, { expected: 'error', bytesMax: 256 * 1024 });
+  const [, message, code] =
+    (failure.code === 'MANAGER_SESSION_FAILED' && handlerCode.exec(failure.message)) || [];
+  return new ClusterError(
+    code === undefined ? failure : { ...failure, cause: Object.assign(new Error(message), { code }) },
+  );
+}
