@@ -1,85 +1,14 @@
 /** Against real Serf agents (Debian's `serf`) on loopback: two of theirs and two of ours in a pool, plain and encrypted. */
-import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
-import { createServer } from 'node:net';
 import { formatAddress } from '@cluster/core';
 import type { MembershipEvent, Swim } from '@cluster/swim';
-import { startSwim } from '@cluster/swim/node';
 import { until } from '@cluster/sim/testing';
 import { afterAll, describe, expect, it } from 'vitest';
+import { type Agent, quit, serf, skipsSerf, startAgent, startOurs, stopAll } from './serf-agents.ts';
 
-const hasSerf = spawnSync('serf', ['version']).status === 0;
-const isCi = process.env['CI'] !== undefined && process.env['CI'] !== '';
-if (!hasSerf && !isCi)
-  console.warn('serf is not installed: its tests are skipped (apt-get install serf). In CI they would fail.');
+afterAll(stopAll);
 
 const keyA = Buffer.alloc(32, 1).toString('base64');
 const keyB = Buffer.alloc(32, 2).toString('base64');
-
-interface Agent {
-  readonly name: string;
-  readonly address: string;
-  readonly rpc: string;
-  readonly process: ChildProcess;
-  /** What it has written. */
-  readonly log: string[];
-}
-
-const agents: Agent[] = [];
-const ours: Swim[] = [];
-const quit = async ({ process: child }: Agent): Promise<void> => {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  const gone = new Promise((resolve) => child.once('exit', resolve));
-  child.kill('SIGKILL');
-  await gone;
-};
-afterAll(async () => {
-  await Promise.all([...agents.splice(0).map(quit), ...ours.splice(0).map((swim) => swim.stop())]);
-});
-
-const freePort = (host: string): Promise<number> =>
-  new Promise((resolve, reject) => {
-    const server = createServer().once('error', reject);
-    server.listen(0, host, () => {
-      const { port } = server.address() as { port: number };
-      server.close(() => resolve(port));
-    });
-  });
-
-/** Runs Serf's command line against an agent; gives what it printed, also where it failed. */
-const serf = ({ rpc }: Agent, command: string, ...args: string[]): Promise<string> =>
-  new Promise((resolve) => {
-    execFile('serf', [command, `-rpc-addr=${rpc}`, ...args], { timeout: 20_000 }, (_error, out, err) =>
-      resolve(out + err),
-    );
-  });
-
-async function startAgent(name: string, host: string, keys: readonly string[]): Promise<Agent> {
-  const [port, rpcPort] = [await freePort(host), await freePort(host)];
-  const [address, rpc] = [`${host}:${port}`, `${host}:${rpcPort}`];
-  const encrypt = keys.map((key) => `-encrypt=${key}`);
-  const args = [`-node=${name}`, `-bind=${address}`, `-rpc-addr=${rpc}`, '-profile=lan', ...encrypt];
-  const child = spawn('serf', ['agent', '-log-level=debug', ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
-  const log: string[] = [];
-  for (const stream of [child.stdout, child.stderr])
-    stream.on('data', (piece: Buffer) => void log.push(piece.toString()));
-  const agent = { name, address, rpc, process: child, log };
-  agents.push(agent);
-  await until(async () => (await serf(agent, 'members')).includes('alive'), `${name} answers`);
-  return agent;
-}
-
-async function startOurs(name: string, host: string, keys: readonly string[]): Promise<Swim> {
-  const swim = await startSwim({
-    name,
-    preset: 'lan',
-    bind: { host, port: 0 },
-    tags: { role: 'ours' },
-    gossipKeys: [...keys],
-    keyring: { acceptRemote: true },
-  });
-  ours.push(swim);
-  return swim;
-}
 
 /** Status of a member as an agent has it. */
 const statusAt = async (agent: Agent, name: string): Promise<string | undefined> => {
@@ -97,10 +26,6 @@ const readEvents = (swim: Swim): MembershipEvent[] => {
   })();
   return read;
 };
-
-/** An agent logs each user event that it delivers. */
-const deliveredAt = ({ log }: Agent, name: string): number =>
-  log.join('').split(`Received event: user-event: ${name}\n`).length - 1;
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
@@ -128,7 +53,7 @@ async function pool(net: number, keys: readonly string[]) {
   return { s1, s2, o1, o2 };
 }
 
-describe.skipIf(!hasSerf && !isCi).concurrent('a pool with Serf', () => {
+describe.skipIf(skipsSerf).concurrent('a pool with Serf', () => {
   it.each([
     ['plain', 21, []],
     ['encrypted', 22, [keyA]],
@@ -214,25 +139,6 @@ describe.skipIf(!hasSerf && !isCi).concurrent('a pool with Serf', () => {
     },
     60_000,
   );
-
-  it('a burst of 1,000 events reaches it, and it merges identical events with one Lamport time', async () => {
-    const agent = await startAgent('s1', '127.0.24.1', []);
-    const sender = await startOurs('o1', '127.0.24.2', []);
-    await sender.join(agent.address);
-    for (let i = 0; i < 1000; i++) sender.sendEvent('burst', `key-${i}`);
-    await until(() => deliveredAt(agent, 'burst') === 1000, 'the agent has all events', 100_000);
-
-    // Two members that do not know each other yet use the same time.
-    const other = await startAgent('s2', '127.0.24.3', []);
-    const twins = [await startOurs('o2', '127.0.24.4', []), await startOurs('o3', '127.0.24.5', [])];
-    for (const twin of twins) {
-      twin.sendEvent('identical');
-      twin.sendEvent('distinct', twin.self.name);
-    }
-    for (const twin of twins) await twin.join(other.address);
-    await until(() => deliveredAt(other, 'distinct') === 2, 'the agent has the events of both');
-    expect(deliveredAt(other, 'identical')).toBe(1);
-  }, 150_000);
 
   it('its key rotation reaches ours', async () => {
     const net = 23;
