@@ -176,7 +176,7 @@ it('a client has 4,096 calls of sessions under way, and one that is slow lets an
     },
   });
   const calls = new SessionCalls({ clock, caller: 5, timeoutMs: 5000, idleMs: 60_000, send: sender.send });
-  for (let at = 0; at < 4096; at++) void calls.call('slow', encode(''), {});
+  for (let at = 0; at < 4096; at++) void calls.call(`slow-${at}`, encode(''), {});
   const late = rejection(calls.call('late', encode(''), { timeoutMs: 10 }));
   const fast = calls.call('fast', encode(''), {});
   await clock.advance(99);
