@@ -46,10 +46,14 @@ describe('the parts of an import', () => {
         sql: `INSERT INTO t VALUES(1,'a'),(2,'b')\n;INSERT INTO "u u" VALUES(3)\n;CREATE VIRTUAL TABLE f USING fts5(a, tokenize='ascii')`,
         params: [],
         statements: 8,
-        hasFreeOrder: true,
+        settings: 'PRAGMA foreign_keys = OFF; PRAGMA foreign_key_check = OFF;\n',
+        sources: [2, 2, 2, 4].map((line) => ({
+          line,
+          sql: expect.stringMatching(/^(INSERT INTO|CREATE VIRTUAL)/),
+        })),
       },
     ]);
-    expect(() => partsOf('ROLLBACK; -- due to errors')).toThrow('the dump has failed');
+    expect(() => partsOf('ROLLBACK; -- due to errors')).toThrow('ROLLBACK cannot be imported');
   });
 
   it('carry long bytes as values, which need half the room', () => {

@@ -216,3 +216,11 @@ await Promise.all(nodes.map((node) => node.stop()));
   const manager = await ClusterNetworkManager.create({ stallToleranceMs: 2000 });
   await manager.stop();
 }
+{
+  const manager = await ClusterNetworkManager.create({ database: sqlite({ dir: 'data/idempotent' }) });
+  await manager.start();
+  await manager.query('CREATE TABLE orders (cart TEXT)');
+  const [cart, requestId] = ['cart-17', 'request-1'];
+  await manager.query('INSERT INTO orders (cart) VALUES (?)', { params: [cart], idempotencyKey: requestId });
+  await manager.stop();
+}

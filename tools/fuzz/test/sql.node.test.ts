@@ -76,6 +76,7 @@ it.skipIf(released === null)(
     const flags = ['--conditions=@cluster/source', '--import', 'tsx'];
     const program = join(import.meta.dirname, 'collected-statement.ts');
     const { signal, stdout } = spawnSync(process.execPath, [...flags, program], { encoding: 'utf8' });
-    expect([signal, stdout]).toEqual(['SIGSEGV', 'reading\n']);
+    // A use after free: the allocator may notice it before the kernel does.
+    expect([signal, stdout]).toEqual([expect.stringMatching(/^SIG(SEGV|ABRT|BUS)$/), 'reading\n']);
   },
 );
