@@ -54,12 +54,20 @@ async function main(): Promise<void> {
   tell({ kind: 'joined' });
   const ticker = setInterval(() => tell({ kind: 'status', status: status(manager) }), 200);
   process.on('message', (message: ToNode) => {
+    if (message.kind === 'awaitLease') return void awaitLease(manager).catch(fail);
     if (message.kind === 'bank') return void bank.act(message.act).catch(fail);
     if (message.kind === 'rollingRestart') return void restarting.restartAll(message.soakMs);
     if (message.kind === 'restarted') return restarting.restarted(message.nodeId);
     clearInterval(ticker);
     void stop(manager).catch(fail);
   });
+}
+
+/** Only a node with a lease can acquire a lock. */
+async function awaitLease(manager: ClusterNetworkManager): Promise<void> {
+  const lock = await manager.leases.acquire(`demo-${manager.nodeId}`);
+  await lock.release();
+  tell({ kind: 'leased' });
 }
 
 async function stop(manager: ClusterNetworkManager): Promise<void> {

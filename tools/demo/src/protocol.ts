@@ -62,6 +62,7 @@ export interface NodeStatus {
 export type FromNode =
   | { readonly kind: 'ready'; readonly gossip: Address; readonly transport: Address }
   | { readonly kind: 'joined' }
+  | { readonly kind: 'leased' }
   | { readonly kind: 'status'; readonly status: NodeStatus }
   | {
       readonly kind: 'event';
@@ -80,6 +81,8 @@ export type FromNode =
 
 export type ToNode =
   | { readonly kind: 'stop' }
+  /** Answered with `leased` once the node holds its node lease. */
+  | { readonly kind: 'awaitLease' }
   | { readonly kind: 'rollingRestart'; readonly soakMs: number }
   | { readonly kind: 'restarted'; readonly nodeId: string }
   /** `found`: makes the accounts. `open` and `close`: for its tellers. `count`: adds up what is here. */

@@ -17,7 +17,7 @@ export interface StoryOptions extends DemoClusterOptions {
 
 const writesPerSecond = 150;
 const readsPerSecond = 300;
-const bounds = { agree: 30_000, failover: 30_000, write: 20_000, promotion: 60_000 };
+const bounds = { lease: 30_000, agree: 30_000, failover: 30_000, write: 20_000, promotion: 60_000 };
 /** The default of `replaceAfterMs` is a minute. */
 const voters = { expect: 3, replaceAfterMs: 3000 };
 
@@ -79,6 +79,7 @@ export class Story {
     await cluster.attempt(async () => {
       await this.#load.start();
       view.act(`a client sends ${writesPerSecond} writes and ${readsPerSecond} reads per second`);
+      await this.#awaitLeases();
       await cluster.pause(Math.max(2000, seconds * 250) - elapsed());
       const founders = this.state.voters;
       let victim = this.state.leader ?? cluster.nodeIds[0] ?? '';
@@ -120,6 +121,17 @@ export class Story {
       failures: cluster.failures,
       lastError: this.state.lastError,
     });
+  }
+
+  /** A node may get its lease up to one TTL after bootstrap. If it is killed earlier, it owns nothing, and no failover is reported. */
+  async #awaitLeases(): Promise<void> {
+    const cluster = this.#cluster;
+    const waiting = new Set(cluster.nodeIds);
+    cluster.onMessage((nodeId, { kind }) => {
+      if (kind === 'leased') waiting.delete(nodeId);
+    });
+    cluster.send({ kind: 'awaitLease' });
+    await cluster.until('every node holds its lease', () => waiting.size === 0, bounds.lease);
   }
 
   #spares(): readonly string[] {
