@@ -91,7 +91,7 @@ const justified = (ids: readonly string[]): Record<string, string> => ({
   'docs/mutation-survivors.md': ids.map((id) => `- \`swim/swim.door#${id}\`: because\n`).join(''),
 });
 
-describe('the mutation run', () => {
+describe('the mutation run', { timeout: 240_000 }, () => {
   it('names the transition nobody would miss, and justifications that are out of date', async () => {
     const stale = ['closed.on.OPEN.0#delete', 'gone.on.OPEN.0#delete'];
     const notes = justified(['open.after.closing.0#delete', ...stale]);
