@@ -38,7 +38,7 @@ describe('the A/B test of learned costs', () => {
     expect(learning.mode).toBe('testing');
   });
 
-  it('ends when all answers become much slower, whoever chose', () => {
+  it('pauses when responses in both arms become much slower', () => {
     const learning = new Learning();
     answer(learning, 700, 5);
     expect(learning.mode).toBe('active');

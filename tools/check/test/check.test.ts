@@ -157,7 +157,7 @@ describe('check', () => {
     expect(expected.filter((one) => !isSaid(one, said))).toEqual([]);
   });
 
-  it('goes on after a failing step, and prints what failed and how to fix it', async () => {
+  it('continues after a failing step, and prints what failed and how to fix it', async () => {
     const { root, plant } = plantedWorkspace();
     plant(inCore, 'export const at = 1');
     plant('docs/diagrams/swim.gone.svg', '<svg/>\n');

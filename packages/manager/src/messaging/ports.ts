@@ -29,7 +29,7 @@ export interface SendOptions {
   readonly traceparent?: string | undefined;
 }
 
-/** `request` and `handle` with callbacks, which are faster. All bytes are lent: whoever gets them may read them only until the call returns. */
+/** `request` and `handle` with callbacks, which are faster. All buffers are borrowed: they are valid only until the call returns. */
 export interface DirectMessenger {
   request(to: string, typeId: number, bytes: Uint8Array, options: SendOptions, done: Done<Uint8Array>): void;
   /** Only nodes may send this type. The handler throws, or calls `answer` once. */

@@ -2,7 +2,7 @@
  * How one node holds the lock of a replicated database for its interactive write transactions.
  *
  * Taking and releasing the lock each cost a Raft round trip. So the node keeps it for a time slice, and runs many transactions under it. The lock only
- * prevents conflicts: replicas validate each commit against the data, whoever holds the lock.
+ * prevents conflicts: replicas validate each commit against the data, regardless of the lock holder.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
