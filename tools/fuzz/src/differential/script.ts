@@ -226,10 +226,11 @@ export class Script {
 
   /** Repeats the transaction so far on the current data. @returns whether its queries have the same results. */
   #renewSnapshot({ plain, earlier }: Party): boolean {
-    if (!earlier.some(({ step }) => step.kind === 'query')) return true;
-    this.#count('staleSnapshot');
+    if (earlier.some(({ step }) => step.kind === 'query')) this.#count('staleSnapshot');
+    // Even without a query, `compiles()` may have begun the twin's snapshot: FTS5 reads its configuration.
     plain.rollback();
     plain.read();
+    if (this.hasAnalyzed) plain.reloadStatistics();
     const contentOf = (result: Result): unknown =>
       'error' in result ? null : [result.columns.map(({ name }) => name), result.rows];
     const changed = earlier.filter(({ step, result }) => {
