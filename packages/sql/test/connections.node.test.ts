@@ -99,6 +99,22 @@ it('behind a load balancer, a stream reads its own writes, and keeps its counter
   expect(await column('SELECT id FROM t')).toEqual([60]);
 });
 
+it("reports a misspelled command as SQLite's syntax error, and keeps the errors of valid commands", async () => {
+  await expect(client.execute('INSERT INTO t VALUES (1, 1); SELEC 1')).rejects.toMatchObject({
+    code: 'SQLITE_ERROR',
+    message: 'SQLITE_ERROR: near "SELEC": syntax error',
+  });
+  expect(await column('SELECT id FROM t')).toEqual([]);
+  const valid = "ANALYZE; REINDEX; WITH x AS (VALUES (1)) SELECT * FROM x; ATTACH ':memory:' AS other";
+  await expect(client.execute(valid)).rejects.toMatchObject({ code: 'SQL_NOT_ALLOWED' });
+  const body = JSON.stringify({ requests: [{ type: 'describe', sql: '(SELECT 1)' }] });
+  const headers = { authorization: 'Bearer t' };
+  const response = await fetch(`${servers[1]?.url}/v3/pipeline`, { method: 'POST', headers, body });
+  expect(await response.json()).toMatchObject({
+    results: [{ error: { message: 'near "(": syntax error' } }],
+  });
+});
+
 it('a linearizable read by key sees the last write of another node', async () => {
   const [writer, reader] = nodes as [ClusterNetworkManager, ClusterNetworkManager];
   for (let a = 1; a <= 30; a++) {

@@ -46,6 +46,7 @@ const values: readonly SqlValue[] = [
 ];
 const valuesOfStreams = [...values, 2, 100];
 const comments = ['', '', '', '/* c; */ ', '-- c\n'];
+const malformed = ['COMMIT now', 'SELEC 1', '(SELECT 1)', "'open"];
 const savepoints = ['a', 'a', 'A', '"b c"'];
 
 export const control = (sql: string): Step => ({ kind: 'control', sql, params: [] });
@@ -91,7 +92,7 @@ export class Actions {
     const { isTransaction, isStream } = this.#situation;
     if (this.#prng.chance(0.1))
       return control(
-        this.#of(['COMMIT', 'ROLLBACK', 'COMMIT now', 'RELEASE a', 'BEGIN', 'PRAGMA foreign_keys']),
+        this.#of(['COMMIT', 'ROLLBACK', 'RELEASE a', 'BEGIN', 'PRAGMA foreign_keys', this.#of(malformed)]),
       );
     if (isStream && this.#prng.chance(0.12))
       return control(

@@ -26,6 +26,7 @@ import { withExactValues } from '../../values.ts';
 import {
   type BeginMode,
   beginsWithControl,
+  checkCommands,
   type ControlStatement,
   controlStatement,
   isSameName,
@@ -141,7 +142,11 @@ export class Connection {
       const query = meaning?.kind === 'step' && meaning.step.kind === 'sql' ? meaning.step.sql : null;
       if (control !== null && query === null) return [];
       // The replica does not know the tables that an open transaction has created.
-      return this.isAutocommit ? this.#access.describe(query ?? sql) : this.#access.columnsOf(query ?? sql);
+      if (!this.isAutocommit) return this.#access.columnsOf(query ?? sql);
+      return this.#access.describe(query ?? sql).catch((error: unknown) => {
+        checkCommands(sql);
+        throw error;
+      });
     });
   }
 
@@ -485,6 +490,7 @@ function stepOrNull(statement: BoundStatement): SqlStep | null {
   } catch (error) {
     const statements = splitStatements(statement.sql);
     if (statements.length === 0 || statements.some(beginsWithControl)) return null;
+    checkCommands(statement.sql);
     throw error;
   }
 }
