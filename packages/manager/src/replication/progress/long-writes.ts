@@ -151,7 +151,9 @@ export class LongWrites {
   #blockingEntry(): Applying | null {
     const { own, reports, isStopped } = this.progress;
     if (isStopped) return null;
-    if (reports.size === 0) return own.applying;
+    // Every write asks, and the status of the log costs as much as the rest of its path.
+    if (own.applying === null && ![...reports.values()].some(({ applying }) => applying !== null))
+      return null;
     const leader = reports.get(this.#options.log.status().leaderId ?? '');
     if (leader === undefined) return own.applying;
     return leader.applying ?? (leader.visibleIndex < (own.applying?.index ?? 0) ? own.applying : null);
