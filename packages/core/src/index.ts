@@ -54,6 +54,7 @@ export {
   type MarkShared,
   type MetricOptions,
   type Metrics,
+  type NextWrite,
   type Outcome,
   type Random,
   silentLogger,

@@ -107,12 +107,24 @@ export interface DiskFile {
   write(offset: number, bytes: Uint8Array, done: Done<void>): void;
   /** fdatasync: everything written (and the length) before this call is durable when it completes. */
   sync(done: Done<void>): void;
-  /** A write that is durable when it completes: `write` and `sync` in one operation. Absent where the system has none. */
-  writeDurably?(offset: number, bytes: Uint8Array, done: Done<void>): void;
+  /**
+   * A write that is durable when it completes: `write` and `sync` in one operation. Absent where the system has none.
+   * @param next an implementation may ignore it.
+   */
+  writeDurably?(offset: number, bytes: Uint8Array, done: Done<void>, next?: NextWrite): void;
   /** Extends the file with zeros to at least `length` bytes. */
   allocate(length: number, done: Done<void>): void;
   truncate(length: number, done: Done<void>): void;
   close(done: Done<void>): void;
+}
+
+/** A plain write to another file, which `writeDurably` may attempt once its own bytes are durable. That saves a round trip to another thread. */
+export interface NextWrite {
+  readonly file: DiskFile;
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+  /** Called before the durable write completes, if this one was attempted. Its errors are not reported. */
+  onAttempted(): void;
 }
 
 /** A directory tree; paths are relative, with `/`, and the root is ''. Errors carry the codes of `diskError`. A created, renamed or removed name is durable only after `syncDirectory` of its directory. */

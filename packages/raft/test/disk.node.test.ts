@@ -4,6 +4,7 @@ import {
   mkdtempSync,
   openSync,
   readdirSync,
+  readFileSync,
   readSync,
   rmSync,
   writeFileSync,
@@ -106,6 +107,26 @@ describe('one replica on a real disk', () => {
     expect(metrics.value('raft_wal_flushes') - before).toBe(1);
     await raft.stop();
   });
+
+  it.skipIf(process.platform !== 'linux')(
+    'writes the high-water mark of a frame in the same operation, before the commit is acknowledged',
+    async () => {
+      const raft = await start();
+      await raft.barrier();
+      using files = observeFiles(join(folder, 'a'));
+      const marked = (): bigint => readFileSync(join(folder, 'a/wal.mark')).readBigUInt64LE(4);
+      // Until a file thread is online, the mark is a write of its own.
+      await vi.waitFor(async () => {
+        for (let i = 0; i < 20; i++) {
+          const before = marked();
+          files.steps.length = 0;
+          await raft.propose(text('a line'));
+          expect([files.steps, marked()]).toEqual([['pwrite O_DSYNC', 'pwrite O_DSYNC done'], before + 1n]);
+        }
+      }, 60_000);
+      await raft.stop();
+    },
+  );
 
   it('refuses a log with damage in its middle, naming the file and the offset', async () => {
     const raft = await start();

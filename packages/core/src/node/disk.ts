@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { normalizePath } from '../memory-disk.ts';
 import { diskError } from '../port-errors.ts';
-import type { Disk, DiskFile, Done } from '../ports.ts';
+import type { Disk, DiskFile, Done, NextWrite } from '../ports.ts';
 import { syncFile, writeFileAt } from './file-threads.ts';
 import { makeFolder, syncFolder } from './make-folder.ts';
 import { fromDiskFailure } from './system-error.ts';
@@ -121,9 +121,9 @@ class OpenFile implements DiskFile {
     this.#whileOpen(done, () => this.#write(this.#descriptor, offset, bytes, done));
   }
 
-  #writeDurably(offset: number, bytes: Uint8Array, done: Done<void>): void {
+  #writeDurably(offset: number, bytes: Uint8Array, done: Done<void>, next?: NextWrite): void {
     this.#whileOpen(done, () => {
-      if (this.#durable !== null) return this.#write(this.#durable, offset, bytes, done);
+      if (this.#durable !== null) return this.#write(this.#durable, offset, bytes, done, next);
       fs.open(this.#full, fs.constants.O_WRONLY | fs.constants.O_DSYNC, (error, descriptor) => {
         if (error)
           return done({ ok: false, error: fromDiskFailure(error, `Cannot open the file ${this.#full}`) });
@@ -138,11 +138,16 @@ class OpenFile implements DiskFile {
     });
   }
 
-  #write(descriptor: number, offset: number, bytes: Uint8Array, given: Done<void>): void {
-    const done = this.#counted(given);
+  #write(descriptor: number, offset: number, bytes: Uint8Array, given: Done<void>, next?: NextWrite): void {
+    const other = next !== undefined && #closed in next.file && !next.file.#closed ? next.file : null;
+    const done = this.#counted(other === null ? given : other.#counted(given));
+    const following =
+      next && other ? { descriptor: other.#descriptor, position: next.offset, bytes: next.bytes } : undefined;
     // The system may write only a part, e.g. just before the volume is full.
     const more = (at: number): void => {
-      writeFileAt(descriptor, bytes.subarray(at), offset + at, (error, count) => {
+      const write = { descriptor, position: offset + at, bytes: bytes.subarray(at) };
+      writeFileAt(write, following, (error, count, hasNext) => {
+        if (hasNext === true) next?.onAttempted();
         if (error) done({ ok: false, error: fromDiskFailure(error, `Cannot write the file ${this.#full}`) });
         else if (at + count === bytes.length) done({ ok: true, value: undefined });
         else if (count === 0)

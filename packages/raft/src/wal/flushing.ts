@@ -1,5 +1,5 @@
 /** Flushes of files and folders. Each names its purpose. */
-import { type DiskFile, type Task, wait } from '@cluster/core';
+import { type DiskFile, type NextWrite, type Task, wait } from '@cluster/core';
 
 /** Why a flush is made. Each of them is needed: the simulator proves it by leaving one out. */
 export type FlushPurpose =
@@ -29,16 +29,21 @@ export type FlushPurpose =
 /** Called at each flush of the log. */
 export type Flush = (purpose: FlushPurpose, path: string) => void;
 
-/** Writes bytes and makes them durable. @param note called just before the flush. */
+/**
+ * Writes bytes and makes them durable.
+ * @param note called just before the flush.
+ * @param next the disk may ignore it.
+ */
 export function* writeDurably(
   file: DiskFile,
   offset: number,
   bytes: Uint8Array,
   note: () => void,
+  next?: NextWrite,
 ): Task<void> {
   if (file.writeDurably !== undefined) {
     note();
-    return yield* wait<void>((done) => file.writeDurably?.(offset, bytes, done));
+    return yield* wait<void>((done) => file.writeDurably?.(offset, bytes, done, next));
   }
   yield* wait<void>((done) => file.write(offset, bytes, done));
   note();

@@ -6,13 +6,13 @@
  * durable. So a frame that the mark covers and the log lacks was lost, and any other was never acknowledged. This is the
  * persist record of "Protocol-Aware Recovery" (FAST 2018), and has the role of TigerBeetle's redundant headers.
  *
- * A commit does not wait for the mark, and the mark is not flushed for it: after a power cut, the mark may lag by what
+ * The mark is not flushed for a commit: after a power cut, the mark may lag by what
  * the system had not written back. It is flushed for the rare frames that hold more than entries, and for new segments.
  * It lies beside the log's directory, so that it survives a rollback of that directory.
  *
  *     magic u32 · entries u64 · state u64 · members u64 · crc u32
  */
-import { type Disk, type DiskFile, type Done, runTask, type Task, wait } from '@cluster/core';
+import { type Disk, type DiskFile, type Done, type NextWrite, runTask, type Task, wait } from '@cluster/core';
 import { ByteReader, ByteWriter } from '../bytes.ts';
 import type { LogLoss } from '../core/storages.ts';
 import { crc32c } from '../crc32c.ts';
@@ -104,8 +104,16 @@ export class HighWaterMark {
     return this.#mark;
   }
 
-  /** Writes a mark in the background. After a failed write, the file has an earlier mark, which is still true. */
+  /** The write of a mark, for a disk that can do it in one operation with the frame that it covers. */
+  asNextWrite(mark: Mark): NextWrite | undefined {
+    if (this.#isWriting) return undefined;
+    const onAttempted = (): void => void (this.#mark = mark);
+    return { file: this.#file, offset: 0, bytes: encodeMark(mark), onAttempted };
+  }
+
+  /** Writes a mark in the background, unless the disk has done so. After a failed write, the file has an earlier mark, which is still true. */
   write(mark: Mark): void {
+    if (mark === this.#mark) return;
     this.#mark = mark;
     this.#isDirty = true;
     if (this.#isWriting) return;

@@ -40,7 +40,7 @@ import {
 } from './format.ts';
 import type { Groups } from './groups.ts';
 import { type Flush, writeDurably } from './flushing.ts';
-import { emptyMark, HighWaterMark, lossBelow, lossWithout, markAfter } from './high-water-mark.ts';
+import { emptyMark, HighWaterMark, lossBelow, lossWithout, type Mark, markAfter } from './high-water-mark.ts';
 import { type OpenSegment, recoverWal, type Segment } from './recovery.ts';
 import { discardCorrupt, intactPart } from './repair.ts';
 import { SpareSegments } from './spare.ts';
@@ -294,12 +294,16 @@ export class WriteAheadLog implements LogStorage {
     }
     const bytes = writer.view();
     yield* this.#grow(segment, segment.end + bytes.length + trailingZeroBytes);
-    yield* writeDurably(segment.file, segment.end, bytes, () => this.#flush('commit', segment.path));
+    const markFile = this.#mark as HighWaterMark;
+    const { mark, mustFlush } = this.#markAfter(group, chain.sequence, isFirst);
+    const next = mustFlush ? undefined : markFile.asNextWrite(mark);
+    yield* writeDurably(segment.file, segment.end, bytes, () => this.#flush('commit', segment.path), next);
     if (isFirst) {
       this.#flush('segmentName', this.#config.directory);
       yield* wait<void>((done) => this.#disk.syncDirectory(this.#config.directory, done));
     }
-    yield* this.#advanceMark(group, chain.sequence, isFirst);
+    if (mustFlush) yield* markFile.writeDurably(mark);
+    else markFile.write(mark);
     segment.end += bytes.length;
     this.#chain = chain;
     for (const written of group) this.#obsolete.note(written, segment.highest);
@@ -307,18 +311,20 @@ export class WriteAheadLog implements LogStorage {
     if (writer.capacity > keptBufferBytes) this.#writer = new ByteWriter(64 * 1024);
   }
 
-  /** Has the high-water mark cover a frame that is durable now. */
-  *#advanceMark(group: readonly GroupWrite[], sequence: number, isFirst: boolean): Task<void> {
-    const mark = this.#mark as HighWaterMark;
-    const before = mark.value ?? emptyMark;
+  /** The high-water mark once this frame is durable. */
+  #markAfter(
+    group: readonly GroupWrite[],
+    sequence: number,
+    isFirst: boolean,
+  ): { readonly mark: Mark; readonly mustFlush: boolean } {
+    const before = this.#mark?.value ?? emptyMark;
     // The first frame after a loss records that loss, so losing the frame repeats it.
     let holds = lossBelow(before, sequence - 1);
     const isRare = isFirst || holds !== null;
     for (const { groupId, write } of group)
       holds = worstLoss(holds, lossWithout(write, this.#obsolete.stateOf(groupId))) ?? null;
-    const next = markAfter(before, sequence, holds ?? 'entries');
-    if (isRare || next.state === sequence) yield* mark.writeDurably(next);
-    else mark.write(next);
+    const mark = markAfter(before, sequence, holds ?? 'entries');
+    return { mark, mustFlush: isRare || mark.state === sequence };
   }
 
   /** The segment that has room for a frame of this size, a new one if needed. A frame is never split. */

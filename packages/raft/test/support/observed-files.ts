@@ -40,25 +40,25 @@ export function observeFiles(folder: string): ObservedFiles {
   fs.write = noting(original.write as Call, nameOfWrite) as typeof fs.write;
   fs.fdatasync = noting(original.fdatasync as Call, () => 'fdatasync') as typeof fs.fdatasync;
   syncBuiltinESMExports();
-  // Once a file thread is online, it makes these calls, one at a time.
-  const post = Reflect.get(Worker.prototype, 'postMessage');
-  const posting = vi.spyOn(Worker.prototype, 'postMessage').mockImplementation(function (
-    this: Worker,
-    ...call
-  ) {
-    const { descriptor, write } = call[0] as { readonly descriptor: number; readonly write?: object };
+  // Once a file thread is online, it makes these calls, one at a time. Its worker is referenced, and then its mailbox is signalled.
+  const referencing = vi.spyOn(Worker.prototype, 'ref');
+  const { notify } = Atomics;
+  const notifying = vi.spyOn(Atomics, 'notify').mockImplementation((signal, index) => {
+    const [descriptor = 0, , length = 0] = new Float64Array(signal.buffer, 8, 3);
     const { path, flags } = described(descriptor);
     if (path.startsWith(root)) {
-      const name = write === undefined ? 'fdatasync' : nameOfWrite(flags);
+      const name = length < 0 ? 'fdatasync' : nameOfWrite(flags);
       steps.push(name);
-      this.prependOnceListener('message', () => steps.push(`${name} done`));
+      const worker = referencing.mock.contexts.at(-1) as Worker;
+      worker.prependOnceListener('message', () => steps.push(`${name} done`));
     }
-    post.apply(this, call);
+    return notify(signal, index);
   });
   return {
     steps,
     [Symbol.dispose]: () => {
-      posting.mockRestore();
+      referencing.mockRestore();
+      notifying.mockRestore();
       Object.assign(fs, original);
       syncBuiltinESMExports();
     },
