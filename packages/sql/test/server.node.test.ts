@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { silentLogger } from '@cluster/core';
 import { createAuthority, issueNodeCertificate } from '@cluster/manager/certificates';
 import { ClusterNetworkManager } from '@cluster/manager/node';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { sqlite } from '../src/node.ts';
 import { Routes } from '../src/node/clients/http-routes.ts';
 import { Streams } from '../src/node/clients/streams.ts';
@@ -267,4 +267,43 @@ it('tells the types of the columns as they are now, also when a table was made a
   };
   for (const decltype of ['TEXT', 'DATETIME'])
     expect(await typeAs(decltype)).toMatchObject({ result: { cols: [{ name: 'v', decltype }] } });
+});
+
+// These two come last, because they block the event loop of the node.
+it('stops executing a request whose results exceed the limit of a response, and still ends its transaction', async () => {
+  // Each counts 66 MB. The rows are not sent.
+  const sql = `WITH c(n) AS (SELECT key FROM json_each('[${Array(300).fill(0).join()}]')) SELECT ${Array(10).fill('NULL').join()} FROM c, c AS d`;
+  const large = { sql, want_rows: false };
+  const ok = (step: number) => ({ type: 'ok', step });
+  const steps = [
+    { stmt: { sql: 'BEGIN' } },
+    ...[
+      ...Array.from({ length: 6 }, () => large),
+      { sql: 'INSERT INTO t VALUES (777, 1)' },
+      { sql: 'COMMIT' },
+    ].map((stmt, at) => ({ stmt, condition: ok(at) })),
+    { stmt: { sql: 'ROLLBACK' }, condition: { type: 'not', cond: ok(8) } },
+  ];
+  const patient = await serveSql(manager, { bind: '127.0.0.1:0', transactionMaxMs: 600_000 });
+  onTestFinished(() => patient.close());
+  const requests = [{ type: 'batch', batch: { steps } }, execute('SELECT 1'), { type: 'get_autocommit' }];
+  const answer = await fetch(`${patient.url}/v3/pipeline`, {
+    method: 'POST',
+    body: JSON.stringify({ requests }),
+  });
+  const tooLarge = { code: 'SQL_RESULT_TOO_LARGE' };
+  expect(((await answer.json()) as Answer).results).toMatchObject([
+    { response: { result: { step_errors: [...Array(6).fill(null), tooLarge, null, null, null] } } },
+    { error: tooLarge },
+    { response: { is_autocommit: true } },
+  ]);
+  expect((await manager.query('SELECT * FROM t WHERE id = 777')).rows).toEqual([]);
+});
+
+it('answers with an error when a response is longer than the longest string', async () => {
+  // JSON writes six characters for each of these.
+  const escaped = execute("SELECT printf('%.*c', 8000000, char(1))");
+  const [status, text] = await post('v3/pipeline', { requests: Array(12).fill(escaped) });
+  expect([status, JSON.parse(text)]).toMatchObject([500, { code: 'RESPONSE_TOO_LARGE' }]);
+  expect((await pipeline([execute('SELECT 1')])).results[0]?.type).toBe('ok');
 });

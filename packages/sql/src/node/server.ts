@@ -12,6 +12,7 @@ import type { SqlCluster } from './clients/cluster.ts';
 import type { ConnectionOptions } from './clients/connection.ts';
 import { HttpError } from './clients/http-error.ts';
 import { checkRoute, failure, type Response, Routes } from './clients/http-routes.ts';
+import { jsonOf } from './clients/response-limit.ts';
 import { Streams } from './clients/streams.ts';
 import { WebSockets } from './clients/websocket.ts';
 
@@ -152,14 +153,22 @@ async function answer(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const { status, lines } = await responseTo(routes, tokens, request).catch(failure);
+  const { status, body } = await responseTo(routes, tokens, request)
+    .then(encoded)
+    .catch((error: unknown) => encoded(failure(error)));
   // The rest of an oversized body is not read.
   if (status !== 200 && !request.complete) response.setHeader('connection', 'close');
   response.writeHead(status, { 'content-type': 'application/json' });
-  if (Array.isArray(lines) && lines.length === 1) return void response.end(JSON.stringify(lines[0]));
+  if (typeof body === 'string') return void response.end(body);
   // It fails when the client disconnects, which also ends the query.
-  await pipeline(chunksOf(lines), response).catch(() => undefined);
+  await pipeline(body, response).catch(() => undefined);
 }
+
+/** @throws HttpError */
+const encoded = ({ status, lines }: Response): { status: number; body: string | AsyncGenerator<string> } => ({
+  status,
+  body: Array.isArray(lines) && lines.length === 1 ? jsonOf(lines[0] as object) : chunksOf(lines),
+});
 
 async function* chunksOf(lines: Response['lines']): AsyncGenerator<string> {
   let [chunk, separator] = ['', ''];

@@ -39,6 +39,7 @@ import { type BoundStatement, columnName } from './bind.ts';
 import { ClusterAccess, type ReadConsistency, type SqlCluster } from './cluster.ts';
 import { isRead, isWrite, type OpenTransaction } from './open-transaction.ts';
 import { defaultFlags, type Flags, meaningOf } from './pragmas.ts';
+import type { ResponseLimit } from './response-limit.ts';
 import { SqliteError, succeeded } from './sqlite-error.ts';
 import { LocalTransaction } from './transaction.ts';
 
@@ -125,8 +126,12 @@ export class Connection {
   }
 
   /** Runs the statements as one transaction. */
-  batch(statements: readonly BoundStatement[], mode: BeginMode): Promise<BatchOutcome> {
-    return this.#inOrder(() => this.#batch(statements, mode));
+  batch(
+    statements: readonly BoundStatement[],
+    mode: BeginMode,
+    limit?: ResponseLimit,
+  ): Promise<BatchOutcome> {
+    return this.#inOrder(() => this.#batch(statements, mode, limit));
   }
 
   /** The result columns of a statement, which is not executed. @throws SqliteError if it does not compile */
@@ -309,10 +314,19 @@ export class Connection {
     return { ...outcome, results: outcome.results.slice(flags.length) };
   }
 
-  async #batch(statements: readonly BoundStatement[], mode: BeginMode): Promise<BatchOutcome> {
+  async #batch(
+    statements: readonly BoundStatement[],
+    mode: BeginMode,
+    limit?: ResponseLimit,
+  ): Promise<BatchOutcome> {
     const isRebuild = !this.state.flags.foreign_keys && statements.some(({ sql }) => dropsTable(sql));
-    const asScript = await this.#batchAsScript(statements, mode, isRebuild);
-    const calls = statements.map((statement) => () => this.#execute(statement));
+    const asScript =
+      limit?.isReached === true ? null : await this.#batchAsScript(statements, mode, isRebuild);
+    for (const result of asScript?.results ?? []) limit?.count(result);
+    const calls = statements.map((statement) => () => {
+      const execute = (): Promise<SqlSuccess> => this.#execute(statement);
+      return limit?.run(statement.sql, execute) ?? execute();
+    });
     return asScript ?? this.#stepByStep(calls, mode, isRebuild);
   }
 

@@ -15,6 +15,7 @@ import {
 } from '../control-statements.ts';
 import { type BoundStatement, type GivenValue, numbered, parameterNames, WholeReal } from './bind.ts';
 import type { Connection } from './connection.ts';
+import { ResponseLimit } from './response-limit.ts';
 import { SqliteError } from './sqlite-error.ts';
 
 const value = z.discriminatedUnion('type', [
@@ -164,22 +165,22 @@ export class HranaStream {
     this.store = store;
   }
 
-  /** Executes a request. An error is a response, too. */
-  async answer(given: HranaRequest): Promise<Answer> {
+  /** Executes a request. An error is a response, too. @param limit shared by the requests of a pipeline. */
+  async answer(given: HranaRequest, limit?: ResponseLimit): Promise<Answer> {
     try {
-      return { type: 'ok', response: { type: given.type, ...(await this.execute(given)) } };
+      return { type: 'ok', response: { type: given.type, ...(await this.execute(given, limit)) } };
     } catch (error) {
       return { type: 'error', error: errorOf(error) };
     }
   }
 
   /** @returns the fields of the response. @throws SqliteError */
-  async execute(given: HranaRequest): Promise<object> {
+  async execute(given: HranaRequest, limit: ResponseLimit = new ResponseLimit()): Promise<object> {
     switch (given.type) {
       case 'execute':
-        return { result: await this.#run(given.stmt) };
+        return { result: await this.#run(given.stmt, limit) };
       case 'batch':
-        return { result: await this.#runBatch(given.batch) };
+        return { result: await this.#runBatch(given.batch, limit) };
       case 'sequence':
         await this.connection.executeAll(this.store.sqlOf(given));
         return {};
@@ -201,7 +202,7 @@ export class HranaStream {
 
   /** Runs a batch, and returns its results as cursor entries. If the last step is a query that exceeds the result limit, its rows are streamed. */
   async cursor(given: Batch): Promise<AsyncIterable<object>> {
-    const results = await this.#runBatch(given);
+    const results = await this.#runBatch(given, new ResponseLimit());
     const last = given.steps.at(-1);
     const isLarge = last !== undefined && results.step_errors.at(-1)?.code === 'SQL_RESULT_TOO_LARGE';
     return entriesOf(
@@ -210,22 +211,23 @@ export class HranaStream {
     );
   }
 
-  async #run(stmt: HranaStatement): Promise<ReturnType<typeof resultOf>> {
-    return resultOf(await this.connection.execute(this.#bound(stmt)), stmt.want_rows);
+  async #run(stmt: HranaStatement, limit: ResponseLimit): Promise<ReturnType<typeof resultOf>> {
+    const bound = this.#bound(stmt);
+    return resultOf(await limit.run(bound.sql, () => this.connection.execute(bound)), stmt.want_rows);
   }
 
-  async #runBatch({ steps }: Batch): Promise<BatchResult> {
+  async #runBatch({ steps }: Batch, limit: ResponseLimit): Promise<BatchResult> {
     const results: BatchResult = { step_results: steps.map(() => null), step_errors: steps.map(() => null) };
     for (let at = 0; at < steps.length; at++) {
       const { condition: given, stmt } = steps[at] as Batch['steps'][number];
       if (given !== undefined && !this.#holds(given, results)) continue;
       const transaction = this.#transactionAt(steps, at);
       if (transaction !== null) {
-        at = await this.#runTransaction(steps, at, transaction, results);
+        at = await this.#runTransaction(steps, at, transaction, results, limit);
         continue;
       }
       try {
-        results.step_results[at] = await this.#run(stmt);
+        results.step_results[at] = await this.#run(stmt, limit);
       } catch (error) {
         results.step_errors[at] = errorOf(error);
       }
@@ -269,8 +271,9 @@ export class HranaStream {
     begin: number,
     { mode, statements }: WholeTransaction,
     into: BatchResult,
+    limit: ResponseLimit,
   ): Promise<number> {
-    const { results, failure } = await this.connection.batch(statements, mode);
+    const { results, failure } = await this.connection.batch(statements, mode, limit);
     const commit = begin + 1 + statements.length;
     if (failure?.at !== -1) into.step_results[begin] = resultOf(noRows);
     for (const [at, result] of results.entries())

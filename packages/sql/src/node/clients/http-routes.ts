@@ -4,6 +4,7 @@ import * as z from 'zod';
 import type { SqlCluster } from './cluster.ts';
 import { batchRequest, cursorRequest, errorOf, executeRequest, pipelineRequest } from './hrana.ts';
 import { HttpError } from './http-error.ts';
+import { jsonOf, ResponseLimit, responseBytesMax, responseTooLarge } from './response-limit.ts';
 import { expired, ownerOf, type Streams } from './streams.ts';
 
 /** A request of an authenticated client. */
@@ -44,10 +45,9 @@ export class Routes {
     servers.set(cluster, all.add(this));
     cluster.sqlStreams?.serve(async (bytes) => {
       const forwarded = request.parse(JSON.parse(Buffer.from(bytes).toString()));
-      const { status, lines } = await this.#atOwner(forwarded).catch(failure);
-      const body: object[] = [];
-      for await (const line of lines) body.push(line);
-      return Buffer.from(JSON.stringify({ status, lines: body }));
+      return this.#atOwner(forwarded)
+        .then(encoded)
+        .catch((error: unknown) => encoded(failure(error)));
     });
   }
 
@@ -110,7 +110,8 @@ export class Routes {
       const { baton, requests } = parsed(pipelineRequest, body);
       const stream = streams.take(baton, client);
       const results: object[] = [];
-      for (const one of requests) results.push(await stream.answer(one));
+      const limit = new ResponseLimit();
+      for (const one of requests) results.push(await stream.answer(one, limit));
       const isOver = requests.some(({ type }) => type === 'close');
       if (isOver) await streams.end(stream);
       return [{ baton: isOver ? null : streams.keep(stream), base_url: null, results }];
@@ -125,6 +126,18 @@ export class Routes {
     if (answer.type === 'error') throw new HttpError(400, answer.error.code, answer.error.message);
     return [{ result: answer.response.result }];
   }
+}
+
+/** The response to a forwarded request, which is one message. @throws HttpError */
+async function encoded({ status, lines }: Response): Promise<Uint8Array> {
+  let body = '';
+  for await (const line of lines) {
+    const json = jsonOf(line);
+    // A cursor may have any number of rows.
+    if (body.length + json.length > responseBytesMax) throw responseTooLarge();
+    body += body === '' ? json : `,${json}`;
+  }
+  return Buffer.from(`{"status":${status},"lines":[${body}]}`);
 }
 
 function batonIn({ body }: Pick<Request, 'body'>): string | undefined {

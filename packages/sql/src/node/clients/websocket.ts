@@ -1,19 +1,32 @@
-/** Hrana over WebSocket, in JSON. One socket carries many streams, and they end with it. */
+/**
+ * Hrana over WebSocket, in JSON. One socket carries many streams, and they end with it.
+ *
+ * The requests that a socket executes concurrently are limited, but it keeps reading beyond that limit. They may all wait for the write lock, whose
+ * holder sends its COMMIT through the same socket.
+ */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { Fifo } from '@cluster/core';
 import type { RawData, WebSocket, WebSocketServer } from 'ws';
 import * as z from 'zod';
 import { cursorRequest, errorOf, type HranaStream, type StoredSql, streamRequest } from './hrana.ts';
 import { HttpError } from './http-error.ts';
 import { parsed } from './http-routes.ts';
+import { jsonOf } from './response-limit.ts';
 import type { Streams } from './streams.ts';
 
 /** Newest first. */
 const protocols = ['hrana3', 'hrana2', 'hrana1'];
-/** A socket with more requests in flight is not read from. */
-const inFlightMax = 128;
+/** Requests outside a transaction that are executed, or whose response is not sent yet. Further ones wait. */
+const executingMax = 128;
+/** A socket whose unanswered requests take more memory is not read from. */
+const unansweredBytesMax = 64 * 1024 * 1024;
+/** The memory of a request, in addition to its message. */
+const requestOverheadBytes = 2048;
 const cursorsMax = 128;
+/** A response has this many entries of a cursor at most, and ends after the one that exceeds the length. */
 const fetchedMax = 1000;
+const fetchedLengthMax = 1024 * 1024;
 const helloMaxMs = 10_000;
 const protocolError = 1002;
 
@@ -76,9 +89,12 @@ interface Login {
 
 interface OpenStream {
   readonly stream: HranaStream;
-  /** Its requests run in order. */
-  last: Promise<unknown>;
+  /** Resolves when the response to its last request is sent. Its requests run in order. */
+  last: Promise<void>;
 }
+
+/** Runs the work of a request after the earlier requests of its stream. */
+type InOrder = <T>(open: OpenStream, work: () => Promise<T>) => Promise<T>;
 
 /** One socket. */
 class Session {
@@ -92,7 +108,9 @@ class Session {
   >();
   readonly #helloTimer: NodeJS.Timeout;
   #login: Login | null = null;
-  #inFlight = 0;
+  #unansweredBytes = 0;
+  #executing = 0;
+  readonly #waiting = new Fifo<() => void>();
 
   constructor(socket: WebSocket, streams: Streams, authenticate: Authenticate) {
     this.#socket = socket;
@@ -111,7 +129,8 @@ class Session {
       const given = message.parse(JSON.parse((data as Buffer).toString()));
       if (given.type === 'hello') return this.#hello(given.jwt ?? undefined);
       if (this.#login === null) return socket.close(protocolError, 'the first message must be hello');
-      void this.#respond(given.request_id, given.request, this.#login);
+      const bytes = (data as Buffer).length + requestOverheadBytes;
+      void this.#respond(given.request_id, given.request, this.#login, bytes);
     } catch {
       socket.close(protocolError, 'the message is not valid Hrana in JSON');
     }
@@ -131,23 +150,57 @@ class Session {
     }
   }
 
-  async #respond(requestId: number, request: { readonly type: string }, login: Login): Promise<void> {
+  async #respond(
+    requestId: number,
+    request: { readonly type: string },
+    login: Login,
+    bytes: number,
+  ): Promise<void> {
     const socket = this.#socket;
-    if (++this.#inFlight === inFlightMax) socket.pause();
-    let response: object;
+    if ((this.#unansweredBytes += bytes) > unansweredBytesMax) socket.pause();
+    let onSent = (): void => undefined;
+    const sent = new Promise<void>((resolve) => (onSent = resolve));
+    const inOrder: InOrder = (open, work) => this.#inOrder(open, work, sent);
+    let response: string;
     try {
-      const fields = await this.#streams.serve(login.client, () => this.#execute(request, login));
-      response = { type: 'response_ok', request_id: requestId, response: { type: request.type, ...fields } };
+      const fields = await this.#streams.serve(login.client, () => this.#execute(request, login, inOrder));
+      response = jsonOf({
+        type: 'response_ok',
+        request_id: requestId,
+        response: { type: request.type, ...fields },
+      });
     } catch (error) {
-      response = { type: 'response_error', request_id: requestId, error: protocolErrorOf(error) };
+      response = JSON.stringify({
+        type: 'response_error',
+        request_id: requestId,
+        error: protocolErrorOf(error),
+      });
     }
-    socket.send(JSON.stringify(response), () => {
-      if (this.#inFlight-- === inFlightMax) socket.resume();
+    socket.send(response, () => {
+      onSent();
+      if ((this.#unansweredBytes -= bytes) <= unansweredBytesMax && socket.isPaused) socket.resume();
     });
   }
 
+  /** @param sent resolves when the response to this request is sent. */
+  async #inOrder<T>(open: OpenStream, work: () => Promise<T>, sent: Promise<void>): Promise<T> {
+    const { last } = open;
+    open.last = sent;
+    await last;
+    // Others may be waiting for this transaction.
+    if (!open.stream.connection.isAutocommit) return work();
+    if (this.#executing < executingMax) this.#executing++;
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    void sent.then(() => (this.#waiting.size > 0 ? this.#waiting.shift()?.() : this.#executing--));
+    return work();
+  }
+
   /** Everything up to the first `await` runs in the order of the messages. */
-  async #execute(request: { readonly type: string }, { client, store }: Login): Promise<object> {
+  async #execute(
+    request: { readonly type: string },
+    { client, store }: Login,
+    inOrder: InOrder,
+  ): Promise<object> {
     switch (request.type) {
       case 'open_stream': {
         const { stream_id: streamId } = parsed(ofStream, request);
@@ -216,17 +269,12 @@ class Session {
   }
 }
 
-function inOrder<T>(open: OpenStream, work: () => Promise<T>): Promise<T> {
-  const result = open.last.then(work, work);
-  open.last = result;
-  return result;
-}
-
 async function fetched(cursor: AsyncIterator<object>, count: number): Promise<object> {
   const entries: object[] = [];
-  while (entries.length < count) {
+  for (let length = 0; entries.length < count && length < fetchedLengthMax;) {
     const next = await cursor.next();
     if (next.done === true) return { entries, done: true };
+    length += jsonOf(next.value).length;
     entries.push(next.value);
   }
   return { entries, done: false };
