@@ -115,6 +115,15 @@ it("reports a misspelled command as SQLite's syntax error, and keeps the errors 
   });
 });
 
+it('names the broken view that fails an ALTER TABLE with foreign keys off', async () => {
+  const alter = client.migrate([
+    'CREATE TABLE wide (a, b)',
+    'CREATE VIEW broken AS SELECT * FROM missing',
+    'ALTER TABLE wide DROP COLUMN b',
+  ]);
+  await expect(alter).rejects.toThrow('error in view broken: no such table: main.missing');
+});
+
 it('a linearizable read by key sees the last write of another node', async () => {
   const [writer, reader] = nodes as [ClusterNetworkManager, ClusterNetworkManager];
   for (let a = 1; a <= 30; a++) {
@@ -349,4 +358,44 @@ it("serves libSQL's WebSocket client, and rolls back when its socket closes", as
   await client.execute('INSERT INTO t (a) VALUES (2)');
   expect(await column('SELECT a FROM t ORDER BY id')).toEqual(['x', 2]);
   await expect(createClient({ url, authToken: 'wrong' }).execute('SELECT 1')).rejects.toThrow('token');
+});
+
+it('lets a transaction commit while hundreds of others on its WebSocket wait for the write lock', async () => {
+  const socket = createClient({ url: (servers[1] as SqlServer).url.replace('http', 'ws'), authToken: 't' });
+  onTestFinished(() => socket.close());
+  const holder = await socket.transaction('write');
+  await holder.execute('INSERT INTO t (a) VALUES (0)');
+  const others = await Promise.all(Array.from({ length: 200 }, () => socket.transaction('write')));
+  const ended: string[] = [];
+  const waiting = others.map(async (other, at) => {
+    await other.execute({ sql: 'INSERT INTO t (a) VALUES (?)', args: [at + 1] });
+    await other.commit();
+    ended.push('other');
+  });
+  // Its response shows that the server has read the requests before it.
+  await holder.execute('SELECT 1');
+  await holder.commit();
+  ended.push('holder');
+  await Promise.all(waiting);
+  expect(ended[0]).toBe('holder');
+  expect(await column('SELECT count(*) FROM t')).toEqual([201]);
+});
+
+// It is the last test, because the statistics tables stay.
+it('plans reads with the statistics of ANALYZE at every node', async () => {
+  await client.executeMultiple(`DROP TABLE IF EXISTS skewed; CREATE TABLE skewed (rare, common);
+    CREATE INDEX by_rare ON skewed (rare); CREATE INDEX by_common ON skewed (common);
+    INSERT INTO skewed SELECT key, 1 FROM json_each('[${Array(200).fill(0).join()}]')`);
+  const indexes = (): Promise<unknown[]> =>
+    Promise.all(
+      nodes.slice(0, 3).map(async (node) => {
+        const { rows } = await node.read(
+          'EXPLAIN QUERY PLAN SELECT * FROM skewed WHERE rare = 1 AND common = 1',
+        );
+        return /by_\w+/.exec(String(rows[0]?.[3]))?.[0];
+      }),
+    );
+  expect(await indexes()).toEqual(['by_common', 'by_common', 'by_common']);
+  await client.execute('ANALYZE skewed');
+  expect(await indexes()).toEqual(['by_rare', 'by_rare', 'by_rare']);
 });

@@ -321,6 +321,8 @@ export class Executor {
     const { connection } = this;
     if (probeName.test(statement.sql)) return { ok: false, error: reservedName };
     const run = (): SqlResult => connection.execute(statement, values, resultBytesMax);
+    if (statement.verb === 'analyze' && connection.rules >= scriptRules)
+      return this.#withNewSchemaVersion(run());
     if (statement.verb !== 'create' && statement.verb !== 'alter') return run();
     const change = connection.rules >= scriptRules ? columnChangeOf(statement) : null;
     return guardSchemaChange(connection, statement, this.#checks.hasVirtualTables, () => {
@@ -337,11 +339,22 @@ export class Executor {
       const { settings } = connection;
       connection.settings = { ...settings, plainRename: true };
       try {
-        return run();
+        const retried = run();
+        // The first error names the view.
+        return retried.ok || connection.rules < scriptRules ? retried : result;
       } finally {
         connection.settings = settings;
       }
     });
+  }
+
+  /** SQLite reloads statistics only with the schema, so the read connections would keep their old plans after `ANALYZE`. */
+  #withNewSchemaVersion(result: SqlResult): SqlResult {
+    if (!result.ok) return result;
+    const [row] = this.connection.all<{ schema_version: number }>('PRAGMA schema_version');
+    const { database } = this.connection;
+    database.editSchema(() => database.exec(`PRAGMA schema_version = ${(row?.schema_version ?? 0) + 1}`));
+    return result;
   }
 
   /** Whether a trigger raises this message. The driver reports no result code for a statement with `RETURNING`. */

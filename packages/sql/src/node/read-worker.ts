@@ -136,9 +136,12 @@ export class Reader implements ReaderCalls {
     const queries = queriesOf(sql, params);
     if ('error' in queries) return queries;
     if (!this.#mayRun(queries)) return mayBeLong;
-    const results = queries.map((query) =>
-      this.#connection.execute(query, params.slice(0, query.paramCount), resultBytesMax),
-    );
+    const run = (): SqlResult[] =>
+      queries.map((query) =>
+        this.#connection.execute(query, params.slice(0, query.paramCount), resultBytesMax),
+      );
+    // EXPLAIN reads no data, so it would not notice a changed schema by itself.
+    const results = queries.some(({ verb }) => verb === 'explain') ? this.#inSnapshot(run) : run();
     return results.find(({ ok }) => !ok) ?? (results.at(-1) as SqlResult);
   }
 

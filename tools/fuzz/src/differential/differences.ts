@@ -8,6 +8,7 @@ export const differences = {
   staleSnapshot: 'continues if its queries still return the same rows',
   counters: 'A failed statement, DDL or an FTS5 update does not set',
   rebuild: 'A batch or script that drops a table with foreign keys off',
+  rename: 'succeeds although a view or trigger refers to a missing table',
   connectionPerCall: 'Each call of `libsqlClient()` has its own connection',
   integralNumber: 'an integral number binds as INTEGER',
   infinity: 'infinity is returned as the text `Infinity`',

@@ -90,6 +90,14 @@ export class Plain {
     }
   }
 
+  runWithLegacyRename(statement: Statement): Result {
+    const before = this.#file.prepare('PRAGMA legacy_alter_table').all()[0]?.[0];
+    this.#file.exec('PRAGMA legacy_alter_table = ON');
+    const result = this.run(statement);
+    if (before !== 1n) this.#file.exec('PRAGMA legacy_alter_table = OFF');
+    return result;
+  }
+
   close(): void {
     // The binding closes the file only when its statements are collected.
     this.rollback();

@@ -204,9 +204,9 @@ export class Script {
     if (takesLock && plain.isTransaction && !this.#renewSnapshot(party)) return conflict;
     // See `snapshotStart` of `differences.ts`.
     if (step.kind !== 'control') plain.read();
-    if (takesLock && this.hasAnalyzed) plain.reloadStatistics();
+    if (step.kind !== 'control' && this.hasAnalyzed) plain.reloadStatistics();
     this.hasAnalyzed ||= step.sql.endsWith('ANALYZE');
-    const result = plain.run(step);
+    const result = this.#runPlain(plain, step);
     if (!plain.isTransaction) {
       party.earlier = [];
       if (this.#holder === party) this.#holder = null;
@@ -222,6 +222,17 @@ export class Script {
     else if (isDml(step.sql)) counters.add('changes()');
     if (!('error' in result) && result.rowId !== null) counters.add('last_insert_rowid()');
     return result;
+  }
+
+  /** See `rename` of `differences.ts`. */
+  #runPlain(plain: Plain, step: Step): Result {
+    const result = plain.run(step);
+    const hasMissingTable =
+      'error' in result && /^error in (?:view|trigger) .*no such table/.test(result.error);
+    if (!hasMissingTable || !step.sql.includes(' RENAME TO ') || plain.checksForeignKeys) return result;
+    this.#count('rename');
+    const retried = plain.runWithLegacyRename(step);
+    return 'error' in retried ? result : retried;
   }
 
   /** Repeats the transaction so far on the current data. @returns whether its queries have the same results. */
