@@ -6,7 +6,7 @@ export const differences = {
   writerWaits: 'A writer waits for the write lock',
   snapshotStart: "A transaction's snapshot begins at its first query",
   staleSnapshot: 'continues if its queries still return the same rows',
-  counters: 'A failed statement, DDL or an FTS5 update does not set',
+  counters: 'A failed statement, DDL, an FTS5 update or its flush does not set',
   rebuild: 'A batch or script that drops a table with foreign keys off',
   rename: 'succeeds although a view or trigger refers to a missing table',
   connectionPerCall: 'Each call of `libsqlClient()` has its own connection',

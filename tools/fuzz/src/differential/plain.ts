@@ -108,6 +108,8 @@ export class Plain {
 /** The user's schema, rows, rowids, sequences and header fields in a database file. */
 export function contentsOf(file: DatabaseFile): readonly unknown[] {
   const all = (sql: string): Success['rows'] => file.prepare(sql).all();
+  // The statistics decide in which order a table without rowids is read.
+  file.exec('PRAGMA writable_schema = RESET');
   const schema = all(
     `SELECT type, name, sql FROM sqlite_schema
      WHERE tbl_name NOT GLOB '_cluster_*' AND name NOT GLOB 'sqlite_stat*' ORDER BY name`,

@@ -58,6 +58,7 @@ export class Script {
   #waiter: { readonly party: Party; readonly action: Action; readonly outcome: Promise<Outcome> } | null =
     null;
   #hasWaited = false;
+  #usesFullText = false;
   #lockedMs = 0;
   #isInconclusive = false;
 
@@ -213,6 +214,9 @@ export class Script {
     } else if (takesLock) this.#holder = party;
     else party.earlier.push({ step, result });
     if ('error' in result) this.#count('errors');
+    // In SQLite, FTS5 sets `changes()` when it flushes its index at a commit or savepoint.
+    this.#usesFullText ||= step.kind === 'write' && step.sql.includes(' words ');
+    if (this.#usesFullText && step.kind === 'control') counters.delete('changes()');
     // In SQLite, FTS5 sets the last rowid as if the row were inserted.
     if (step.sql.includes('UPDATE words') && !('error' in result)) {
       counters.clear();
