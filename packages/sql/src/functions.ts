@@ -18,7 +18,7 @@ const deterministic =
     /\s+/,
   );
 
-/** Time and random functions. Each write carries a time and a seed, so that every replica gets the same results: see node/deterministic-functions.ts. */
+/** Time and random functions. Each write carries a time and a seed, so that every replica gets the same results: see node/apply/worker/deterministic-functions.ts. */
 const timeAndRandom = [
   'current_date',
   'current_time',

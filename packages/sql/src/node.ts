@@ -1,10 +1,15 @@
 /** @packageDocumentation Replicated SQL: an embedded SQLite database, replicated through the Raft log. */
 export { sqlite, SqliteDatabase, type SqliteOptions } from './node/database.ts';
 export { ClusterError, type SqlErrorCode, sqlErrors } from './error-codes.ts';
-export { importSql, type ImportOptions, type ImportProgress } from './node/import.ts';
-export { dumpSqlite, stripInternalTables } from './node/sqlite-file.ts';
+export { importSql, type ImportOptions, type ImportProgress } from './node/import/import.ts';
+export { dumpSqlite, stripInternalTables } from './node/import/sqlite-file.ts';
 export { splitSql } from './split.ts';
-export { migrate, type MigrateOptions, type MigrationProgress, type Querying } from './node/migrate.ts';
+export {
+  migrate,
+  type MigrateOptions,
+  type MigrationProgress,
+  type Querying,
+} from './node/import/migrate.ts';
 export {
   libsqlClient,
   type LibsqlClient,

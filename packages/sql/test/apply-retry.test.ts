@@ -1,6 +1,6 @@
 import { ClusterError, type Outcome } from '@cluster/core';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { withApplyRetry } from '../src/node/apply-retry.ts';
+import { withApplyRetry } from '../src/node/apply/apply-retry.ts';
 
 const warned = vi.fn();
 beforeEach(() => {

@@ -5,7 +5,7 @@ import { packPlain, unpackPlain } from '@cluster/core';
 import { DatabaseSync } from '@photostructure/sqlite';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { encodeCommand, newestRules, readCommand, type SingleCommand } from '../src/commands.ts';
-import { Connection } from '../src/node/connection.ts';
+import { Connection } from '../src/node/sqlite/connection.ts';
 import { SqlEngine } from '../src/node/engine.ts';
 import { entry, Replica } from './support/replica.ts';
 

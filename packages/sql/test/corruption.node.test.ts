@@ -1,7 +1,7 @@
 import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, it } from 'vitest';
-import { stageSnapshot } from '../src/node/snapshot-install.ts';
+import { stageSnapshot } from '../src/node/snapshots/snapshot-install.ts';
 import { balance, bytesOf, imageOf, isCorrupt, storedReplicas } from './support/stored-replica.ts';
 
 const { replicaIn, withAccount } = storedReplicas();

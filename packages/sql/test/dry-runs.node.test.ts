@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { Reader } from '../src/node/read-worker.ts';
-import { DryRunWorker } from '../src/node/dry-run-worker.ts';
-import { DryRuns } from '../src/node/dry-runs.ts';
+import { Reader } from '../src/node/reads/worker/read-worker.ts';
+import { DryRunWorker } from '../src/node/admission/worker/dry-run-worker.ts';
+import { DryRuns } from '../src/node/admission/dry-runs.ts';
 import { initialCounters, type Script } from '../src/script.ts';
 import { Replica } from './support/replica.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { packPlain } from '@cluster/core';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Connection } from '../src/node/connection.ts';
+import { Connection } from '../src/node/sqlite/connection.ts';
 import type { SqlResult } from '../src/results.ts';
 import { parseStatements, type Statement } from '../src/statements.ts';
 import { entry, Replica, write } from './support/replica.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { Connection } from '../src/node/connection.ts';
+import { Connection } from '../src/node/sqlite/connection.ts';
 import { parseStatements, type Statement } from '../src/statements.ts';
 
 let folder = '';

@@ -8,7 +8,7 @@ import type { DatabaseChannel, DatabaseHost } from '@cluster/transactions/databa
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { type LibsqlClient, libsqlClient, sqlite } from '../src/node.ts';
 import { Connection } from '../src/node/clients/connection.ts';
-import { localReplicas } from '../src/node/local-replica.ts';
+import { localReplicas } from '../src/node/transactions/local-replica.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'sql-gateway-'));
 const voters = ['a', 'b', 'c'];

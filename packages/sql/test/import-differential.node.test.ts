@@ -9,8 +9,8 @@ import { ClusterNetworkManager } from '@cluster/manager/node';
 import type { SqlValue } from '@cluster/transactions';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { dumpSqlite, importSql, libsqlClient, sqlite } from '../src/node.ts';
-import { DatabaseFile } from '../src/node/driver.ts';
-import { quotedName } from '../src/node/row-ids.ts';
+import { DatabaseFile } from '../src/node/sqlite/driver.ts';
+import { quotedName } from '../src/node/sqlite/row-ids.ts';
 
 const lacks = (program: string): boolean => spawnSync(program, ['--version']).status !== 0;
 const folder = mkdtempSync(join(tmpdir(), 'sql-import-'));

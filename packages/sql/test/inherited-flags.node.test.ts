@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { inheritedOptions } from '../src/node/inherited-flags.ts';
+import { inheritedOptions } from '../src/node/threads/inherited-flags.ts';
 
 it.each([
   ['worker.js', '--require ./telemetry.cjs --import=./otel.mjs -r dotenv/config', ''],

@@ -5,9 +5,9 @@ import { toPromise } from '@cluster/core';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readCommand } from '../src/commands.ts';
-import { Connection } from '../src/node/connection.ts';
+import { Connection } from '../src/node/sqlite/connection.ts';
 import { SqliteDatabase } from '../src/node/database.ts';
-import { migrate, type Querying } from '../src/node/migrate.ts';
+import { migrate, type Querying } from '../src/node/import/migrate.ts';
 import { type LoggedEntry, Replica } from './support/replica.ts';
 
 const pauses = vi.hoisted((): { count: number; onPause: () => void } => ({ count: 0, onPause: () => {} }));

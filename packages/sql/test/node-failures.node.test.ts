@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Connection } from '../src/node/connection.ts';
-import { DiskSpace } from '../src/node/disk-space.ts';
-import { DatabaseFile } from '../src/node/driver.ts';
-import { isNodeFailure } from '../src/node/node-failures.ts';
+import { Connection } from '../src/node/sqlite/connection.ts';
+import { DiskSpace } from '../src/node/apply/disk-space.ts';
+import { DatabaseFile } from '../src/node/sqlite/driver.ts';
+import { isNodeFailure } from '../src/node/sqlite/node-failures.ts';
 import { entry, Replica } from './support/replica.ts';
 
 let folder = '';

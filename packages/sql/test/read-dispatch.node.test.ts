@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Reader } from '../src/node/read-worker.ts';
-import { ReadDispatch } from '../src/node/read-dispatch.ts';
+import { Reader } from '../src/node/reads/worker/read-worker.ts';
+import { ReadDispatch } from '../src/node/reads/read-dispatch.ts';
 import { Replica } from './support/replica.ts';
 import { programOfSources } from './support/worker-program.ts';
 

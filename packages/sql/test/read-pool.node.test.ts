@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { Reply, Request } from '../src/node/messages.ts';
-import { ReadPool } from '../src/node/read-pool.ts';
-import type { ThreadPort } from '../src/node/thread.ts';
+import type { Reply, Request } from '../src/node/threads/messages.ts';
+import { ReadPool } from '../src/node/reads/read-pool.ts';
+import type { ThreadPort } from '../src/node/threads/thread.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -6,7 +6,7 @@ import { DatabaseSync } from '@photostructure/sqlite';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { newestRules } from '../src/commands.ts';
 import { sqlite } from '../src/node/database.ts';
-import { Reader } from '../src/node/read-worker.ts';
+import { Reader } from '../src/node/reads/worker/read-worker.ts';
 import type { SqlResult } from '../src/results.ts';
 import { entry, Replica } from './support/replica.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import type { SqlValue } from '@cluster/transactions';
-import { ShortReads, type ShortResult } from '../src/node/short-reads.ts';
+import { ShortReads, type ShortResult } from '../src/node/reads/short-reads.ts';
 import { Replica } from './support/replica.ts';
 
 let folder = '';

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
-import { DatabaseFile } from '../src/node/driver.ts';
-import { pageBytesOf } from '../src/node/pages.ts';
+import { DatabaseFile } from '../src/node/sqlite/driver.ts';
+import { pageBytesOf } from '../src/node/files/pages.ts';
 import {
   balance,
   bytesOf,

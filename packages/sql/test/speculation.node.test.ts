@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { SingleCommand } from '../src/commands.ts';
-import { SnapshotWorker } from '../src/node/snapshot-worker.ts';
-import type { SpeculationCall } from '../src/node/speculation.ts';
+import { SnapshotWorker } from '../src/node/transactions/worker/snapshot-worker.ts';
+import type { SpeculationCall } from '../src/node/transactions/worker/speculation.ts';
 import { pack } from '../src/packed.ts';
 import type { SqlResult } from '../src/results.ts';
 import {

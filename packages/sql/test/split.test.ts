@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ImportParts } from '../src/node/import-parts.ts';
+import { ImportParts } from '../src/node/import/import-parts.ts';
 import { splitStatements, StatementSplitter } from '../src/split.ts';
 
 const script = [

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { DiskSpace } from '../src/node/disk-space.ts';
+import { DiskSpace } from '../src/node/apply/disk-space.ts';
 import { type StoredReplica, storedReplicas } from './support/stored-replica.ts';
 
 const { replicaIn } = storedReplicas();

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { Connection } from '../src/node/connection.ts';
+import { Connection } from '../src/node/sqlite/connection.ts';
 import { Replica } from './support/replica.ts';
 
 const mebibyte = 1024 * 1024;

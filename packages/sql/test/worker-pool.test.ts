@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { ReaderCalls } from '../src/node/messages.ts';
-import { type PooledWorker, WorkerPool } from '../src/node/worker-pool.ts';
+import type { ReaderCalls } from '../src/node/threads/messages.ts';
+import { type PooledWorker, WorkerPool } from '../src/node/threads/worker-pool.ts';
 
 const port = {
   postMessage: () => undefined,

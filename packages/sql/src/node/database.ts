@@ -38,27 +38,27 @@ import {
 import { outdated, type Settings, takeSettings } from '../settings.ts';
 import { checkClockIndexes, checkCount, checkDeferredKeys, parseStatements } from '../statements.ts';
 import { withExactValues } from '../values.ts';
-import type { Batch } from './batch-parts.ts';
-import { BlockChecksums } from './block-checksums.ts';
+import type { Batch } from './apply/batch-parts.ts';
+import { BlockChecksums } from './integrity/block-checksums.ts';
 import { serveGateways } from './clients/gateway-service.ts';
-import { savepointStatement } from './control-statements.ts';
-import { DiskSpace } from './disk-space.ts';
+import { savepointStatement } from './sqlite/control-statements.ts';
+import { DiskSpace } from './apply/disk-space.ts';
 import type { Applied, ApplyOptions } from './engine.ts';
 import { inCurrentWording } from './legacy/error-wording.ts';
-import { LocalReplica, localReplicas, timeAndSeed } from './local-replica.ts';
-import { suggestsCorruption } from './node-failures.ts';
-import type { Rehearsed } from './rehearsal.ts';
-import { remainingChanges } from './savepoints.ts';
-import { Snapshots } from './snapshots.ts';
-import type { WriterCalls } from './messages.ts';
-import { withApplyRetry } from './apply-retry.ts';
-import type { ReaderThread } from './read-pool.ts';
-import { type Open, ReplicaFiles } from './replica-files.ts';
-import { settle } from './settle.ts';
-import type { ShortResult } from './short-reads.ts';
-import { type DryRunCall, DryRuns } from './dry-runs.ts';
-import { LongWork } from './long-work.ts';
-import { checkVacuumSpace, isVacuum, vacuumSettings, vacuumSql } from './vacuum.ts';
+import { LocalReplica, localReplicas, timeAndSeed } from './transactions/local-replica.ts';
+import { suggestsCorruption } from './sqlite/node-failures.ts';
+import type { Rehearsed } from './transactions/worker/rehearsal.ts';
+import { remainingChanges } from './transactions/savepoints.ts';
+import { Snapshots } from './snapshots/snapshots.ts';
+import type { WriterCalls } from './threads/messages.ts';
+import { withApplyRetry } from './apply/apply-retry.ts';
+import type { ReaderThread } from './reads/read-pool.ts';
+import { type Open, ReplicaFiles } from './files/replica-files.ts';
+import { settle } from './threads/settle.ts';
+import type { ShortResult } from './reads/short-reads.ts';
+import { type DryRunCall, DryRuns } from './admission/dry-runs.ts';
+import { LongWork } from './apply/long-work.ts';
+import { checkVacuumSpace, isVacuum, vacuumSettings, vacuumSql } from './apply/vacuum.ts';
 
 /** The data directory and the limits of a database. */
 export interface SqliteOptions {

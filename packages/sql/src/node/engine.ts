@@ -18,19 +18,24 @@ import { isPacked, packResult, packResults } from '../packed.ts';
 import { noRows, type SqlResult } from '../results.ts';
 import { packOutcome, readScript, type Script, scriptRules, writeScriptSql } from '../script.ts';
 import { usualSettings } from '../settings.ts';
-import { type Batch, type Part, partsOf } from './batch-parts.ts';
-import { Connection } from './connection.ts';
-import { DiskSpace } from './disk-space.ts';
-import { DivergenceCheck } from './divergence-check.ts';
-import { Executor } from './executor.ts';
-import { writeOnce } from './idempotency-keys.ts';
-import { metaValue, openInternalTables, refuseOlderReleases, setMetaValue } from './internal-schema.ts';
-import { full, isCorrupt, isNodeFailure } from './node-failures.ts';
-import type { PageChecksums } from './page-checksums.ts';
-import { Rehearsal, type Rehearsed } from './rehearsal.ts';
-import { Speculation } from './speculation.ts';
-import { vacuum, vacuumSql } from './vacuum.ts';
-import { WalFile } from './wal-file.ts';
+import { type Batch, type Part, partsOf } from './apply/batch-parts.ts';
+import { Connection } from './sqlite/connection.ts';
+import { DiskSpace } from './apply/disk-space.ts';
+import { DivergenceCheck } from './integrity/worker/divergence-check.ts';
+import { Executor } from './apply/worker/executor.ts';
+import { writeOnce } from './apply/worker/idempotency-keys.ts';
+import {
+  metaValue,
+  openInternalTables,
+  refuseOlderReleases,
+  setMetaValue,
+} from './sqlite/internal-schema.ts';
+import { full, isCorrupt, isNodeFailure } from './sqlite/node-failures.ts';
+import type { PageChecksums } from './integrity/worker/page-checksums.ts';
+import { Rehearsal, type Rehearsed } from './transactions/worker/rehearsal.ts';
+import { Speculation } from './transactions/worker/speculation.ts';
+import { vacuum, vacuumSql } from './apply/vacuum.ts';
+import { WalFile } from './integrity/worker/wal-file.ts';
 
 type Entry = Batch['entries'][number];
 type SessionChange = Batch['sessions'][number];

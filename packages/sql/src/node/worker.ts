@@ -1,7 +1,7 @@
 /** The program of a database's threads, and of the process that tries writes. */
 import { parentPort, Worker, workerData } from 'node:worker_threads';
-import type { Reply, Request, ThreadData } from './messages.ts';
-import { serve } from './serve.ts';
+import type { Reply, Request, ThreadData } from './threads/messages.ts';
+import { serve } from './threads/worker/serve.ts';
 
 if (parentPort !== null) {
   const port = parentPort;

@@ -6,7 +6,7 @@ import { toPromise } from '@cluster/core';
 import type { SqlValue, StateImages } from '@cluster/transactions';
 import { afterEach, beforeEach } from 'vitest';
 import { SqliteDatabase, type SqliteOptions } from '../../src/node/database.ts';
-import { DatabaseFile } from '../../src/node/driver.ts';
+import { DatabaseFile } from '../../src/node/sqlite/driver.ts';
 
 export type Image = Parameters<StateImages['install']>[1];
 

@@ -23,8 +23,8 @@ import {
   scriptSql,
 } from '../../script.ts';
 import { ScriptSupport } from '../legacy/script-support.ts';
-import { type LocalReplica, localReplicas } from '../local-replica.ts';
-import { whenUpToDate } from '../migrate.ts';
+import { type LocalReplica, localReplicas } from '../transactions/local-replica.ts';
+import { whenUpToDate } from '../import/migrate.ts';
 import { Gateway } from './gateway.ts';
 
 /** Which writes a read sees; see `QueryOptions.consistency` of the manager. */

@@ -32,9 +32,9 @@ import {
   isSameName,
   type Pragma,
   savepointStatement,
-} from '../control-statements.ts';
+} from '../sqlite/control-statements.ts';
 import { beginEmulated, runAlone } from '../legacy/emulated-transactions.ts';
-import { typedValue } from '../rows.ts';
+import { typedValue } from '../sqlite/rows.ts';
 import { type BoundStatement, columnName } from './bind.ts';
 import { ClusterAccess, type ReadConsistency, type SqlCluster } from './cluster.ts';
 import { isRead, isWrite, type OpenTransaction } from './open-transaction.ts';

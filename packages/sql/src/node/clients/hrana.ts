@@ -12,7 +12,7 @@ import {
   beginsWithControl,
   type ControlStatement,
   controlStatement,
-} from '../control-statements.ts';
+} from '../sqlite/control-statements.ts';
 import { type BoundStatement, type GivenValue, numbered, parameterNames, WholeReal } from './bind.ts';
 import type { Connection } from './connection.ts';
 import { ResponseLimit } from './response-limit.ts';

@@ -2,8 +2,8 @@
 import type { SqlValue } from '@cluster/transactions';
 import { noRows, type SqlSuccess } from '../../results.ts';
 import { type flagPragmas, headerPragmas, type Step } from '../../script.ts';
-import { queryPragmas } from '../authorizer.ts';
-import type { Pragma } from '../control-statements.ts';
+import { queryPragmas } from '../sqlite/authorizer.ts';
+import type { Pragma } from '../sqlite/control-statements.ts';
 import { SqliteError } from './sqlite-error.ts';
 
 /** The boolean settings of a connection. */

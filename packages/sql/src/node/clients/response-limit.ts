@@ -1,7 +1,7 @@
 /** Limits the results in one Hrana response. A server holds all of them in memory, and a request may have any number of statements. */
 import type { SqlSuccess } from '../../results.ts';
-import { beginsWithControl } from '../control-statements.ts';
-import { bytesOf } from '../rows.ts';
+import { beginsWithControl } from '../sqlite/control-statements.ts';
+import { bytesOf } from '../sqlite/rows.ts';
 import { HttpError } from './http-error.ts';
 import { SqliteError } from './sqlite-error.ts';
 

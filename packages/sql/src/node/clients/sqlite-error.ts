@@ -3,7 +3,7 @@ import { type BrokenConstraint, brokenConstraint, ClusterError, describeError } 
 import { sqlErrors } from '../../error-codes.ts';
 import { errorOf, statementFailure } from '../../errors.ts';
 import type { SqlFailure, SqlResult, SqlSuccess } from '../../results.ts';
-import { generalError } from '../driver.ts';
+import { generalError } from '../sqlite/driver.ts';
 
 /** Names by extended result code: https://sqlite.org/rescode.html */
 const codeNames = new Map([

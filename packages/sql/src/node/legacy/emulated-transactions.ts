@@ -16,8 +16,8 @@ import {
   type OpenTransaction,
   type TransactionOptions,
 } from '../clients/open-transaction.ts';
-import { typedValue } from '../rows.ts';
-import { quotedName } from '../row-ids.ts';
+import { typedValue } from '../sqlite/rows.ts';
+import { quotedName } from '../sqlite/row-ids.ts';
 import { TransactionQueue } from './transaction-queue.ts';
 
 const queues = new WeakMap<SqlCluster, TransactionQueue>();

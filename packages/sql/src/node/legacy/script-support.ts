@@ -1,7 +1,7 @@
 /** Finds out whether the cluster has reached the command version of scripts. Until then, connections use `emulated-transactions.ts`. */
 import { type Clock, ClusterError } from '@cluster/core';
 import { initialCounters, packScript, scriptSql } from '../../script.ts';
-import type { LocalReplica } from '../local-replica.ts';
+import type { LocalReplica } from '../transactions/local-replica.ts';
 
 /** A new cluster agrees on its command version within `firstMs`, so the first statements wait for that. Later, a mixed cluster is asked again rarely. */
 const probeMs = { first: 1500, pause: 25, again: 1000 };

@@ -1,0 +1,148 @@
+/**
+ * Tracks what keeps the writer thread busy for long: a Raft log entry, or the statements of a transaction. The manager reads it through `load()`.
+ *
+ * Applying entries rolls a transaction's statements back, and they run again with its next one. So entries wait for a long transaction, which also
+ * keeps the database lock, until it commits or has been idle for as long as a lock normally lasts.
+ */
+import type { Done } from '@cluster/core';
+import type { DatabaseLoad } from '@cluster/transactions';
+import { readCommand } from '../../commands.ts';
+import { type Batch, changesSchema } from './batch-parts.ts';
+import type { Applied } from '../engine.ts';
+import { longTransactionMs } from '../threads/messages.ts';
+
+const idleMaxMs = 2000;
+const deferMs = 20;
+/** A write that takes longer is named in a warning. */
+const slowMs = 10_000;
+
+export interface LongWorkOptions {
+  readonly dir: string;
+  /** See `ApplyOptions`. */
+  readonly currentEntry: SharedArrayBuffer;
+  /** Null: the writer has left the batch for later, because a transaction has run for long. */
+  readonly apply: (batch: Batch, mayDefer: boolean, done: Done<Applied | null>) => void;
+  /** After this time, other writers no longer wait for a transaction. */
+  readonly transactionMaxMs: () => number;
+}
+
+interface Execution {
+  readonly transaction: number;
+  readonly beganMs: number;
+  /** Of the calls that have ended. */
+  busyMs: number;
+  /** When its call began to run; null: it is idle, or its call waits for a batch. */
+  runningMs: number | null;
+  /** When it counts as idle for too long. */
+  expiresMs: number;
+  isCommitting: boolean;
+}
+
+export class LongWork {
+  readonly #options: LongWorkOptions;
+  readonly #currentEntry: Float64Array;
+  #batch: { readonly batch: Batch; readonly sinceMs: number; isSent: boolean } | null = null;
+  /** The transaction that has used the writer last, or an earlier one that is long. */
+  #execution: Execution | null = null;
+
+  constructor(options: LongWorkOptions) {
+    this.#options = options;
+    this.#currentEntry = new Float64Array(options.currentEntry);
+  }
+
+  /** The entry that the writer thread has begun last; 0: it runs a transaction. */
+  get currentEntry(): number {
+    return this.#currentEntry[0] ?? 0;
+  }
+
+  get applying(): DatabaseLoad['applying'] {
+    if (this.#batch === null) return undefined;
+    const { batch, sinceMs } = this.#batch;
+    const index = Math.max(this.currentEntry, batch.entries[0]?.index ?? batch.lastIndex);
+    return { index, elapsedMs: performance.now() - sinceMs };
+  }
+
+  get hasLongTransaction(): boolean {
+    const execution = this.#execution;
+    if (execution === null) return false;
+    const nowMs = performance.now();
+    const isLong = this.busyMs(execution.transaction) >= longTransactionMs && nowMs < execution.expiresMs;
+    return isLong && nowMs - execution.beganMs < this.#options.transactionMaxMs();
+  }
+
+  /** How long the statements of the transaction have run so far. */
+  busyMs(transaction: number): number {
+    if (this.#execution?.transaction !== transaction) return 0;
+    const { busyMs, runningMs } = this.#execution;
+    return busyMs + (runningMs === null ? 0 : performance.now() - runningMs);
+  }
+
+  apply(batch: Batch, done: Done<Applied>): void {
+    const current = { batch, sinceMs: performance.now(), isSent: false };
+    this.#batch = current;
+    const slow = setTimeout(() => this.#warn(batch), slowMs).unref();
+    const send = (mayDefer: boolean): void => {
+      if (this.#execution?.isCommitting === false && this.hasLongTransaction)
+        return void setTimeout(send, deferMs, false);
+      current.isSent = true;
+      this.#options.apply(batch, mayDefer, (outcome) => {
+        current.isSent = false;
+        if (this.#execution?.expiresMs === Infinity && !this.#execution.isCommitting)
+          this.#execution.runningMs ??= performance.now();
+        if (outcome.ok && outcome.value === null) return send(false);
+        clearTimeout(slow);
+        this.#batch = null;
+        (done as Done<Applied | null>)(outcome);
+      });
+    };
+    send(true);
+  }
+
+  /**
+   * To be called when a transaction sends the writer a call, or begins a dry run.
+   * @param forMs after this time it counts as idle, although it still runs.
+   * @returns a function for its end.
+   */
+  executing(transaction: number, forMs = Infinity): (isCommitting: boolean) => void {
+    const nowMs = performance.now();
+    if (this.#execution?.transaction !== transaction) {
+      if (this.hasLongTransaction) return () => undefined;
+      this.#execution = {
+        transaction,
+        beganMs: nowMs,
+        busyMs: 0,
+        runningMs: null,
+        expiresMs: 0,
+        isCommitting: false,
+      };
+    }
+    const execution = this.#execution;
+    execution.runningMs = this.#batch?.isSent === true ? null : nowMs;
+    execution.expiresMs = nowMs + forMs;
+    execution.isCommitting = false;
+    return (isCommitting) => {
+      const endMs = performance.now();
+      execution.busyMs += endMs - (execution.runningMs ?? endMs);
+      execution.runningMs = null;
+      execution.expiresMs = isCommitting ? Infinity : endMs + idleMaxMs;
+      execution.isCommitting = isCommitting;
+    };
+  }
+
+  ended(transaction: number): void {
+    if (this.#execution?.transaction === transaction) this.#execution = null;
+  }
+
+  #warn({ entries }: Batch): void {
+    const { dir } = this.#options;
+    const seconds = slowMs / 1000;
+    const entry = entries.find(({ index }) => index === this.currentEntry);
+    const running = `in Raft log entry ${entry?.index} of ${dir} has run for ${seconds} s, and blocks other writes.`;
+    let message = `A transaction has blocked the writes to ${dir} for ${seconds} s. They resume when it ends.`;
+    if (entry !== undefined)
+      message = changesSchema(readCommand(entry.command))
+        ? `The schema migration or VACUUM ${running} Let it finish: after a restart, it would run again from its start.`
+        : `The write ${running} That is normal for a large table. Only if it never ends, stop all nodes, and start them with \`skipEntries: [${entry.index}]\`.`;
+    process.emitWarning(message, { code: 'SQL_WRITE_TOO_LONG' });
+  }
+}

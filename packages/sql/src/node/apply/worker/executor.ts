@@ -1,0 +1,393 @@
+/** Executes writes and scripts inside the open transaction of the writer connection, deterministically. A failure is a result like any other. */
+import { ClusterError } from '@cluster/core/thread';
+import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
+import type { Write } from '../../../commands.ts';
+import { noRows, type SqlFailure, type SqlResult } from '../../../results.ts';
+import {
+  flagPragmas,
+  type PragmaStep,
+  type SavepointStep,
+  type Script,
+  type ScriptOutcome,
+  scriptRules,
+  type Step,
+} from '../../../script.ts';
+import {
+  checkCount,
+  checkDeferredKeys,
+  followsSchemaChange,
+  parseStatements,
+  type Statement,
+} from '../../../statements.ts';
+import { alterColumn, type ColumnChange, columnChangeOf } from './alter-column.ts';
+import { reserved, reservedName } from '../../sqlite/authorizer.ts';
+import { CommitChecks, probeName } from './commit-checks.ts';
+import type { Connection, Output } from '../../sqlite/connection.ts';
+import { DeterministicFunctions } from './deterministic-functions.ts';
+import { generalError, isSqliteError, triggerError } from '../../sqlite/driver.ts';
+import { foreignKeyViolations, newViolation } from './foreign-key-check.ts';
+import { withoutInternalTables } from '../../sqlite/internal-tables.ts';
+import { quotedName } from '../../sqlite/row-ids.ts';
+import { bytesOf } from '../../sqlite/rows.ts';
+import { guardSchemaChange } from './schema-guard.ts';
+
+/** Maximum result of a write. Every replica stores it for deduplication. */
+const writeResultBytesMax = 1024 * 1024;
+/** Maximum rows of a script, in bytes, since many scripts can share a log entry. A client runs a batch with more as an interactive transaction. */
+const scriptRowBytesMax = 32 * 1024;
+const parsedMax = 1024;
+const longText = 16 * 1024;
+const savepointSql = { savepoint: 'SAVEPOINT', release: 'RELEASE', rollback: 'ROLLBACK TO' } as const;
+
+/** The time and random seed of a statement. Without a time, it may use neither. */
+type Inputs = Pick<Write, 'atMs' | 'seed'>;
+
+export interface StepOptions {
+  readonly output: Output;
+  readonly resultBytesMax: number;
+  /** Whether SQL that only reads runs on this replica alone, with the permissions of a query. */
+  readonly readsLocally: boolean;
+}
+
+const writeOptions: StepOptions = {
+  output: 'plain',
+  resultBytesMax: writeResultBytesMax,
+  readsLocally: false,
+};
+export const replayOptions: StepOptions = { output: 'none', resultBytesMax: 0, readsLocally: false };
+
+/**
+ * In autocommit mode, only `OR FAIL` keeps the changes before an error. Inside a transaction, as here, SQLite also keeps them after errors that it does
+ * not expect, such as a datatype mismatch.
+ */
+const mayBeOrFail = ({ error, code }: SqlFailure): boolean =>
+  code === triggerError || /^(?:UNIQUE|NOT NULL|CHECK) constraint failed/.test(error);
+
+/** Runs writes and scripts on the writer connection. */
+export class Executor {
+  readonly connection: Connection;
+  readonly #functions: DeterministicFunctions;
+  readonly #checks: CommitChecks;
+  readonly #parsed = new Map<string, readonly Statement[]>();
+  /** SQL strings whose work is proportional to the data, under one schema. */
+  #bounded = { epoch: 0, strings: new Set<string>() };
+  /** Connection flags that the current script has turned on. */
+  readonly #flags = new Set<string>();
+
+  constructor(connection: Connection) {
+    this.connection = connection;
+    this.#functions = new DeterministicFunctions(connection.database);
+    this.#checks = new CommitChecks(connection);
+  }
+
+  /** False after a statement has rolled back the whole SQLite transaction, as `INSERT OR ROLLBACK` does. */
+  get isOpen(): boolean {
+    return this.connection.database.isTransaction;
+  }
+
+  /** Runs a SQL string atomically. @param readsLocally see {@link StepOptions}. */
+  write(write: Write, readsLocally = false): SqlResult {
+    const { connection } = this;
+    connection.output = 'plain';
+    connection.counters = {};
+    this.#functions.set(write);
+    const inserted = this.#insertOne(write);
+    if (inserted !== null) return inserted;
+    const run = (): SqlResult => {
+      this.#functions.set(write);
+      return this.#withKeyCheck(() => this.#runString(write, { ...writeOptions, readsLocally }));
+    };
+    return this.#atomically(() => {
+      const result = this.#withResultCode(run);
+      const commit = result.ok ? this.checkCommit() : result;
+      return commit.ok ? result : commit;
+    });
+  }
+
+  /** Runs a script atomically. @param inputs of the command, for steps that have none of their own. */
+  script({ steps, counters, precondition }: Script, { atMs = 0, seed = 0 }: Inputs): ScriptOutcome {
+    const { connection } = this;
+    const isReplay = precondition !== undefined;
+    const results: SqlResult[] = [];
+    let leftBytes = scriptRowBytesMax;
+    const runSteps = (): SqlResult => {
+      for (const [at, step] of steps.entries()) {
+        const options = isReplay
+          ? replayOptions
+          : { ...writeOptions, output: 'typed' as const, resultBytesMax: leftBytes };
+        const result = this.step(step, options, { atMs, seed: (seed + at) >>> 0 });
+        if (!this.continuesAfter(step, result)) return result;
+        if (isReplay) continue;
+        if (!result.ok && !mayBeOrFail(result)) return result;
+        results.push(result);
+        if (result.ok) for (const row of result.rows) leftBytes -= bytesOf(row);
+      }
+      return this.checkCommit();
+    };
+    connection.counters = counters;
+    connection.output = isReplay ? 'none' : 'typed';
+    const end = this.#atomically(() => this.#withKeyCheck(runSteps));
+    this.resetFlags();
+    if (!end.ok) return { status: 'failed', results: [...results, end], counters };
+    return { status: 'done', results, counters: { ...counters, ...connection.counters } };
+  }
+
+  /** Runs a step as SQLite would. If it fails and {@link continuesAfter} is false, the caller must roll the script back. */
+  step(step: Step, options: StepOptions, inputs: Inputs = {}): SqlResult {
+    const { connection } = this;
+    connection.output = options.output;
+    if (step.kind === 'pragma') return this.#pragma(step);
+    if (step.kind !== 'sql') return this.savepoint(step);
+    const run = (): SqlResult => {
+      this.#functions.set(step.atMs === undefined ? inputs : step);
+      return this.#insertOne(step) ?? this.#runString(step, options);
+    };
+    const { counters } = connection;
+    const result = this.#withResultCode(run);
+    connection.refreshPlans();
+    if (result.ok) return result;
+    connection.counters = counters;
+    return result.code === generalError && this.#isRaised(result.error)
+      ? { ...result, code: triggerError }
+      : result;
+  }
+
+  /** Whether the transaction is in the state that plain SQLite would have after this result, and the script accepts that. */
+  continuesAfter(step: Step, result: SqlResult): boolean {
+    if (result.ok) return true;
+    const mayFail = step.kind === 'sql' && step.mayFail === true;
+    return mayFail && result.code !== undefined && this.isOpen && this.#isSingle(step.sql);
+  }
+
+  savepoint({ kind, name }: SavepointStep): SqlResult {
+    if (name.toLowerCase().startsWith(reserved)) return { ok: false, error: reservedName };
+    try {
+      this.connection.database.prepare(`${savepointSql[kind]} ${quotedName(name)}`).run();
+    } catch (error) {
+      return this.connection.failureOf(error);
+    }
+    if (kind === 'rollback') this.connection.rolledBack();
+    return noRows;
+  }
+
+  /** Whether the SQL is known to end in the current transaction: its work is proportional to the data, or it fails immediately. */
+  isBounded(sql: string): boolean {
+    const epoch = this.connection.schemaEpoch;
+    if (this.#bounded.epoch !== epoch || this.#bounded.strings.size >= parsedMax)
+      this.#bounded = { epoch, strings: new Set() };
+    if (this.#bounded.strings.has(sql)) return true;
+    const statements = this.parse(sql);
+    const isProportional = !followsSchemaChange(statements) && this.connection.isProportional(statements);
+    if (isProportional === true && sql.length <= longText) this.#bounded.strings.add(sql);
+    return isProportional !== false;
+  }
+
+  /** Whether COMMIT would succeed now. */
+  checkCommit(): SqlResult {
+    try {
+      this.connection.refreshPlans();
+      return this.#checks.check(this.#flags.has('defer_foreign_keys'));
+    } catch (error) {
+      return this.connection.failureOf(error);
+    }
+  }
+
+  /** To be called at the end of a script. */
+  resetFlags(): void {
+    for (const name of this.#flags) this.connection.database.exec(`PRAGMA ${name} = OFF`);
+    this.#flags.clear();
+  }
+
+  /** Rebuilds the indexes that may depend on `'now'`, whose entries SQLite no longer finds later. @returns null if there are none. */
+  rebuildClockIndexes(inputs: Inputs): SqlResult | null {
+    const { connection } = this;
+    const tables = connection
+      .all<{ name: string; sql: string }>(
+        `SELECT i.tbl_name AS name, i.sql || t.sql AS sql FROM sqlite_schema AS i JOIN sqlite_schema AS t ON t.name = i.tbl_name
+         WHERE i.type = 'index' AND i.sql IS NOT NULL ORDER BY i.name`,
+      )
+      .filter(({ sql }) => /date|time|julianday|unixepoch/i.test(sql));
+    if (tables.length === 0) return null;
+    connection.output = 'plain';
+    this.#functions.set(inputs);
+    return this.#atomically(() => {
+      for (const table of new Set(tables.map(({ name }) => name)))
+        connection.database.exec(`REINDEX main.${quotedName(table)}`);
+      return noRows;
+    });
+  }
+
+  close(): void {
+    this.connection.close();
+    this.#functions.close();
+  }
+
+  /** Work that fails leaves no changes. */
+  #atomically(work: () => SqlResult): SqlResult {
+    const { connection } = this;
+    connection.run('SAVEPOINT _cluster_command');
+    let result: SqlResult;
+    try {
+      result = work();
+    } catch (error) {
+      // One of our checks failed on the user's schema, as it does on every replica.
+      if (!isSqliteError(error)) throw error;
+      result = connection.failureOf(error);
+    }
+    if (!this.isOpen) return result;
+    if (!result.ok) connection.run('ROLLBACK TO _cluster_command');
+    connection.run('RELEASE _cluster_command');
+    if (result.ok) connection.refreshPlans();
+    else connection.rolledBack();
+    return result;
+  }
+
+  /**
+   * The driver reports errors without a result code while rows are read, and a trigger can raise the message of an I/O error. So after an apparent node
+   * failure, statements first run without their rows.
+   */
+  #withResultCode(run: () => SqlResult): SqlResult {
+    const { connection } = this;
+    if (!connection.isInMemory) return run();
+    const { counters } = connection;
+    connection.run('SAVEPOINT _cluster_attempt');
+    const attempt = connection.forErrors(run);
+    if (!this.isOpen) return attempt;
+    if (attempt.ok) connection.run('ROLLBACK TO _cluster_attempt');
+    connection.run('RELEASE _cluster_attempt');
+    if (!attempt.ok) return attempt;
+    connection.rolledBack();
+    connection.counters = counters;
+    return run();
+  }
+
+  /** During a table rebuild, foreign keys are off, and the work fails if it leaves new violations. */
+  #withKeyCheck(work: () => SqlResult): SqlResult {
+    const { keysAtEnd, keysUnchecked } = this.connection.settings;
+    if (!keysAtEnd || keysUnchecked === true) return work();
+    const before = foreignKeyViolations(this.connection);
+    const result = work();
+    const error = result.ok ? newViolation(before, foreignKeyViolations(this.connection)) : null;
+    return error === null ? result : { ok: false, error };
+  }
+
+  #pragma({ name, value }: PragmaStep): SqlResult {
+    // Turning the flag off would make SQLite forget the violations so far.
+    if (name === 'defer_foreign_keys' && value === 0) return noRows;
+    this.connection.database.exec(`PRAGMA ${name} = ${value}`);
+    if (flagPragmas.some((flag) => flag === name)) this.#flags.add(name);
+    return noRows;
+  }
+
+  /** Null: the fast path does not apply. */
+  #insertOne({ sql, params }: StatementWithValues): SqlResult | null {
+    const [statement, ...others] = this.#parsed.get(sql) ?? [];
+    if (statement === undefined || others.length > 0 || statement.paramCount !== params.length) return null;
+    return this.#checks.hasDeferredKeys ? null : this.connection.insertOne(statement.sql, params);
+  }
+
+  /** Runs all statements of a string. The result is that of the last one, with the number of rows that all have changed. */
+  #runString({ sql, params }: StatementWithValues, { resultBytesMax, readsLocally }: StepOptions): SqlResult {
+    let result: SqlResult = noRows;
+    let rowsAffected = 0;
+    try {
+      const statements = this.parse(sql);
+      if (this.connection.rules < scriptRules) checkDeferredKeys(statements);
+      checkCount(statements, params);
+      const isQuery = readsLocally && statements.every(({ readOnly }) => readOnly);
+      for (const statement of statements) {
+        const values = params.slice(0, statement.paramCount);
+        result = isQuery
+          ? this.connection.execute(
+              { ...statement, sql: withoutInternalTables(statement.sql) },
+              values,
+              resultBytesMax,
+              'query',
+            )
+          : this.#runStatement(statement, values, resultBytesMax);
+        if (!result.ok) return result;
+        rowsAffected += result.rowsAffected;
+        if (this.connection.rules >= scriptRules || /virtual/i.test(statement.sql))
+          this.connection.refreshPlans();
+      }
+    } catch (error) {
+      if (!ClusterError.is(error)) throw error;
+      return { ok: false, error: error.message.replace(/\.$/, '') };
+    }
+    return { ...result, rowsAffected };
+  }
+
+  #runStatement(statement: Statement, values: readonly SqlValue[], resultBytesMax: number): SqlResult {
+    const { connection } = this;
+    if (probeName.test(statement.sql)) return { ok: false, error: reservedName };
+    const run = (): SqlResult => connection.execute(statement, values, resultBytesMax);
+    if (statement.verb === 'analyze' && connection.rules >= scriptRules)
+      return this.#withNewSchemaVersion(run());
+    if (statement.verb !== 'create' && statement.verb !== 'alter') return run();
+    const change = connection.rules >= scriptRules ? columnChangeOf(statement) : null;
+    return guardSchemaChange(connection, statement, this.#checks.hasVirtualTables, () => {
+      if (change !== null) return this.#alterColumn(change);
+      const result = run();
+      const { keysAtEnd, keysUnchecked } = connection.settings;
+      const isRebuild =
+        keysAtEnd &&
+        (keysUnchecked !== true || connection.rules >= scriptRules) &&
+        statement.verb === 'alter';
+      if (result.ok || !isRebuild || !/^error in (view|trigger) .*no such table/.test(result.error))
+        return result;
+      // During a rebuild, views and triggers refer to the dropped table, and SQLite refuses to give its name to the new one.
+      const { settings } = connection;
+      connection.settings = { ...settings, plainRename: true };
+      try {
+        const retried = run();
+        // The first error names the view.
+        return retried.ok || connection.rules < scriptRules ? retried : result;
+      } finally {
+        connection.settings = settings;
+      }
+    });
+  }
+
+  /** SQLite reloads statistics only with the schema, so the read connections would keep their old plans after `ANALYZE`. */
+  #withNewSchemaVersion(result: SqlResult): SqlResult {
+    if (!result.ok) return result;
+    const [row] = this.connection.all<{ schema_version: number }>('PRAGMA schema_version');
+    const { database } = this.connection;
+    database.editSchema(() => database.exec(`PRAGMA schema_version = ${(row?.schema_version ?? 0) + 1}`));
+    return result;
+  }
+
+  /** Whether a trigger raises this message. The driver reports no result code for a statement with `RETURNING`. */
+  #isRaised(message: string): boolean {
+    const find =
+      "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND sql LIKE '%raise%' AND instr(sql, ?)";
+    return this.connection.all(find, `'${message.replaceAll("'", "''")}`).length > 0;
+  }
+
+  #alterColumn(change: ColumnChange): SqlResult {
+    try {
+      return alterColumn(this.connection, change);
+    } catch (error) {
+      if (!isSqliteError(error)) throw error;
+      // Without a result code, so that the caller undoes the earlier steps.
+      return { ok: false, error: this.connection.failureOf(error).error };
+    }
+  }
+
+  #isSingle(sql: string): boolean {
+    return this.parse(sql).length === 1;
+  }
+
+  /** @throws ClusterError as `parseStatements` */
+  parse(sql: string): readonly Statement[] {
+    // Long strings are rarely repeated, and a thousand of them would fill the memory.
+    if (sql.length > longText) return parseStatements(sql);
+    let parsed = this.#parsed.get(sql);
+    if (parsed === undefined) {
+      if (this.#parsed.size >= parsedMax) this.#parsed.clear();
+      parsed = parseStatements(sql);
+      this.#parsed.set(sql, parsed);
+    }
+    return parsed;
+  }
+}

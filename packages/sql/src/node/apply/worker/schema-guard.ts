@@ -1,0 +1,88 @@
+/** Checks of schema changes that SQLite does not report to the authorizer: new names, foreign key targets and column defaults. */
+import { sqlTokens } from '@cluster/transactions/thread';
+import type { SqlResult } from '../../../results.ts';
+import { scriptRules } from '../../../script.ts';
+import type { Statement } from '../../../statements.ts';
+import { onlyTemporary, reserved, reservedName } from '../../sqlite/authorizer.ts';
+import type { Connection } from '../../sqlite/connection.ts';
+
+const isReserved = (column: string): string =>
+  `lower(substr(${column}, 1, ${reserved.length})) = '${reserved}'`;
+
+/** Objects with a reserved name, and foreign keys that refer to one. Either could make the writes to the internal tables fail. */
+const countReserved = `
+  SELECT (SELECT count(*) FROM sqlite_schema WHERE ${isReserved('tbl_name')})
+    + (SELECT count(*) FROM sqlite_temp_schema WHERE ${isReserved('tbl_name')})
+    + (SELECT count(*) FROM sqlite_schema AS s, temp.pragma_foreign_key_list(s.name) AS k
+       WHERE s.type = 'table' AND ${isReserved('k."table"')}) AS count`;
+
+/** Indexes on the shadow tables of FTS5, and foreign keys that refer to them. Either makes its own writes fail, which it does not survive. */
+const countOnShadow = `
+  WITH shadow AS MATERIALIZED (SELECT lower(name) AS name FROM temp.pragma_table_list WHERE type = 'shadow')
+  SELECT (SELECT count(*) FROM sqlite_schema WHERE type = 'index' AND sql IS NOT NULL AND lower(tbl_name) IN shadow)
+    + (SELECT count(*) FROM sqlite_schema AS s, temp.pragma_foreign_key_list(s.name) AS k
+       WHERE s.type = 'table' AND s.sql LIKE '%references%' AND lower(k."table") IN shadow) AS count`;
+
+/** SQLite reports `CREATE TRIGGER temp.x` like any other trigger. A temporary table could shadow a PRAGMA that we read, or `sqlite_sequence`. */
+const countTemporary = `
+  SELECT count(*) AS count FROM sqlite_temp_schema
+  WHERE type = 'trigger' OR sql LIKE 'create virtual%' OR name = 'sqlite_sequence' OR lower(name) GLOB 'pragma_*'`;
+
+const onShadow =
+  'the shadow tables of a full-text table cannot have indexes or be referenced by foreign keys';
+
+/** Runs a `CREATE` or `ALTER` statement. After a failure, the caller must roll back to a savepoint. */
+export function guardSchemaChange(
+  connection: Connection,
+  { sql }: Statement,
+  hasVirtualTables: boolean,
+  execute: () => SqlResult,
+): SqlResult {
+  const isCurrent = connection.rules >= scriptRules;
+  const query = isCurrent ? queryOfNewTable(sql) : null;
+  const queryDenial = query === null ? null : connection.denialInWrite(query);
+  if (queryDenial !== null) return { ok: false, error: queryDenial };
+
+  const counts = [
+    { query: countReserved, error: reservedName, applies: sql.toLowerCase().includes(reserved) },
+    { query: countOnShadow, error: onShadow, applies: hasVirtualTables || /virtual/i.test(sql) },
+    { query: countTemporary, error: onlyTemporary, applies: isCurrent && /temp/i.test(sql) },
+  ].filter(({ applies }) => applies);
+  const count = (query: string): number => connection.all<{ count: number }>(query)[0]?.count ?? 0;
+  const before = counts.map(({ query }) => count(query));
+  const result = execute();
+  if (!result.ok) return result;
+  const error = counts.find(({ query }, at) => count(query) > (before[at] ?? 0))?.error;
+  if (error !== undefined) return { ok: false, error };
+
+  for (const expression of isCurrent ? defaultsOf(sql) : []) {
+    const denial = connection.denialInWrite(`SELECT ${expression}`);
+    if (denial !== null) return { ok: false, error: denial };
+  }
+  return result;
+}
+
+/** The query of `CREATE TABLE … AS`. As part of that statement it could read the rowids of `sqlite_schema`, because SQLite itself does. */
+function queryOfNewTable(sql: string): string | null {
+  let at = 0;
+  for (const { start, end } of sqlTokens(sql)) {
+    const word = sql.slice(start, end).toLowerCase();
+    if (at === 1 && /^temp(?:orary)?$/.test(word)) continue;
+    if (word === '(' || (at++ === 1 && word !== 'table')) return null;
+    if (word === 'as') return sql.slice(end);
+  }
+  return null;
+}
+
+/** The expressions of `DEFAULT (…)`. SQLite calls their functions without asking the authorizer. */
+function defaultsOf(sql: string): readonly string[] {
+  const found: string[] = [];
+  let [last, from, depth] = ['', 0, 0];
+  for (const { start, end } of sqlTokens(sql)) {
+    const word = sql.slice(start, end).toLowerCase();
+    if (word === '(' && (depth > 0 || last === 'default') && depth++ === 0) from = start;
+    if (word === ')' && depth > 0 && --depth === 0) found.push(sql.slice(from, end));
+    last = word;
+  }
+  return found;
+}

@@ -1,0 +1,69 @@
+/** What SQLite can tell about a database file. Each function uses a connection of its own. */
+import { pathToFileURL } from 'node:url';
+import { DatabaseFile, resultCodeOf } from '../sqlite/driver.ts';
+import { CorruptFile, suggestsCorruption } from '../sqlite/node-failures.ts';
+
+/** Orders the states of a replica. Only `VACUUM` and the upgrade of internal tables change a file without a new applied index. */
+export interface FileVersion {
+  readonly appliedIndex: number;
+  readonly schemaVersion: number;
+}
+
+/** `SQLITE_CORRUPT` or `SQLITE_NOTADB`, but not the extended codes of FTS5 and of indexes, which a statement can cause. */
+export const isFileError = (error: unknown): boolean => [11, 26].includes(resultCodeOf(error) ?? 0);
+
+/** @throws CorruptFile if SQLite finds the file malformed */
+function inspect<T>(location: string, readOnly: boolean, work: (file: DatabaseFile) => T): T {
+  const file = new DatabaseFile(location, { readOnly, timeout: 60_000 });
+  try {
+    return work(file);
+  } catch (error) {
+    throw suggestsCorruption(error) ? new CorruptFile((error as Error).message) : error;
+  } finally {
+    file.close();
+  }
+}
+
+function versionIn(file: DatabaseFile): FileVersion {
+  const numberOf = (sql: string): number => Number(file.scalar(sql));
+  const hasMeta = numberOf("SELECT count(*) FROM sqlite_schema WHERE name = '_cluster_meta'") > 0;
+  return {
+    appliedIndex: hasMeta ? numberOf("SELECT value FROM _cluster_meta WHERE key = 'applied'") : 0,
+    schemaVersion: numberOf('SELECT * FROM temp.pragma_schema_version') >>> 0,
+  };
+}
+
+/** The version of the database, with the transactions in its WAL. */
+export const versionOf = (path: string): FileVersion => inspect(path, true, versionIn);
+
+/** The version of the main file, without its WAL. */
+export const checkpointedVersionOf = (path: string): FileVersion =>
+  inspect(`${pathToFileURL(path).href}?immutable=1`, true, versionIn);
+
+/** Creates the database if the file is empty. The change of the journal mode is the only write that bypasses the WAL. */
+export const enableWal = (path: string): void =>
+  inspect(path, false, (file) => file.exec('PRAGMA journal_mode = WAL'));
+
+export const setAppliedIndex = (path: string, index: number): void =>
+  inspect(path, false, (file) =>
+    file.exec(`UPDATE _cluster_meta SET value = ${index} WHERE key = 'applied'`),
+  );
+
+/**
+ * Checks the b-trees and the freelist. Constraints, indexes and FTS5 tables do not count: statements can break those on every replica alike.
+ * @throws CorruptFile
+ */
+export function checkStructure(path: string): void {
+  const finding = inspect(path, true, (file) => {
+    file.exec('PRAGMA ignore_check_constraints = ON');
+    try {
+      return String(file.scalar('SELECT * FROM temp.pragma_quick_check(1)'));
+    } catch (error) {
+      if (isFileError(error)) throw error;
+      // For example, a generated column fails for one row.
+      return '';
+    }
+  });
+  const [heading, problem] = finding.split('\n');
+  if (heading === '*** in database main ***') throw new CorruptFile(`its b-trees are malformed (${problem})`);
+}

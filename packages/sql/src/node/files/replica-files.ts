@@ -1,0 +1,167 @@
+/** Opens, replaces and closes the files of a replica, with the threads that use them. A corrupt replica has nothing open that callers can reach. */
+import { chmodSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { ClusterError, describeError, toPromise } from '@cluster/core';
+import { type FolderLock, lockFolder } from '@cluster/core/node';
+import { Corruption } from '../integrity/corruption.ts';
+import type { ApplyOptions } from '../engine.ts';
+import { MainDescriptor } from './main-descriptor.ts';
+import type { Reply, WriterCalls } from '../threads/messages.ts';
+import { ReadDispatch } from '../reads/read-dispatch.ts';
+import { type ScrubCounters, Scrubber } from '../integrity/scrubber.ts';
+import { finishInstall, removeSnapshotFiles } from '../snapshots/snapshot-install.ts';
+import { failed, startThread, Thread, type ThreadPort } from '../threads/thread.ts';
+
+/** The open parts of the database while a node runs. */
+export interface Open {
+  readonly writer: Thread<WriterCalls>;
+  readonly reading: ReadDispatch;
+  readonly scrubber: Scrubber;
+  readonly main: MainDescriptor;
+}
+
+export interface ReplicaFilesOptions {
+  /** The database file. */
+  readonly path: string;
+  readonly program: URL | null;
+  readonly applying: ApplyOptions;
+  readonly lightFirst: boolean;
+  readonly scrubBytesPerSecond: number;
+  /** Called before the threads end. */
+  readonly onClosing: () => void;
+}
+
+export class ReplicaFiles {
+  readonly corruption: Corruption;
+  readonly counters: ScrubCounters = { pagesVerified: 0, lastScrubAtMs: null };
+  readonly #options: ReplicaFilesOptions;
+  #locking: Promise<FolderLock> | null = null;
+  #opening: Promise<Open> | null = null;
+  #open: Open | null = null;
+  /** Of the last attempt to open the database. */
+  #main: MainDescriptor | null = null;
+
+  constructor(options: ReplicaFilesOptions) {
+    this.#options = options;
+    this.corruption = new Corruption(options.path);
+  }
+
+  /** Null while the files are closed or corrupt. */
+  get open(): Open | null {
+    return this.corruption.error === null ? this.#open : null;
+  }
+
+  get isLocked(): boolean {
+    return this.#locking !== null;
+  }
+
+  /** Why {@link open} is null. */
+  get unavailable(): ClusterError {
+    return this.corruption.error ?? failed('it is closed');
+  }
+
+  /** Opens the files if necessary. @throws ClusterError `SQL_CORRUPT`, `SQL_DATABASE_FAILED`, `DISK_LOCKED` */
+  async ready(): Promise<Open> {
+    const open = await (this.#opening ?? this.#openAfter(this.lock()));
+    this.corruption.check();
+    return open;
+  }
+
+  /** Takes the directory, also if its database cannot be opened. */
+  lock(): Promise<FolderLock> {
+    this.#locking ??= this.#lockDirectory().catch((error: unknown) => {
+      this.#locking = null;
+      throw error;
+    });
+    return this.#locking;
+  }
+
+  /** Replaces the database by the snapshot that `snapshot-install.ts` has staged. Queries and transactions in flight fail; new calls wait. */
+  replace(): Promise<Open> {
+    if (!this.isLocked) return Promise.reject(failed('it is closed'));
+    return this.#openAfter(this.#close());
+  }
+
+  async release(): Promise<void> {
+    const locking = this.#locking;
+    this.#locking = null;
+    await this.#close();
+    await (await locking?.catch(() => null))?.release();
+    // The directory may be restored from a backup before the next start.
+    this.corruption.forget();
+  }
+
+  async #lockDirectory(): Promise<FolderLock> {
+    const { path } = this.#options;
+    const lock = await lockFolder(dirname(path), { name: 'sql', owner: `process ${process.pid}` });
+    try {
+      removeSnapshotFiles(path);
+      return lock;
+    } catch (error) {
+      await lock.release();
+      throw failed(describeError(error));
+    }
+  }
+
+  #openAfter(before: Promise<unknown>): Promise<Open> {
+    const opening: Promise<Open> = before
+      .then(() => this.#openFiles())
+      .then(
+        (open) => (this.#open = open),
+        (error: unknown) => {
+          // The next call tries again.
+          if (this.#opening === opening) this.#opening = null;
+          throw ClusterError.is(error) ? error : failed(describeError(error));
+        },
+      );
+    return (this.#opening = opening);
+  }
+
+  async #openFiles(): Promise<Open> {
+    const { path, program, applying, lightFirst, scrubBytesPerSecond: bytesPerSecond } = this.#options;
+    if (await finishInstall(path)) {
+      this.corruption.forget();
+      await this.#main?.discardIfDeleted().catch(() => undefined);
+    }
+    this.corruption.load();
+    this.corruption.check();
+    const main = (this.#main = await MainDescriptor.open(path));
+    const data = { purpose: 'write', path, applying, descriptor: main.handle.fd } as const;
+    const writer = main.keepFor(new Thread<WriterCalls>(this.#guarded(startThread(program, data))));
+    try {
+      // SQLite gives its other files the same permissions. Only the owner may change them.
+      if (statSync(path).uid === process.getuid?.()) chmodSync(path, 0o600);
+      // Two threads that make a new file together get in each other's way.
+      await toPromise<void>((done) => writer.call('start', [], done));
+      const reading = main.keepFor(new ReadDispatch(program, path, lightFirst, this.#guarded));
+      const checkStructure = (): Promise<void> =>
+        reading.run((thread, done) => thread.call('checkStructure', [], done));
+      const scrubber = new Scrubber({ writer, bytesPerSecond, counters: this.counters, checkStructure });
+      return { writer, reading, scrubber, main };
+    } catch (error) {
+      await writer.close();
+      throw error;
+    }
+  }
+
+  async #close(): Promise<void> {
+    const opening = this.#opening;
+    this.#opening = null;
+    const open = await opening?.catch(() => null);
+    if (open === undefined || open === null) return;
+    this.#open = null;
+    this.#options.onClosing();
+    open.scrubber.stop();
+    await Promise.all([open.writer.close(), open.reading.close()]);
+  }
+
+  readonly #guarded = (port: ThreadPort): ThreadPort => Object.assign(port, { screen: this.#screen });
+
+  /** Once the replica is corrupt, every reply is that error, also for the calls in flight. */
+  readonly #screen = (reply: Reply, deliver: (error: ClusterError | null) => void): void => {
+    if (!reply.ok && reply.isCorrupt === true) this.corruption.report(reply.error);
+    const scrubber = reply.isSuspect === true ? this.open?.scrubber : undefined;
+    if (scrubber === undefined) deliver(this.corruption.error);
+    else void scrubber.investigate().then(() => deliver(this.corruption.error));
+  };
+}

@@ -1,0 +1,284 @@
+/**
+ * Divides a SQL script, such as the output of `sqlite3 old.db .dump`, into parts that the Raft log can carry. Each part is one write.
+ *
+ * An interrupted import recognises its parts by their digests, also after an upgrade. So the SQL of the parts of a dump must not change.
+ */
+import { ClusterError } from '@cluster/core';
+import type { SqlValue } from '@cluster/transactions';
+import { sqlTokens } from '@cluster/transactions/thread';
+import { headerPragmas, type PragmaStep } from '../../script.ts';
+import { StatementSplitter } from '../../split.ts';
+import {
+  beginsWithControl,
+  type ControlStatement,
+  controlStatement,
+  isSameName,
+  type Pragma,
+} from '../sqlite/control-statements.ts';
+import { FullTextDump } from './full-text-dump.ts';
+
+export interface ScriptStatement {
+  readonly sql: string;
+  /** The line of the script on which it begins. */
+  readonly line: number;
+}
+
+export interface ImportPart {
+  readonly sql: string;
+  readonly params: readonly SqlValue[];
+  /** The statements that `sql` was made of. */
+  readonly sources: readonly ScriptStatement[];
+  /** Number of statements of the script up to the end of this part. */
+  readonly statements: number;
+  /** The PRAGMA statements that have to precede it. */
+  readonly settings: string;
+}
+
+/** Characters of a part. A single statement may have more. */
+const partLength = 256 * 1024;
+/** Rows that are inserted by one statement. SQLite compiles it faster than one statement for each row. */
+const rowsTogether = 500;
+/** From this length on, blobs become parameters: as hex digits they would take twice the space. */
+const longLength = 64 * 1024;
+
+const insert = /^INSERT INTO (?:"(?:[^"]|"")+"|[^\s"(]+)(?:\s*\([^()]*\))?\s*VALUES(?=\s*\()/i;
+/** The words with which dumps write values. */
+const literalWords = /^(?:null|x|replace|char|unistr|cast|as|text)$/i;
+/** They change what later statements do, and the cluster does not have them. Other unknown PRAGMAs only tune a connection. */
+const unsupportedPragmas = new Set([
+  'case_sensitive_like',
+  'query_only',
+  'recursive_triggers',
+  'reverse_unordered_selects',
+]);
+/** SQLite creates `sqlite_sequence` only together with an AUTOINCREMENT column. */
+const createSequence = /^CREATE\s+TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?["']?sqlite_sequence\b/i;
+const sequenceStatements = [
+  'CREATE TABLE sql_imports_sequence (id INTEGER PRIMARY KEY AUTOINCREMENT)',
+  'DROP TABLE sql_imports_sequence',
+];
+/** Statements without an effect on the data: the planner's samples, whose format depends on the build of SQLite, and VACUUM. */
+const skipped = /^(?:INSERT\s+INTO\s+"?sqlite_stat[2-4]\b|VACUUM$)/i;
+
+/** @param what is wrong, as a sentence. */
+export const invalidScript = (
+  line: number,
+  what: string,
+  advice: string,
+  code = 'SQL_NOT_ALLOWED',
+): ClusterError =>
+  new ClusterError({ code, fault: 'caller', message: `Line ${line} of the script: ${what}`, advice });
+
+/** Takes a script piece by piece, and returns the parts that are complete. Both methods throw `SQL_NOT_ALLOWED`. */
+export class ImportParts {
+  /** The values of `user_version` and `application_id` that the script has set. */
+  readonly header = new Map<PragmaStep['name'], number>();
+  readonly #lines: number[] = [];
+  readonly #splitter = new StatementSplitter((line) => this.#lines.push(line));
+  readonly #fullText = new FullTextDump();
+  /** The defaults are those of `sqlite3`. */
+  readonly #flags = { foreign_keys: false, legacy_alter_table: false };
+  /** The open transaction of the script, and the savepoint that began it, if one did. */
+  #transaction: { readonly line: number; readonly savepoint?: string } | null = null;
+  readonly #complete: ImportPart[] = [];
+  #pending: ScriptStatement[] = [];
+  #length = 0;
+  #usesCounters = false;
+  #statements = 0;
+  #line = 1;
+
+  /** Number of statements so far. */
+  get statements(): number {
+    return this.#statements;
+  }
+
+  add(piece: string): ImportPart[] {
+    this.#take(this.#splitter.add(piece));
+    return this.#complete.splice(0);
+  }
+
+  end(): ImportPart[] {
+    this.#take(this.#splitter.end());
+    if (this.#transaction !== null)
+      throw invalidScript(
+        this.#line,
+        `the script ends before the COMMIT of the transaction on line ${this.#transaction.line}, so it is truncated.`,
+        'Its earlier parts may have been imported. Import the complete script to resume.',
+      );
+    for (const sql of this.#fullText.end()) this.#append(sql);
+    this.#finish();
+    return this.#complete.splice(0);
+  }
+
+  #take(statements: readonly string[]): void {
+    const lines = this.#lines.splice(0, statements.length);
+    for (const [at, text] of statements.entries()) {
+      this.#line = lines[at] ?? this.#line;
+      const [first] = sqlTokens(text);
+      const sql = text.slice(first?.start);
+      if (skipped.test(sql)) this.#statements++;
+      else if (beginsWithControl(sql)) this.#control(sql);
+      else {
+        for (const one of createSequence.test(sql)
+          ? sequenceStatements
+          : this.#fullText.take(sql, this.#line))
+          this.#append(one);
+        this.#statements++;
+      }
+    }
+  }
+
+  /** Each part is a transaction already, so the script's own are only checked for completeness. */
+  #control(sql: string): void {
+    const [line, control] = [this.#line, this.#parsed(sql)];
+    this.#statements++;
+    switch (control.kind) {
+      case 'begin':
+        if (this.#transaction !== null)
+          throw invalidScript(
+            line,
+            `the transaction on line ${this.#transaction.line} has no COMMIT.`,
+            'Check that the script is complete.',
+          );
+        this.#transaction = { line };
+        return;
+      case 'savepoint':
+        this.#transaction ??= { line, savepoint: control.name };
+        return;
+      case 'release':
+        if (isSameName(this.#transaction?.savepoint ?? '', control.name)) this.#transaction = null;
+        return;
+      case 'commit':
+        this.#transaction = null;
+        return;
+      case 'abort':
+      case 'rollback':
+        throw invalidScript(
+          line,
+          'ROLLBACK cannot be imported.',
+          'At the end of a dump it means that the dump failed: create it again, or repair the old database first (`.recover`).',
+        );
+      case 'pragma':
+        return this.#pragma(control);
+      case 'vacuum':
+    }
+  }
+
+  #parsed(sql: string): ControlStatement {
+    let reason = 'the statement is not supported';
+    try {
+      const control = controlStatement(sql);
+      if (control !== null) return control;
+    } catch (error) {
+      reason = (error as Error).message;
+    }
+    throw invalidScript(this.#line, `${reason}.`, 'Correct or remove the statement.');
+  }
+
+  #pragma({ name, value }: Pragma): void {
+    if (value === null) return;
+    const isOn = /^(?:on|yes|true|0*[1-9]\d*)$/i.test(value);
+    const field = headerPragmas.find((one) => one === name);
+    const number = Number.parseInt(value);
+    if (field !== undefined) this.header.set(field, (number | 0) === number ? number : 0);
+    else if (isOn && unsupportedPragmas.has(name))
+      throw invalidScript(
+        this.#line,
+        `PRAGMA ${name} is not supported.`,
+        'Run the script in sqlite3, and import the database file.',
+      );
+    // As in SQLite, `foreign_keys` cannot change inside a transaction.
+    else if (name === 'legacy_alter_table' || (name === 'foreign_keys' && this.#transaction === null)) {
+      this.#finish();
+      this.#flags[name] = isOn;
+    }
+  }
+
+  #append(sql: string): void {
+    const isLong = sql.length > longLength;
+    const usesCounters = readsCounters(sql);
+    if (isLong || (this.#length >= partLength && !usesCounters)) this.#finish();
+    // The counters do not carry over from one write to the next.
+    if (usesCounters && !this.#pending.some((one) => /^(?:INSERT|REPLACE)\b/i.test(one.sql)))
+      throw invalidScript(
+        this.#line,
+        'last_insert_rowid() or changes() refers to a statement outside this chunk of the import.',
+        'Run the script in sqlite3, and import the database file.',
+      );
+    this.#pending.push({ sql, line: this.#line });
+    this.#length += sql.length;
+    this.#usesCounters ||= usesCounters;
+    if (isLong) this.#finish(withBlobParameters(sql));
+  }
+
+  #finish(text?: Pick<ImportPart, 'sql' | 'params'>): void {
+    const sources = this.#pending;
+    if (sources.length === 0) return;
+    const { foreign_keys: checksKeys, legacy_alter_table: isLegacy } = this.#flags;
+    this.#complete.push({
+      ...(text ?? { sql: this.#usesCounters ? joined(sources) : withMergedInserts(sources), params: [] }),
+      sources,
+      statements: this.#statements + Number(text !== undefined),
+      settings:
+        (checksKeys ? '' : 'PRAGMA foreign_keys = OFF; PRAGMA foreign_key_check = OFF;\n') +
+        (isLegacy ? 'PRAGMA legacy_alter_table = ON;\n' : ''),
+    });
+    this.#pending = [];
+    this.#length = 0;
+    this.#usesCounters = false;
+  }
+}
+
+/** The line break ends a trailing comment. */
+export const joined = (statements: readonly ScriptStatement[]): string =>
+  statements.map(({ sql }) => sql).join('\n;');
+
+function withMergedInserts(statements: readonly ScriptStatement[]): string {
+  let [text, head, rows] = ['', '', 0];
+  for (const { sql } of statements) {
+    const own = headOfLiteralInsert(sql);
+    if (own !== '' && own === head && ++rows < rowsTogether) text += `,${sql.slice(own.length)}`;
+    else [text, head, rows] = [text === '' ? sql : `${text}\n;${sql}`, own, 1];
+  }
+  return text;
+}
+
+/** The text up to VALUES, if only literals follow. A subquery would not see the earlier rows of a merged statement. */
+function headOfLiteralInsert(sql: string): string {
+  const head = insert.exec(sql)?.[0] ?? '';
+  if (head === '') return '';
+  let lastEnd = 0;
+  for (const { kind, start, end } of sqlTokens(sql, head.length)) {
+    if (kind === 'word' && !literalWords.test(sql.slice(start, end))) return '';
+    lastEnd = end;
+  }
+  // A trailing comment would swallow the next row.
+  return lastEnd === sql.length ? head : '';
+}
+
+function readsCounters(sql: string): boolean {
+  if (!/last_insert_rowid|changes/i.test(sql) || /^CREATE\b/i.test(sql)) return false;
+  const words = Array.from(sqlTokens(sql), ({ kind, start, end }) =>
+    kind === 'quoted' ? '?' : sql.slice(start, end),
+  );
+  return /\b(?:last_insert_rowid|changes) \( \)/i.test(words.join(' '));
+}
+
+/** A statement with parameters in place of `X'…'`. A malformed literal stays, so that SQLite rejects it. */
+function withBlobParameters(sql: string): Pick<ImportPart, 'sql' | 'params'> {
+  const params: SqlValue[] = [];
+  let [text, copied, sign] = ['', 0, -1];
+  for (const { kind, start, end } of sqlTokens(sql)) {
+    const bytes =
+      kind === 'quoted' && sign === start - 1 && sql[start] === "'"
+        ? Buffer.from(sql.slice(start + 1, end - 1), 'hex')
+        : null;
+    if (bytes !== null && 2 * bytes.length === end - start - 2 && sql[end - 1] === "'") {
+      params.push(new Uint8Array(bytes));
+      text += `${sql.slice(copied, sign)}?${params.length}`;
+      copied = end;
+    }
+    sign = end === start + 1 && /x/i.test(sql[start] ?? '') ? start : -1;
+  }
+  return { sql: text + sql.slice(copied), params };
+}

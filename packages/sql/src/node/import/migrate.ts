@@ -1,0 +1,232 @@
+/** Applies schema migrations, each exactly once in the cluster. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ClusterError, onAbort } from '@cluster/core';
+import type { QueryResult, SqlValue } from '@cluster/transactions';
+import { calls } from '../../arguments.ts';
+import { dropsTable, outdated, takeSettings } from '../../settings.ts';
+import { splitStatements } from '../../split.ts';
+import { parseStatements } from '../../statements.ts';
+import { localReplicas } from '../transactions/local-replica.ts';
+import { createTable, recordVersion, table } from './migration-table.ts';
+import { isVacuum, vacuumSql } from '../apply/vacuum.ts';
+
+/** A manager or a client. */
+export interface Querying {
+  query(
+    sql: string,
+    options?: {
+      readonly params?: readonly SqlValue[];
+      readonly consistency?: 'linearizable';
+      readonly signal?: AbortSignal;
+    },
+  ): Promise<Pick<QueryResult, 'columns' | 'rows' | 'rowsAffected'>>;
+}
+
+/** What `migrate()` is doing. */
+export interface MigrationProgress {
+  /** The number of the migration, from 1. It is 0 until the applied ones are known. */
+  readonly migration: number;
+  /** How many were passed to `migrate()`. */
+  readonly total: number;
+  /**
+   * - `waiting`: for another long write, such as the same migration from another node.
+   * - `dry-run`: checking that a statement ends. Only a replica reports it; a gateway or client says `applying`.
+   * - `applying`: the replicas execute it.
+   * - `done`: it is applied, by this call or by another.
+   */
+  readonly phase: 'waiting' | 'dry-run' | 'applying' | 'done';
+  /** Since this call began to work on this migration. */
+  readonly elapsedMs: number;
+}
+
+/** Options of `migrate()`. */
+export interface MigrateOptions {
+  /** Ends the call, and a dry run. A migration that is already in the Raft log is still applied. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called when a migration begins and ends, and every second in between. */
+  readonly onProgress?: ((progress: MigrationProgress) => void) | undefined;
+}
+
+/** After its start, a cluster finds out within a second that all its nodes can apply a change. */
+const upgradeWaitMs = 10_000;
+const againMs = 100;
+const progressMs = 1000;
+
+/**
+ * Applies the pending schema migrations in order, each atomically, however long they take. Call it on every node after startup; the first node
+ * applies them, and the others wait. Append new migrations, and never edit an applied one. Line endings, a byte order mark and trailing whitespace are
+ * ignored.
+ *
+ * A migration that drops a table runs with foreign keys off, so it can rebuild the table. All foreign keys are checked at its end. A `VACUUM` in a
+ * migration runs after its other statements have committed.
+ * @returns how many migrations this call has applied.
+ * @throws ClusterError `SQL_MIGRATION_CHANGED`, `SQL_NODES_OUTDATED`, `MANAGER_ABORTED`, or the error of the database for a migration.
+ */
+export async function migrate(
+  cluster: Querying,
+  changes: readonly string[],
+  options: MigrateOptions = {},
+): Promise<number> {
+  calls.check('migrate', { changes }, options);
+  const run = new MigrationRun(cluster, changes, options);
+  const timer = setInterval(() => run.report(), progressMs);
+  try {
+    return await run.applyAll();
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+class MigrationRun {
+  readonly #cluster: Querying;
+  readonly #changes: readonly string[];
+  readonly #onProgress: MigrateOptions['onProgress'];
+  /** Aborts with the caller's signal, and with the error of `onProgress`. */
+  readonly #cancel = new AbortController();
+  readonly #signal: AbortSignal | undefined;
+  #migration = 0;
+  #phase: MigrationProgress['phase'] = 'waiting';
+  #sinceMs = performance.now();
+
+  constructor(cluster: Querying, changes: readonly string[], { onProgress, signal }: MigrateOptions) {
+    this.#cluster = cluster;
+    this.#changes = [...changes];
+    this.#onProgress = onProgress;
+    this.#signal = signal;
+  }
+
+  async applyAll(): Promise<number> {
+    const changes = this.#changes;
+    const stopListening = onAbort(this.#signal, () => this.#cancel.abort(this.#signal?.reason));
+    try {
+      await this.#write(createTable);
+      let made = 0;
+      for (let known = await this.#versions(); ; known = await this.#versions()) {
+        checkUnchanged(known, changes);
+        if (known.length >= changes.length) return made;
+        made += Number(await this.#apply(known.length + 1));
+      }
+    } finally {
+      stopListening();
+    }
+  }
+
+  report(phase = this.#phase): void {
+    this.#phase = phase;
+    const local = localReplicas.get((this.#cluster as { readonly database?: object }).database ?? this);
+    try {
+      this.#onProgress?.({
+        migration: this.#migration,
+        total: this.#changes.length,
+        phase: phase === 'applying' && local?.checksMigration === true ? 'dry-run' : phase,
+        elapsedMs: Math.round(performance.now() - this.#sinceMs),
+      });
+    } catch (error) {
+      this.#cancel.abort(error);
+    }
+  }
+
+  /** @returns false if another node has applied it. */
+  async #apply(version: number): Promise<boolean> {
+    const given = this.#changes[version - 1] as string;
+    const statements = /vacuum/i.test(given) ? splitStatements(given) : [];
+    const vacuums = statements.some(isVacuum);
+    const sql = vacuums ? statements.filter((one) => !isVacuum(one)).join('\n;') : given;
+    const text = `${dropsTable(sql) ? 'PRAGMA foreign_keys = OFF; ' : ''}${recordVersion} ${sql}`;
+    [this.#migration, this.#sinceMs] = [version, performance.now()];
+    this.report('applying');
+    let isMine = true;
+    try {
+      // What this release refuses has nothing to do with the age of the nodes.
+      parseStatements(takeSettings(text).sql);
+      await whenUpToDate(() => this.#write(text, [version, given]));
+    } catch (error) {
+      if (this.#cancel.signal.aborted) throw error;
+      if ((await this.#versions()).length < version) throw ofChange(error, version);
+      isMine = false;
+    }
+    if (vacuums && isMine) await whenUpToDate(() => this.#write(vacuumSql));
+    this.report('done');
+    this.#phase = 'waiting';
+    return isMine;
+  }
+
+  /** Waits for as long as another long write blocks it. */
+  async #write(sql: string, params: readonly SqlValue[] = []): Promise<void> {
+    const phase = this.#phase;
+    for (;;) {
+      try {
+        this.#phase = phase;
+        return void (await this.#cluster.query(sql, { params, signal: this.#cancel.signal }));
+      } catch (error) {
+        if (!ClusterError.is(error) || error.code !== 'MANAGER_WRITES_BLOCKED') throw error;
+        this.report('waiting');
+        await sleep(againMs);
+      }
+    }
+  }
+
+  async #versions(mayRetry = true): Promise<readonly string[]> {
+    const options = { consistency: 'linearizable', signal: this.#cancel.signal } as const;
+    try {
+      const { rows } = await this.#cluster.query(`SELECT sql FROM ${table} ORDER BY version`, options);
+      return rows.map(([sql]) => String(sql));
+    } catch (error) {
+      if (!ClusterError.is(error) || error.fault === 'caller' || !mayRetry) throw error;
+      // While a replica is down, reads wait for a long write. A write tells that from an unavailable cluster.
+      const startMs = performance.now();
+      await this.#write(createTable);
+      return this.#versions(performance.now() - startMs > progressMs);
+    }
+  }
+}
+
+/**
+ * Retries a write while the cluster agrees on the command version that it needs.
+ * @throws ClusterError `SQL_NODES_OUTDATED`, or the error of the write
+ */
+export async function whenUpToDate<T>(write: () => Promise<T>): Promise<T> {
+  for (let waitedMs = 0; ; waitedMs += againMs) {
+    try {
+      return await write();
+    } catch (error) {
+      if (!isOutdated(error)) throw error;
+      if (waitedMs >= upgradeWaitMs) throw outdated();
+      await sleep(againMs);
+    }
+  }
+}
+
+/** Nodes of older releases refuse every setting. */
+const isOutdated = (error: unknown): boolean =>
+  ClusterError.is(error) &&
+  (error.code === 'SQL_NODES_OUTDATED' ||
+    (error.code === 'SQL_NOT_ALLOWED' && error.message === 'A statement cannot begin with PRAGMA.'));
+
+/** Says which change has failed. */
+function ofChange(error: unknown, version: number): unknown {
+  if (!ClusterError.is(error)) return error;
+  const { code, fault, advice, stateChanged, retry } = error;
+  const message = `Schema migration ${version} failed: ${error.message}`;
+  return new ClusterError({ code, fault, message, advice, stateChanged, retry, cause: error });
+}
+
+/** Editors and git save one text in several forms. */
+const plain = (sql: string | undefined): string | undefined =>
+  sql
+    ?.replace(/^\uFEFF/, '')
+    .replaceAll('\r\n', '\n')
+    .trimEnd();
+
+/** Further applied changes belong to a newer version of the application. */
+function checkUnchanged(known: readonly string[], changes: readonly string[]): void {
+  const at = changes.findIndex((sql, i) => known[i] !== undefined && plain(known[i]) !== plain(sql));
+  if (at === -1) return;
+  throw new ClusterError({
+    code: 'SQL_MIGRATION_CHANGED',
+    fault: 'caller',
+    message: `Schema migration ${at + 1} differs from the SQL that was applied.`,
+    advice: 'Restore its original SQL, and append a new migration.',
+    retry: 'useless',
+  });
+}

@@ -1,0 +1,55 @@
+/** The main thread's side of `divergence-check.ts`: keeps the checksums of recent blocks, and tells listeners of mismatches. */
+import type { ReplicaChecksums } from '@cluster/transactions';
+import type { CopyMark } from '../../commands.ts';
+import type { Corruption } from './corruption.ts';
+import type { Applied } from '../engine.ts';
+
+/** A member that was unreachable during a mismatch can be outvoted for a million further entries. */
+const blocksKept = 1024;
+
+export class BlockChecksums implements ReplicaChecksums {
+  readonly #corruption: Corruption;
+  readonly #sums = new Map<number, number>();
+  readonly #listeners = new Set<(block: number) => void>();
+  #mark: CopyMark | null = null;
+
+  constructor(corruption: Corruption) {
+    this.#corruption = corruption;
+  }
+
+  of(block: number): number | null {
+    return this.#corruption.error === null ? (this.#sums.get(block) ?? null) : null;
+  }
+
+  onMismatch(listener: (block: number) => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  markCorrupt(reason: string): void {
+    this.#corruption.report(reason);
+  }
+
+  /** The checksum to attach to the next write; null if no batch was applied since the last one. */
+  takeMark(): CopyMark | null {
+    const mark = this.#mark;
+    this.#mark = null;
+    return mark;
+  }
+
+  applied({ checksums, differsIn, mark }: Applied): void {
+    this.#mark = mark ?? this.#mark;
+    for (const { block, sum } of checksums) this.#sums.set(block, sum);
+    for (const oldest of this.#sums.keys()) {
+      if (this.#sums.size <= blocksKept) break;
+      this.#sums.delete(oldest);
+    }
+    if (differsIn !== null) for (const listener of this.#listeners) listener(differsIn);
+  }
+
+  /** The data was replaced, so the checksums no longer describe it. */
+  clear(): void {
+    this.#mark = null;
+    this.#sums.clear();
+  }
+}

@@ -1,0 +1,88 @@
+/** Verifies the pages of the database in the background. Each step is a short call to the writer thread, so writes continue in between. */
+import { toPromise } from '@cluster/core';
+import { systemWallClock } from '@cluster/core/node';
+import type { WriterCalls } from '../threads/messages.ts';
+import { chunkBytes } from '../files/pages.ts';
+import type { Thread } from '../threads/thread.ts';
+import { VerificationBudget } from './verification-budget.ts';
+
+/** Between two passes. Without it, a small database would be read all the time. */
+const pauseMs = 10_000;
+
+/** It outlives the threads. */
+export interface ScrubCounters {
+  pagesVerified: number;
+  lastScrubAtMs: number | null;
+}
+
+export interface ScrubberOptions {
+  readonly writer: Thread<WriterCalls>;
+  /** 0: only on demand. */
+  readonly bytesPerSecond: number;
+  readonly counters: ScrubCounters;
+  /** Checks the b-trees, on another thread. */
+  readonly checkStructure: () => Promise<void>;
+}
+
+export class Scrubber {
+  readonly #options: ScrubberOptions;
+  readonly #budget = new VerificationBudget();
+  #timer: NodeJS.Timeout | undefined;
+  #isStopped = false;
+  #verifying: Promise<void> | null = null;
+
+  /** To be created when the writer thread has verified the database at startup. */
+  constructor(options: ScrubberOptions) {
+    this.#options = options;
+    options.counters.lastScrubAtMs = systemWallClock.nowMs();
+    if (options.bytesPerSecond > 0) this.#schedule(1, pauseMs);
+  }
+
+  /** Verifies everything at full speed. The thread that finds corruption reports it, so this never rejects. */
+  verifyNow(): Promise<void> {
+    const verify = async (): Promise<void> => {
+      for (let page: number | null = 1; page !== null;) page = await this.#step(page, chunkBytes);
+      await this.#options.checkStructure();
+    };
+    this.#verifying ??= verify()
+      .catch(() => undefined)
+      .then(() => void (this.#verifying = null));
+    return this.#verifying;
+  }
+
+  /** As {@link verifyNow}, after an error that a query may have caused, and can cause again. */
+  async investigate(): Promise<void> {
+    if (this.#verifying !== null || !this.#budget.isAvailable) return this.#verifying ?? undefined;
+    const spent = this.#budget.begin();
+    await this.verifyNow();
+    spent();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    clearTimeout(this.#timer);
+  }
+
+  #schedule(page: number, delayMs: number): void {
+    const { bytesPerSecond } = this.#options;
+    const bytes = Math.min(chunkBytes, bytesPerSecond);
+    const step = async (): Promise<void> => {
+      // After an error, such as a lack of file descriptors, the pass starts again.
+      const next = await this.#step(page, bytes).catch(() => null);
+      if (next === null) this.#schedule(1, pauseMs);
+      else this.#schedule(next, (1000 * bytes) / bytesPerSecond);
+    };
+    if (!this.#isStopped) this.#timer = setTimeout(() => void step(), delayMs).unref();
+  }
+
+  /** @returns the next page; null at the end. */
+  async #step(page: number, bytes: number): Promise<number | null> {
+    const { writer, counters } = this.#options;
+    const { pages, isLast } = await toPromise<ReturnType<WriterCalls['scrub']>>((done) =>
+      writer.call('scrub', [page, bytes], done),
+    );
+    counters.pagesVerified += pages;
+    if (isLast) counters.lastScrubAtMs = systemWallClock.nowMs();
+    return isLast ? null : page + pages;
+  }
+}

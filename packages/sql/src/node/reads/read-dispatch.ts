@@ -1,0 +1,185 @@
+/**
+ * Chooses where a query runs.
+ *
+ * Point reads run on the main thread. The SQLite binding cannot interrupt a statement, and a thread inside one cannot be terminated. So threads run only
+ * queries whose plan bounds their run time. Any other query runs in a child process, which is killed when the caller cancels.
+ */
+import { type Done, onAbort, StatementTimes, toPromise } from '@cluster/core';
+import type { SqlValue, Statement } from '@cluster/transactions';
+import { accepted } from '../../errors.ts';
+import type { SqlColumn, SqlResult } from '../../results.ts';
+import type { ReaderCalls, SnapshotCalls } from '../threads/messages.ts';
+import { type PooledWorker, WorkerPool } from '../threads/worker-pool.ts';
+import { ReadPool, type ReaderThread } from './read-pool.ts';
+import { ShortReads, type ShortResult } from './short-reads.ts';
+import { startProcess, startThread, Thread, type ThreadPort } from '../threads/thread.ts';
+
+/** Processes for queries that may take long, and threads for results that are read in pages. One caller gets half of them. */
+const processesMax = 8;
+/** With `lightFirst`. So a caller alone can run three heavy queries, and one more that is light. */
+const heavyMax = 6;
+const downloadsMax = 32;
+
+const mayBeLong = (result: SqlResult): boolean => !result.ok && result.mayBeLong === true;
+
+type Ask<T> = (thread: ReaderThread, done: Done<T>) => void;
+
+export class ReadDispatch {
+  readonly #short: ShortReads;
+  readonly #readers: ReadPool;
+  readonly #downloads: WorkerPool<ReaderCalls>;
+  /** Null without a program for processes: then all queries run in this thread. */
+  readonly #processes: WorkerPool<ReaderCalls> | null;
+  readonly #startSnapshots: () => Thread<SnapshotCalls>;
+  /** Started by the first read transaction. */
+  #snapshots: Thread<SnapshotCalls> | null = null;
+  /** Of the queries in processes. */
+  readonly #times = new StatementTimes();
+
+  /** @param guard is applied to every thread and process. */
+  constructor(
+    program: URL | null,
+    path: string,
+    lightFirst = false,
+    guard = (port: ThreadPort): ThreadPort => port,
+  ) {
+    const data = { purpose: 'query', path } as const;
+    this.#short = new ShortReads(path);
+    const isOnlyForShort = program !== null;
+    const start = (): ThreadPort => guard(startThread(program, { ...data, isOnlyForShort }));
+    this.#readers = new ReadPool(start);
+    this.#readers.prepare();
+    this.#startSnapshots = () => new Thread(guard(startThread(program, { purpose: 'snapshot', path })));
+    this.#downloads = new WorkerPool(start, downloadsMax);
+    this.#processes =
+      program &&
+      new WorkerPool(
+        () => guard(startProcess(program, data)),
+        processesMax,
+        lightFirst ? heavyMax : processesMax,
+      );
+  }
+
+  /** Queries that wait for a thread. */
+  get waiting(): number {
+    return this.#readers.waiting;
+  }
+
+  get stuckMs(): number {
+    return this.#readers.stuckMs;
+  }
+
+  /** Runs a query in this thread, in this turn of the event loop or in the next one. Null: it has to wait for a thread, with `query`. */
+  queryNow(query: Statement, resultBytesMax: number, isTyped = false): ShortResult | Promise<ShortResult> {
+    return this.#short.read(query, resultBytesMax, isTyped);
+  }
+
+  /** @throws ClusterError `SQL_REJECTED` for a statement that does not compile. */
+  async describe(sql: string): Promise<readonly SqlColumn[]> {
+    const short = this.#short.columnsOf(sql);
+    if (short !== null) return short;
+    const result = await this.run<SqlResult>((thread, done) => thread.call('describe', [sql], done));
+    return accepted(result).columns.map((name, at) => ({
+      name,
+      type: (result.ok && result.types?.[at]) || null,
+    }));
+  }
+
+  /** Runs a query of a read transaction. */
+  inSnapshot(...call: Parameters<SnapshotCalls['read']>): Promise<ReturnType<SnapshotCalls['read']>> {
+    const thread = (this.#snapshots ??= this.#startSnapshots());
+    return toPromise((done) => thread.call('read', call, done));
+  }
+
+  endSnapshot(transaction: number): void {
+    this.#snapshots?.call('end', [transaction], () => undefined);
+  }
+
+  position(): ReturnType<ShortReads['position']> {
+    return this.#short.position();
+  }
+
+  /** Called when writes were applied: the next query sees them. */
+  applied(): void {
+    this.#short.endSnapshot();
+  }
+
+  /** @param signal aborts when the caller has gone, which ends the query. */
+  async query(
+    query: Statement,
+    resultBytesMax: number,
+    caller?: string,
+    signal?: AbortSignal,
+  ): Promise<SqlResult> {
+    const ask: Ask<SqlResult> = (thread, done) => thread.call('read', [query, resultBytesMax], done);
+    const result = await this.run(ask, caller, signal);
+    if (this.#processes === null || !mayBeLong(result)) return result;
+    const place = await this.#processes.take(caller, signal, this.#times.isHeavy(query.sql));
+    const startMs = performance.now();
+    const stopWaiting = onAbort(signal, () => place.thread.kill());
+    try {
+      return await toPromise<SqlResult>((done) => ask(place.thread, done));
+    } finally {
+      stopWaiting();
+      this.#times.add(query.sql, performance.now() - startMs);
+      place.leave();
+    }
+  }
+
+  /** Yields the rows of one query, which are read in pages. */
+  async *rows(query: Statement, caller?: string): AsyncGenerator<readonly SqlValue[]> {
+    const place = await this.#open(query, caller);
+    try {
+      for (;;) {
+        const next = toPromise<SqlResult>((done) => place.thread.call('next', [], done));
+        const { rows } = accepted(await next);
+        if (rows.length === 0) return;
+        yield* rows;
+      }
+    } finally {
+      place.thread.call('stop', [], () => place.leave());
+    }
+  }
+
+  /** @returns the place from which the rows can be read. */
+  async #open(
+    query: Statement,
+    caller: string | undefined,
+    places = this.#downloads,
+  ): Promise<PooledWorker<ReaderCalls>> {
+    const place = await places.take(caller);
+    try {
+      const result = await toPromise<SqlResult>((done) => place.thread.call('open', [query], done));
+      if (this.#processes === null || !mayBeLong(result)) {
+        accepted(result);
+        return place;
+      }
+    } catch (error) {
+      place.leave();
+      throw error;
+    }
+    place.leave();
+    return this.#open(query, caller, this.#processes);
+  }
+
+  /** Runs work that ends soon. */
+  async run<T>(ask: Ask<T>, caller?: string, signal?: AbortSignal): Promise<T> {
+    const thread = await this.#readers.take(caller, signal);
+    return toPromise<T>((done) =>
+      ask(thread, (outcome) => {
+        this.#readers.giveBack(thread);
+        done(outcome);
+      }),
+    );
+  }
+
+  async close(): Promise<void> {
+    this.#short.close();
+    await Promise.all([
+      this.#readers.close(),
+      this.#downloads.close(),
+      this.#processes?.close(),
+      this.#snapshots?.close(),
+    ]);
+  }
+}

@@ -1,0 +1,134 @@
+/** The pool of threads for short queries: usually one, and more while queries have to wait. */
+import { aborted, type ClusterError, type Done, FairQueue, onAbort, toPromise } from '@cluster/core';
+import type { ReaderCalls } from '../threads/messages.ts';
+import { failed, Thread, type ThreadPort } from '../threads/thread.ts';
+
+const threadsMax = 4;
+/**
+ * How long a query waits before a further thread is started for it. To start one takes about as long, and costs 9 MB. On a machine that is short of
+ * CPUs, queries wait although none is long, and a further thread would not help.
+ */
+const growAfterMs = 100;
+const closed = (): ClusterError => failed('it is closed');
+
+export type ReaderThread = Thread<ReaderCalls>;
+
+interface Waiting {
+  readonly sinceMs: number;
+  readonly done: Done<ReaderThread>;
+}
+
+export class ReadPool {
+  readonly #start: () => ThreadPort;
+  readonly #idle: ReaderThread[] = [];
+  readonly #all = new Set<ReaderThread>();
+  /** Queries without a thread. Callers are served round-robin. */
+  readonly #waiting = new FairQueue<Waiting>();
+  /** Since when queries have waited without any being served; null: none waits. */
+  #stuckSinceMs: number | null = null;
+  /** Number of threads that are not ready yet. */
+  #starting = 0;
+  /** When the latest thread became ready. */
+  #readyMs = 0;
+  #growTimer: NodeJS.Timeout | null = null;
+  #isClosed = false;
+
+  constructor(start: () => ThreadPort) {
+    this.#start = start;
+  }
+
+  /** Starts the first thread, so that no query has to wait for it. */
+  prepare(): void {
+    this.#add();
+  }
+
+  get waiting(): number {
+    return this.#waiting.size;
+  }
+
+  /** How long no query was served while others had to wait. */
+  get stuckMs(): number {
+    return this.#stuckSinceMs === null ? 0 : performance.now() - this.#stuckSinceMs;
+  }
+
+  /** Waits for the running queries, and refuses new ones. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    if (this.#growTimer !== null) clearTimeout(this.#growTimer);
+    for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift())
+      next.done({ ok: false, error: closed() });
+    await Promise.all([...this.#all].map((thread) => thread.close()));
+    this.#all.clear();
+    this.#idle.length = 0;
+  }
+
+  /**
+   * A thread for one query. It must be a short one: a thread inside a statement cannot be ended.
+   * @param signal aborts when the caller cancels, which removes the query from the queue.
+   */
+  take(caller = '', signal?: AbortSignal): Promise<ReaderThread> {
+    if (this.#isClosed) return Promise.reject(closed());
+    const idle = this.#idle.pop();
+    if (idle !== undefined) return Promise.resolve(idle);
+    return toPromise((done) => {
+      const waiting: Waiting = {
+        sinceMs: performance.now(),
+        done: (outcome) => {
+          stopWaiting();
+          done(outcome);
+        },
+      };
+      this.#waiting.push(caller, waiting);
+      this.#stuckSinceMs ??= waiting.sinceMs;
+      const stopWaiting = onAbort(signal, () => {
+        if (this.#waiting.remove(caller, waiting))
+          done({ ok: false, error: aborted(signal as AbortSignal, { retry: 'safe' }) });
+      });
+      if (this.#all.size === 0) this.#add();
+      this.#growTimer ??= setTimeout(this.#grow, growAfterMs);
+    });
+  }
+
+  giveBack(thread: ReaderThread): void {
+    if (!this.#all.has(thread)) return;
+    this.#stuckSinceMs = null;
+    if (thread.hasFailed) {
+      this.#all.delete(thread);
+      if (this.#waiting.size > 0) this.#add();
+      return;
+    }
+    const next = this.#waiting.shift();
+    if (next === undefined) {
+      this.#idle.push(thread);
+      return;
+    }
+    if (this.#waiting.size > 0) this.#stuckSinceMs = performance.now();
+    next.done({ ok: true, value: thread });
+  }
+
+  /** Starts a thread, which serves the first waiting query when it is ready. */
+  #add(): void {
+    const thread: ReaderThread = new Thread(this.#start());
+    this.#all.add(thread);
+    this.#starting++;
+    // This call does nothing. Its answer shows that the thread is ready.
+    thread.call('stop', [], () => {
+      this.#starting--;
+      this.#readyMs = performance.now();
+      // The query gets the error from the failed thread.
+      if (thread.hasFailed) this.#waiting.shift()?.done({ ok: true, value: thread });
+      this.giveBack(thread);
+    });
+  }
+
+  /** Starts a further thread if a query has waited for too long, and not only because a thread was not ready. */
+  readonly #grow = (): void => {
+    this.#growTimer = null;
+    if (this.#waiting.size === 0 || this.#all.size >= threadsMax) return;
+    const oldestMs = Math.min(...[...this.#waiting.heads()].map(({ sinceMs }) => sinceMs));
+    const waitedMs = performance.now() - Math.max(oldestMs, this.#readyMs);
+    const isDue = this.#starting === 0 && waitedMs >= growAfterMs;
+    if (isDue) this.#add();
+    this.#growTimer = setTimeout(this.#grow, isDue ? growAfterMs : Math.max(1, growAfterMs - waitedMs));
+  };
+}

@@ -1,0 +1,232 @@
+/**
+ * Runs point reads and small joins on the main thread. A round trip to a worker thread would take ten times as long.
+ *
+ * The SQLite binding cannot interrupt a statement, so its bytecode is checked first: see `endsAtOnce` of `plans.ts`. A query that turns out to be longer,
+ * or to need a lock, goes to a worker thread.
+ *
+ * All reads of one event loop turn share a snapshot, which halves their cost. It ends before the event loop continues, and when a write is applied. So a
+ * read always sees the writes that this process knows of.
+ */
+import type { Statement, StatementResult } from '@cluster/transactions';
+import type { SqlColumn, SqlSuccess } from '../../results.ts';
+import { parseStatements } from '../../statements.ts';
+import { bound, Connection } from '../sqlite/connection.ts';
+import type { PreparedStatement } from '../sqlite/driver.ts';
+import { metaValue } from '../sqlite/internal-schema.ts';
+import { withCommonTables, withoutInternalTables } from '../sqlite/internal-tables.ts';
+import { compilesAtOnce, rowMeter } from '../sqlite/plans.ts';
+import { quotedName, rowIdOf } from '../sqlite/row-ids.ts';
+import { RowCollector } from '../sqlite/rows.ts';
+
+/** Answers that always come at once would keep timers and sockets waiting. */
+const turnMs = 1;
+const rowsMax = 100;
+/** Rows that a join or an aggregate may visit. */
+const visitsMax = 500;
+/** A query that has visited more goes to a thread so many times, before it is tried again. */
+const skipsAfterExcess = 32;
+/** To read a larger value takes too long. */
+const valueBytesMax = 1024 * 1024;
+const textLengthMax = 16 * 1024;
+const knownMax = 1024;
+const waitingMax = 256;
+/** After a slower turn that has read from the disk, threads read for a while. So the main thread waits for it a tenth of the time at most. */
+const slowMs = 5;
+/** How often this process has read from a disk, and not from its cache. */
+const diskReads = (): number => process.resourceUsage().fsRead;
+
+/** Null: the query has to run elsewhere. */
+export type ShortResult = (StatementResult & Pick<SqlSuccess, 'types'>) | null;
+
+interface ShortQuery {
+  readonly statement: PreparedStatement;
+  /** They cannot change while the schema does not. */
+  readonly columns: readonly SqlColumn[];
+  /** Whether it has so few rows that they can all be read at once. */
+  readonly isWhole: boolean;
+  skipsLeft: number;
+}
+
+export class ShortReads {
+  readonly #connection: Connection;
+  readonly #version: PreparedStatement;
+  /** Judged texts; null: one that may take longer. */
+  readonly #known = new Map<string, ShortQuery | null>();
+  #knownVersion: unknown = null;
+  /** When the open snapshot began; null: there is none. */
+  #beganMs: number | null = null;
+  #pausedUntilMs = 0;
+  /** As of the last slow turn: on a busy machine, a turn is slow without any. */
+  #diskReads = diskReads();
+  #waiting: (() => void)[] = [];
+  #visits = 0;
+
+  constructor(path: string) {
+    this.#connection = new Connection(path, 'query', valueBytesMax);
+    // Never waits for a lock.
+    this.#connection.database.exec('PRAGMA busy_timeout = 0');
+    this.#version = this.#connection.database.prepare('PRAGMA schema_version');
+    const visit = (): number => {
+      if (++this.#visits > visitsMax) throw new Error('the query visits too many rows');
+      return 1;
+    };
+    this.#connection.database.define(rowMeter, visit, false);
+  }
+
+  read(query: Statement, resultBytesMax: number, isTyped = false): ShortResult | Promise<ShortResult> {
+    const nowMs = performance.now();
+    if (this.#beganMs !== null && nowMs > this.#beganMs + turnMs)
+      return this.#inNextTurn(query, resultBytesMax, isTyped);
+    return this.#ifShort(query.sql, nowMs, (short) => {
+      if (short.skipsLeft-- > 0) return null;
+      this.#visits = 0;
+      try {
+        return run(short, query, resultBytesMax, isTyped);
+      } finally {
+        if (this.#visits > visitsMax) short.skipsLeft = skipsAfterExcess;
+      }
+    });
+  }
+
+  /** Null: a thread has to tell them. */
+  columnsOf(sql: string): readonly SqlColumn[] | null {
+    return this.#ifShort(sql, performance.now(), ({ columns }) => columns.map((column) => ({ ...column })));
+  }
+
+  /** The last entry in the file, which every later read sees, and the size of its pages in use. Null while the file is locked. */
+  position(): { readonly appliedIndex: number; readonly usedBytes: number } | null {
+    try {
+      this.endSnapshot();
+      const pragma = (name: string): number =>
+        this.#connection.all<Record<string, number>>(`PRAGMA ${name}`)[0]?.[name] ?? 0;
+      const usedBytes = (pragma('page_count') - pragma('freelist_count')) * pragma('page_size');
+      return { appliedIndex: metaValue(this.#connection, 'applied'), usedBytes };
+    } catch {
+      return null;
+    }
+  }
+
+  close(): void {
+    this.#pausedUntilMs = Infinity;
+    this.endSnapshot();
+    this.#serveWaiting();
+    this.#connection.close();
+  }
+
+  #ifShort<T>(sql: string, nowMs: number, use: (short: ShortQuery) => T): T | null {
+    if (sql.length > textLengthMax || nowMs < this.#pausedUntilMs) return null;
+    try {
+      if (this.#beganMs === null) this.#begin(nowMs);
+      const short = this.#find(sql);
+      return short && use(short);
+    } catch {
+      // A thread finds out the same error, or does better.
+      return null;
+    }
+  }
+
+  #begin(nowMs: number): void {
+    this.#connection.run('BEGIN');
+    this.#beganMs = nowMs;
+    // Runs when all that this turn has to do is done.
+    process.nextTick(this.endSnapshot);
+    const [version] = this.#version.first() ?? [];
+    if (version === this.#knownVersion) return;
+    this.#known.clear();
+    // SQLite reads the changed schema only when it runs a statement, and would compile others for the old one.
+    this.#connection.all('SELECT 1 FROM sqlite_schema LIMIT 1');
+    this.#knownVersion = version;
+  }
+
+  /** The next read sees what has been written meanwhile. */
+  readonly endSnapshot = (): void => {
+    if (this.#beganMs === null) return;
+    // After SQLITE_CORRUPT, COMMIT would fail too, and nothing catches an error here.
+    if (this.#connection.database.isTransaction) this.#connection.run('ROLLBACK');
+    const nowMs = performance.now();
+    const tookMs = nowMs - this.#beganMs;
+    this.#beganMs = null;
+    if (tookMs < slowMs) return;
+    const reads = diskReads();
+    if (reads > this.#diskReads) this.#pausedUntilMs = nowMs + 10 * tookMs;
+    this.#diskReads = reads;
+  };
+
+  #find(sql: string): ShortQuery | null {
+    let known = this.#known.get(sql);
+    if (known === undefined) {
+      known = this.#judge(sql);
+      if (this.#known.size >= knownMax) this.#known.clear();
+      this.#known.set(sql, known);
+    }
+    return known;
+  }
+
+  #judge(text: string): ShortQuery | null {
+    if (!compilesAtOnce(text)) return null;
+    const [query, ...others] = parseStatements(text);
+    if (query === undefined || others.length > 0 || !query.readOnly || query.verb === 'explain') return null;
+    const sql = withoutInternalTables(query.sql);
+    const { statement, tables } = this.#connection.prepareQuery(sql);
+    const columns = statement.typedColumns;
+    const reach = this.#connection.comesAtOnceTo(sql);
+    if (reach !== null) return { statement, columns, isWhole: reach === 'end', skipsLeft: 0 };
+    const metered = this.#metered(sql, tables);
+    return metered && { statement: metered, columns, isWhole: false, skipsLeft: 0 };
+  }
+
+  /**
+   * A join or an aggregate is short if it visits few rows, which only running it shows. So each table is shadowed by one that counts its visited rows.
+   * @returns null unless the bytecode shows that every loop is counted.
+   */
+  #metered(sql: string, tables: ReadonlySet<string>): PreparedStatement | null {
+    // The shadows have no rowids, and would ignore `NOT INDEXED`.
+    if (/rowid|\b(?:oid|indexed)\b/i.test(sql) || sql.includes(rowMeter)) return null;
+    const shadows = [...tables].flatMap((table) => {
+      const [name, id] = [quotedName(table), rowIdOf(this.#connection, table)];
+      return id === null
+        ? []
+        : `${name} AS NOT MATERIALIZED (SELECT * FROM main.${name} WHERE ${rowMeter}(${id}))`;
+    });
+    try {
+      const counting = withCommonTables(sql, shadows);
+      return this.#connection.comesAtOnceTo(counting) && this.#connection.prepareQuery(counting).statement;
+    } catch {
+      // For example, the query has a common table expression with the name of a table.
+      return null;
+    }
+  }
+
+  #inNextTurn(query: Statement, resultBytesMax: number, isTyped: boolean): Promise<ShortResult> | null {
+    if (this.#waiting.length >= waitingMax) return null;
+    return new Promise((resolve) => {
+      if (this.#waiting.length === 0) setImmediate(this.#serveWaiting);
+      this.#waiting.push(() => resolve(this.read(query, resultBytesMax, isTyped)));
+    });
+  }
+
+  readonly #serveWaiting = (): void => {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const serve of waiting) serve();
+  };
+}
+
+function run(
+  { statement, columns, isWhole }: ShortQuery,
+  { params }: Statement,
+  resultBytesMax: number,
+  isTyped: boolean,
+): ShortResult {
+  const values = params.map(bound);
+  const collector = new RowCollector(resultBytesMax, isTyped);
+  const rows = isWhole ? statement.all(values) : statement.rows(values);
+  for (const row of rows) if (collector.rows.length === rowsMax || !collector.add(row)) return null;
+  return {
+    columns: columns.map(({ name }) => name),
+    rows: collector.rows,
+    rowsAffected: 0,
+    lastInsertRowid: null,
+    ...(isTyped && { types: columns.map(({ type }) => type) }),
+  };
+}

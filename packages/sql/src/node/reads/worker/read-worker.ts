@@ -1,0 +1,224 @@
+/** A reader thread or process. A statement sees the data that was committed when it began, whatever is written meanwhile. */
+import { statSync } from 'node:fs';
+import { ClusterError } from '@cluster/core/thread';
+import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
+import { mayBeLong, noRows, type SqlResult } from '../../../results.ts';
+import { type Counters, packOutcome, readScript, scriptKind, type SqlStep } from '../../../script.ts';
+import { checkCount, followsSchemaChange, parseStatements, type Statement } from '../../../statements.ts';
+import { Connection } from '../../sqlite/connection.ts';
+import { checkStructure } from '../../files/file-inspection.ts';
+import { metaValue } from '../../sqlite/internal-schema.ts';
+import type { ReaderCalls } from '../../threads/messages.ts';
+import { withoutInternalTables } from '../../sqlite/internal-tables.ts';
+import { bytesOf, plainValue } from '../../sqlite/rows.ts';
+import { areProportionalInOrder } from '../../admission/worker/schema-simulation.ts';
+
+const pageBytes = 256 * 1024;
+/** To read a file of this size once takes a moment. */
+const largeBytes = 256 * 1024 * 1024;
+/** Tables grow, and new statistics change the plan. */
+const judgedAgainMs = 60_000;
+const judgedMax = 1024;
+
+/** Executes queries on one replica. */
+export class Reader implements ReaderCalls {
+  readonly #path: string;
+  readonly #isOnlyForShort: boolean;
+  readonly #connection: Connection;
+  #rows: Iterator<SqlValue[]> | null = null;
+  /** Whether queries end soon, by their text. */
+  readonly #isShort = new Map<string, boolean>();
+  #judged = { sinceMs: 0, schema: 0 };
+
+  constructor(path: string, isOnlyForShort = false) {
+    this.#path = path;
+    this.#isOnlyForShort = isOnlyForShort;
+    this.#connection = new Connection(path, 'query');
+  }
+
+  read(query: StatementWithValues, resultBytesMax: number): SqlResult {
+    if (scriptKind(query.sql) !== null) return this.#readScript(query.params, resultBytesMax);
+    this.#connection.output = 'plain';
+    this.#connection.counters = {};
+    return this.#read(query, resultBytesMax);
+  }
+
+  /** As `read`, for a client with a connection; see `Output` of `connection.ts`. */
+  readTyped(step: SqlStep, counters: Counters, resultBytesMax: number): SqlResult {
+    this.#connection.output = 'typed';
+    this.#connection.counters = counters;
+    return this.#read(step, resultBytesMax);
+  }
+
+  /** All reads until {@link endSnapshot} see the same data. @returns its data version. */
+  beginSnapshot(): number {
+    this.#connection.run('BEGIN');
+    // SQLite notices a changed schema only when it runs a statement, and would judge plans by the old one.
+    return metaValue(this.#connection, 'version');
+  }
+
+  endSnapshot(): void {
+    if (this.#connection.database.isTransaction) this.#connection.run('COMMIT');
+  }
+
+  open({ sql, params }: StatementWithValues): SqlResult {
+    const queries = queriesOf(sql, params);
+    if ('error' in queries) return queries;
+    const [query, ...others] = queries;
+    if (query === undefined || others.length > 0)
+      return { ok: false, error: 'rows() accepts only one query' };
+    if (!this.#mayRun(queries)) return mayBeLong;
+    this.#connection.output = 'plain';
+    this.#connection.counters = {};
+    return this.#connection.asUser('query', () => {
+      this.#rows = this.#connection.iterate(query, params);
+      return pageOf([]);
+    });
+  }
+
+  next(): SqlResult {
+    return this.#connection.asUser('describe', () => {
+      const page: SqlValue[][] = [];
+      for (let bytes = 0; bytes < pageBytes;) {
+        const next = this.#rows?.next();
+        if (next === undefined || next.done === true) break;
+        page.push(next.value.map(plainValue));
+        bytes += bytesOf(next.value);
+      }
+      return pageOf(page);
+    });
+  }
+
+  stop(): void {
+    this.#rows?.return?.();
+    this.#rows = null;
+  }
+
+  describe(sql: string): SqlResult {
+    this.#connection.output = 'typed';
+    return this.#inSnapshot(() =>
+      this.#connection.asUser('describe', () => {
+        const last = parseStatements(sql).at(-1);
+        const columns = last === undefined ? [] : this.#connection.describe(withoutInternalTables(last.sql));
+        return {
+          ...noRows,
+          columns: columns.map(({ name }) => name),
+          types: columns.map(({ type }) => type),
+        };
+      }),
+    );
+  }
+
+  judge(...texts: string[]): boolean | null {
+    const statements = texts.flatMap((sql) => parseStatements(sql));
+    return this.#inSnapshot(() =>
+      followsSchemaChange(statements)
+        ? areProportionalInOrder(this.#connection, statements)
+        : this.#connection.isProportional(statements),
+    );
+  }
+
+  /** Whether the SQL is known to end: its work is proportional to the data, or it fails immediately. */
+  isProportional(sql: string): boolean {
+    return this.judge(sql) !== false;
+  }
+
+  checkStructure(): void {
+    checkStructure(this.#path);
+  }
+
+  close(): void {
+    this.stop();
+    this.#connection.close();
+  }
+
+  #read({ sql, params }: StatementWithValues, resultBytesMax: number): SqlResult {
+    const queries = queriesOf(sql, params);
+    if ('error' in queries) return queries;
+    if (!this.#mayRun(queries)) return mayBeLong;
+    const run = (): SqlResult[] =>
+      queries.map((query) =>
+        this.#connection.execute(query, params.slice(0, query.paramCount), resultBytesMax),
+      );
+    // EXPLAIN reads no data, so it would not notice a changed schema by itself.
+    const results = queries.some(({ verb }) => verb === 'explain') ? this.#inSnapshot(run) : run();
+    return results.find(({ ok }) => !ok) ?? (results.at(-1) as SqlResult);
+  }
+
+  #readScript(params: readonly SqlValue[], resultBytesMax: number): SqlResult {
+    const { steps, counters } = readScript(params);
+    const results: SqlResult[] = [];
+    let leftBytes = resultBytesMax;
+    return this.#inSnapshot(() => {
+      for (const step of steps) {
+        const result = step.kind === 'sql' ? this.readTyped(step, counters, leftBytes) : notReadOnly;
+        if (result === mayBeLong) return result;
+        results.push(result);
+        if (!result.ok) return packOutcome({ status: 'failed', results, counters });
+        for (const row of result.rows) leftBytes -= bytesOf(row);
+      }
+      return packOutcome({ status: 'done', results, counters });
+    });
+  }
+
+  #inSnapshot<T>(work: () => T): T {
+    if (this.#connection.database.isTransaction) return work();
+    try {
+      this.beginSnapshot();
+      return work();
+    } finally {
+      this.endSnapshot();
+    }
+  }
+
+  #mayRun(queries: readonly Statement[]): boolean {
+    if (!this.#isOnlyForShort) return true;
+    const nowMs = performance.now();
+    const [{ schema_version: schema = 0 } = {}] = this.#connection.all<{ schema_version?: number }>(
+      'PRAGMA schema_version',
+    );
+    if (
+      this.#isShort.size >= judgedMax ||
+      nowMs > this.#judged.sinceMs + judgedAgainMs ||
+      schema !== this.#judged.schema
+    ) {
+      this.#isShort.clear();
+      this.#judged = { sinceMs: nowMs, schema };
+    }
+    return queries.every((query) => {
+      let isShort = this.#isShort.get(query.sql);
+      if (isShort === undefined) {
+        const isLarge = statSync(this.#path).size > largeBytes;
+        isShort = this.#inSnapshot(() => this.#connection.isShort(query, isLarge));
+        this.#isShort.set(query.sql, isShort);
+      }
+      return isShort;
+    });
+  }
+}
+
+const notReadOnly = { ok: false, error: 'the statement is not read-only' } as const;
+
+const pageOf = (rows: readonly SqlValue[][]): SqlResult => ({
+  ok: true,
+  columns: [],
+  rows,
+  rowsAffected: 0,
+  lastInsertRowid: null,
+});
+
+function queriesOf(
+  sql: string,
+  params: readonly SqlValue[],
+): readonly Statement[] | (SqlResult & { ok: false }) {
+  try {
+    const statements = parseStatements(sql);
+    checkCount(statements, params);
+    if (statements.every(({ readOnly }) => readOnly))
+      return statements.map((one) => ({ ...one, sql: withoutInternalTables(one.sql) }));
+    return notReadOnly;
+  } catch (error) {
+    if (!ClusterError.is(error)) throw error;
+    return { ok: false, error: error.message.replace(/\.$/, '') };
+  }
+}

@@ -1,0 +1,133 @@
+/** Replaces the database by a snapshot: one copy, and then a rename. The old files may be corrupt or missing. */
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { open, rm, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { toPromise } from '@cluster/core';
+import { renameDurably } from '@cluster/core/node';
+import type { StateImages } from '@cluster/transactions';
+import { checksumFileOf, encodeChecksums } from '../integrity/checksum-file.ts';
+import { markerOf } from '../integrity/corruption.ts';
+import { DatabaseFile } from '../sqlite/driver.ts';
+import { checkpointedVersionOf } from '../files/file-inspection.ts';
+import {
+  checksumOf,
+  chunkBytes,
+  headerBytes,
+  isPageSize,
+  pageBytesOf,
+  pagesIn,
+  setJournalMode,
+} from '../files/pages.ts';
+import { failed } from '../threads/thread.ts';
+
+export type ByteSource = Parameters<StateImages['install']>[1];
+
+/** One large flush at the end would delay the flushes of the Raft log. */
+const chunksPerSync = 16;
+
+/** A complete and durable snapshot. Once it has this name, it replaces the database, even if the process crashes first. */
+const stagedOf = (path: string): string => `${path}.installing`;
+
+/**
+ * Writes the snapshot and its checksums beside the database, for {@link finishInstall}.
+ * @param index the last Raft log entry that the snapshot covers.
+ */
+export async function stageSnapshot(path: string, index: number, source: ByteSource): Promise<void> {
+  const received = `${path}.image-new`;
+  try {
+    const checksums = await receive(received, source);
+    const version = checkpointedVersionOf(received);
+    if (version.appliedIndex > index)
+      throw failed(`a snapshot for Raft log entry ${index} contains the later entry ${version.appliedIndex}`);
+    await writeFile(checksumFileOf(received), encodeChecksums({ ...checksums, version }), {
+      mode: 0o600,
+      flush: true,
+    });
+  } catch (error) {
+    await Promise.all([received, checksumFileOf(received)].map((file) => rm(file, { force: true })));
+    throw error;
+  }
+  await renameDurably(checksumFileOf(received), checksumFileOf(stagedOf(path)));
+  await renameDurably(received, stagedOf(path));
+}
+
+/** Replaces the closed database by the staged snapshot. After a crash it can run again. @returns whether there was one. */
+export async function finishInstall(path: string): Promise<boolean> {
+  const staged = stagedOf(path);
+  if (!existsSync(staged)) return false;
+  try {
+    for (const old of [`${path}-wal`, `${path}-shm`, markerOf(path)]) rmSync(old, { force: true });
+  } catch (error) {
+    // Windows cannot delete the files while a closed connection waits for the garbage collector.
+    if (!/^(EBUSY|EPERM)$/.test((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    await copyStaged(path);
+    return true;
+  }
+  // This also makes the removals durable: the old WAL must never be applied to the new file.
+  if (existsSync(checksumFileOf(staged))) await renameDurably(checksumFileOf(staged), checksumFileOf(path));
+  await renameDurably(staged, path);
+  return true;
+}
+
+/** Removes the snapshot files that a killed process has left behind. */
+export function removeSnapshotFiles(path: string): void {
+  const folder = dirname(path);
+  for (const name of readdirSync(folder))
+    if (name.startsWith(`${basename(path)}.image-`)) rmSync(join(folder, name), { force: true });
+}
+
+/** The slower way, which needs an old file that SQLite can open. Its checksums are computed anew. */
+async function copyStaged(path: string): Promise<void> {
+  rmSync(checksumFileOf(path), { force: true });
+  const staged = new DatabaseFile(stagedOf(path));
+  try {
+    await staged.copyInto(path);
+  } finally {
+    staged.close();
+  }
+  for (const file of [markerOf(path), stagedOf(path), checksumFileOf(stagedOf(path))])
+    rmSync(file, { force: true });
+}
+
+async function receive(path: string, source: ByteSource): Promise<{ pageBytes: number; ofPages: number[] }> {
+  const ofPages: number[] = [];
+  let [pageBytes, chunks] = [0, 0];
+  const file = await open(path, 'w', 0o600);
+  try {
+    for await (const chunk of wholeChunks(source)) {
+      if (chunks === 0 && chunk.length >= headerBytes) {
+        pageBytes = pageBytesOf(chunk);
+        setJournalMode(chunk, 'wal');
+      }
+      if (!isPageSize(pageBytes) || chunk.length % pageBytes !== 0) throw notDatabase();
+      for (const page of pagesIn(chunk, pageBytes)) ofPages.push(checksumOf(page));
+      await file.appendFile(chunk);
+      if (++chunks % chunksPerSync === 0) await file.datasync();
+    }
+    if (chunks === 0) throw notDatabase();
+    await file.sync();
+    return { pageBytes, ofPages };
+  } finally {
+    await file.close();
+  }
+}
+
+const notDatabase = (): Error => failed('a snapshot is not a database file');
+
+/** All but the last are `chunkBytes` long. They share one buffer. */
+async function* wholeChunks(source: ByteSource): AsyncGenerator<Buffer> {
+  const chunk = Buffer.allocUnsafe(chunkBytes);
+  let filled = 0;
+  for (;;) {
+    let bytes = await toPromise<Uint8Array | null>((done) => source.next(done));
+    if (bytes === null) break;
+    while (bytes.length > 0) {
+      const part = bytes.subarray(0, chunkBytes - filled);
+      chunk.set(part, filled);
+      bytes = bytes.subarray(part.length);
+      filled = (filled + part.length) % chunkBytes;
+      if (filled === 0) yield chunk;
+    }
+  }
+  if (filled > 0) yield chunk.subarray(0, filled);
+}

@@ -1,0 +1,75 @@
+/** Raft snapshots: the whole database as a SQLite file, for a replica that lags or is corrupt, and for backups. */
+import { open, rm } from 'node:fs/promises';
+import { type Done, toPromise } from '@cluster/core';
+import type { PinnedPages } from '../integrity/worker/page-checksums.ts';
+import type { ReplicaFiles } from '../files/replica-files.ts';
+import { settle } from '../threads/settle.ts';
+import { type ByteSource, stageSnapshot } from './snapshot-install.ts';
+import { SnapshotSource } from './snapshot-source.ts';
+
+export interface SnapshotsOptions {
+  /** The database file. */
+  readonly path: string;
+  readonly files: ReplicaFiles;
+  /** Switches to the staged snapshot. */
+  readonly replace: (index: number) => Promise<void>;
+}
+
+export class Snapshots {
+  readonly #options: SnapshotsOptions;
+  #taken = 0;
+
+  constructor(options: SnapshotsOptions) {
+    this.#options = options;
+  }
+
+  take(done: Done<ByteSource>): void {
+    void settle(this.#take(), done);
+  }
+
+  install({ index }: { readonly index: number }, image: ByteSource, done: Done<void>): void {
+    void settle(this.#install(index, image), done);
+  }
+
+  async #take(): Promise<ByteSource> {
+    const { files } = this.#options;
+    const opened = await files.ready();
+    const { writer, main, scrubber } = opened;
+    const path = `${this.#options.path}.image-${++this.#taken}`;
+    const unpin = (): void => writer.call('unpin', [path], () => undefined);
+    try {
+      const pinned = await toPromise<PinnedPages>((done) => writer.call('pin', [path], done));
+      const copies = await open(path);
+      return new SnapshotSource({
+        ...pinned,
+        main: main.handle,
+        copies,
+        check: () => {
+          if (files.open !== opened) throw files.unavailable;
+        },
+        verify: () => scrubber.verifyNow(),
+        close: () => {
+          unpin();
+          copies.close().catch(() => undefined);
+        },
+      });
+    } catch (error) {
+      unpin();
+      throw error;
+    } finally {
+      // The descriptors keep it. If this fails, the next start removes it.
+      await rm(path, { force: true }).catch(() => undefined);
+    }
+  }
+
+  async #install(index: number, image: ByteSource): Promise<void> {
+    const { path, files, replace } = this.#options;
+    try {
+      await files.lock();
+      await stageSnapshot(path, index, image);
+    } finally {
+      image.close();
+    }
+    await replace(index);
+  }
+}

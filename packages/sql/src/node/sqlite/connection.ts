@@ -1,0 +1,600 @@
+/** A connection to the database file. Every statement of a user is compiled under the authorizer; our own statements are not restricted. */
+import { describeError } from '@cluster/core/thread';
+import type { SqlValue } from '@cluster/transactions';
+import { newestRules } from '../../commands.ts';
+import { noRows, type SqlColumn, type SqlFailure, type SqlResult } from '../../results.ts';
+import { type Counters, scriptRules } from '../../script.ts';
+import { type Settings, usualSettings } from '../../settings.ts';
+import type { Statement } from '../../statements.ts';
+import {
+  type Access,
+  changesPlans,
+  denialOf,
+  isWrite,
+  type Purpose,
+  replicaSpecific,
+  statistics,
+} from './authorizer.ts';
+import {
+  codes,
+  DatabaseFile,
+  generalError,
+  isSqliteError,
+  type PreparedStatement,
+  resultCodeOf,
+} from './driver.ts';
+import { isFull, isNodeFailure } from './node-failures.ts';
+import {
+  endsAtOnce,
+  insertsAtOnce,
+  isProportional,
+  isShort,
+  type Operation,
+  type PlanStep,
+} from './plans.ts';
+import { largestRowId, quotedName, rowIdOf } from './row-ids.ts';
+import { plainValue, RowCollector } from './rows.ts';
+
+const preparedMax = 256;
+/** Longer statements are rarely repeated, so they are not cached. */
+const keptTextLength = 16 * 1024;
+/** Maximum size of a string or blob. It is fixed, so that replicas with more memory give the same result. */
+export const valueBytesMax = 64 * 1024 * 1024;
+
+/**
+ * The form of results:
+ *
+ * - `plain`: integers are numbers where that is exact.
+ * - `typed`: integers are bigints, columns have their declared types, and failures have SQLite's result code.
+ * - `none`: as `typed`, without rows.
+ */
+export type Output = 'plain' | 'typed' | 'none';
+
+interface Table {
+  readonly schema: string;
+  readonly name: string;
+}
+
+/** What the authorizer has seen of a statement and its triggers. */
+interface Effects {
+  /** By qualified name. */
+  readonly insertsInto: Map<string, Table>;
+  readonly readsFrom: Set<string>;
+  callsLastRowId: boolean;
+  readsStatistics: boolean;
+  writesData: boolean;
+}
+
+/** A user's statement. */
+interface Prepared {
+  readonly statement: PreparedStatement;
+  readonly effects: Effects;
+  /** See `insertsAtOnce` of `plans.ts`. Evaluated on the second use, because most SQL with literal values is used once. */
+  insertsAtOnce?: boolean | undefined;
+}
+
+const noEffects = (): Effects => ({
+  insertsInto: new Map(),
+  readsFrom: new Set(),
+  callsLastRowId: false,
+  readsStatistics: false,
+  writesData: false,
+});
+
+export class Connection {
+  readonly database: DatabaseFile;
+  output: Output = 'plain';
+  /** The state of the client's connection. A value is missing until a statement sets it, unless the client has a connection. */
+  counters: Partial<Counters> = {};
+  /** Increases whenever the schema or its statistics may have changed. */
+  schemaEpoch = 0;
+  /** Whether a statement may have created a temporary object. `CommitChecks` resets it. */
+  usesTemporary = false;
+  #settings = usualSettings;
+  readonly #isWriter: boolean;
+  readonly #prepared = new Map<string, Prepared>();
+  readonly #own = new Map<string, PreparedStatement>();
+  /** Statements that look for the maximum rowid, by table; null for a table without rowids. */
+  readonly #largestRows = new Map<string, PreparedStatement | null>();
+  /** The purpose of the user's statement that SQLite is compiling; null for a statement of ours. */
+  #purpose: Purpose | null = null;
+  #denial: string | null = null;
+  /** Does nothing, but the driver reports SQLite's own counters after it. */
+  readonly #readCounters: PreparedStatement;
+  /** Whether SQLite's last rowid was set to `#noRowId` before the running statement. */
+  #isRowIdReset = false;
+  /** Tables without the maximum rowid, as long as only {@link insertOne} changes data. */
+  readonly #tablesWithRoom = new Set<string>();
+  #effects = noEffects();
+  /** Whether SQLite's plans may have changed since they were last refreshed. */
+  #plansChanged = false;
+  #plansChangedInTransaction = false;
+  #isInMemory = false;
+  /** Whether statements run only for their errors. */
+  #isForErrors = false;
+  #rules = newestRules;
+
+  constructor(path: string, purpose: 'write' | 'query', longestValue = valueBytesMax) {
+    this.#isWriter = purpose === 'write';
+    this.database = new DatabaseFile(path, { timeout: 60_000 });
+    // The Raft log provides durability: after a crash, missing writes are applied again.
+    this.database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;');
+    if (purpose === 'query') this.database.exec('PRAGMA query_only = ON;');
+    this.#readCounters = this.database.prepare('SELECT 1');
+    this.#defineCounters();
+    this.database.restrict(longestValue, (action, first, second, schema, within) =>
+      this.#authorize({ action, first: first ?? '', second: second ?? '', schema, within }),
+    );
+  }
+
+  /** The command version under which statements run; see `newestRules`. */
+  get rules(): number {
+    return this.#rules;
+  }
+
+  set rules(rules: number) {
+    // A compiled statement keeps the permissions of its version.
+    if (rules !== this.#rules) this.#prepared.clear();
+    this.#rules = rules;
+  }
+
+  get settings(): Settings {
+    return this.#settings;
+  }
+
+  /** SQLite changes `foreign_keys` only between transactions. */
+  set settings(settings: Settings) {
+    const { keysAtEnd, plainRename } = settings;
+    if (keysAtEnd !== this.#settings.keysAtEnd) this.database.exec(`PRAGMA foreign_keys = ${!keysAtEnd}`);
+    if (plainRename !== this.#settings.plainRename)
+      this.database.exec(`PRAGMA legacy_alter_table = ${plainRename}`);
+    this.#settings = settings;
+  }
+
+  /** Runs a statement of ours. */
+  all<Row>(sql: string, ...values: readonly SqlValue[]): Row[] {
+    return rowsOf(this.#ownStatement(sql), values);
+  }
+
+  run(sql: string, ...values: readonly SqlValue[]): void {
+    this.#ownStatement(sql).run(values);
+  }
+
+  /** Whether the plans of all statements show that their work is proportional to the data. Null: the only statement does not compile. */
+  isProportional(statements: readonly Statement[]): boolean | null {
+    try {
+      return statements.every(
+        ({ sql, verb }) => verb === 'explain' || isProportional(this.#planOf(sql), this.#programOf(sql)),
+      );
+    } catch {
+      // One of several may use a table that an earlier one creates.
+      return statements.length === 1 ? null : false;
+    }
+  }
+
+  /** Whether a query ends soon; see `isShort` of `plans.ts`. One that does not compile fails immediately. */
+  isShort({ sql, verb }: Statement, isLarge: boolean): boolean {
+    if (verb === 'explain') return true;
+    try {
+      return isShort(this.#planOf(sql), isLarge);
+    } catch {
+      return true;
+    }
+  }
+
+  /** How far a query gets in constant time; null: not to its first row. See `endsAtOnce` of `plans.ts`. */
+  comesAtOnceTo(sql: string): 'row' | 'end' | null {
+    const program = this.#programOf(sql);
+    if (endsAtOnce(program, 'end')) return 'end';
+    return endsAtOnce(program, 'row') ? 'row' : null;
+  }
+
+  /** Compiles a user's query. Do not run it after a schema change, because SQLite then recompiles it without the authorizer. */
+  prepareQuery(sql: string): { readonly statement: PreparedStatement; readonly tables: ReadonlySet<string> } {
+    this.#effects = noEffects();
+    const statement = this.#compiling('query', () => this.database.prepare(sql));
+    return { statement, tables: this.#effects.readsFrom };
+  }
+
+  /** The result columns of a user's statement, which is not executed. @throws Error if it does not compile */
+  describe(sql: string): readonly SqlColumn[] {
+    return this.#compiling('describe', () => this.database.prepare(sql).typedColumns);
+  }
+
+  /** Why the authorizer would deny this SQL in a write; null if it would not. Other errors are ignored. */
+  denialInWrite(sql: string): string | null {
+    this.asUser('write', () => (this.database.prepare(sql), noRows));
+    return this.#denial;
+  }
+
+  /**
+   * Runs a user's statement. An error of the statement is returned as a result.
+   * @throws Error when the disk or the memory of this node fails
+   */
+  execute(
+    statement: Statement,
+    values: readonly SqlValue[],
+    resultBytesMax: number,
+    given: Purpose = this.#isWriter ? purposeOf(statement) : 'query',
+  ): SqlResult {
+    const { sql, verb, changesRows } = statement;
+    if (given !== 'query' && verb === 'explain') return { ok: false, error: replicaSpecific('EXPLAIN') };
+    const purpose = verb === 'explain' ? 'describe' : given;
+    this.#tablesWithRoom.clear();
+    const inserts = this.#isWriter && changesRows && /\b(insert|replace)\b/i.test(sql);
+    const outcome = this.asUser(purpose, () => {
+      const { statement: prepared, effects } = this.#find(sql, purpose);
+      // The statement is read-only. FTS5 may still compile writes of its own while it runs.
+      if (purpose === 'query') this.#purpose = 'describe';
+      // The statistics include the internal tables, which differ between replicas.
+      if (this.#rules >= scriptRules && effects.readsStatistics && effects.writesData && purpose !== 'alter')
+        return { ok: false, error: replicaSpecific('sqlite_stat1') };
+      // SQLite's last rowid depends on what this connection ran before, and so differs after a restart.
+      if (inserts || (this.#isWriter && effects.callsLastRowId && changesRows)) this.#resetRowId();
+      const result = this.#collect(prepared, values, resultBytesMax);
+      if (!result.ok || !this.#isWriter || !changesRows) return result;
+      this.#purpose = null;
+      const full = this.#fullTable();
+      if (full !== null) return full;
+      const { changes, lastInsertRowid } = this.#readCounters.run();
+      return { ...result, ...this.#count(changes, inserts ? lastInsertRowid : this.#noRowId) };
+    });
+    // `OR FAIL` keeps the rows that were inserted before the error.
+    const mayKeepRows = !outcome.ok && outcome.code !== undefined && this.#isWriter && changesRows;
+    return (mayKeepRows && this.database.isTransaction && this.#fullTable()) || outcome;
+  }
+
+  /**
+   * The fast path for a single-row insert, at a third of the usual cost: a failure leaves nothing to undo, and the driver reports the counts.
+   * @returns null for any other statement, and on first use. Then nothing has happened.
+   */
+  insertOne(sql: string, values: readonly SqlValue[]): SqlResult | null {
+    const prepared = this.#prepared.get(sql);
+    if (prepared === undefined || this.#settings.keysAtEnd || this.#isInMemory) return null;
+    const { statement, effects } = prepared;
+    prepared.insertsAtOnce ??= !effects.readsStatistics && this.#insertsAtOnce(sql);
+    if (
+      !prepared.insertsAtOnce ||
+      ![...effects.insertsInto].every(([key, table]) => this.#hasRoom(key, table))
+    )
+      return null;
+    this.#effects = effects;
+    return this.asUser('write', () => {
+      const { changes, lastInsertRowid: id } = statement.run(values.map(bound));
+      if (id === largestRowId && changes !== 0n) {
+        this.#purpose = null;
+        this.rollback();
+        return tableIsFull(Array.from(effects.insertsInto.values(), ({ name }) => name).join());
+      }
+      return {
+        ok: true,
+        columns: [],
+        rows: [],
+        ...this.#count(changes, changes === 0n ? this.#noRowId : id),
+      };
+    });
+  }
+
+  /**
+   * Makes SQLite drop its plans, after a change of the schema or its statistics, and after such a change was rolled back. An old plan could return
+   * rows in another order than on a replica that has just started.
+   */
+  refreshPlans(): void {
+    if (!this.#plansChanged) return;
+    this.#plansChanged = false;
+    this.#plansChangedInTransaction = true;
+    this.schemaEpoch++;
+    this.database.exec('PRAGMA writable_schema = RESET');
+    this.#largestRows.clear();
+    this.#prepared.clear();
+  }
+
+  begin(): void {
+    this.#plansChangedInTransaction = false;
+    this.run('BEGIN IMMEDIATE');
+  }
+
+  /** Rolls the transaction back, unless a statement has done so. */
+  rollback(): void {
+    if (this.database.isTransaction) this.database.exec('ROLLBACK');
+    this.rolledBack();
+  }
+
+  /** To be called after a rollback to a savepoint. */
+  rolledBack(): void {
+    this.#tablesWithRoom.clear();
+    this.#plansChanged ||= this.#plansChangedInTransaction;
+    this.refreshPlans();
+  }
+
+  /**
+   * Runs transactions that write to disk only when they commit. `SQLITE_FULL` then concerns a table and not the disk, so it is the result on every
+   * replica.
+   */
+  inMemory<T>(work: () => T): T {
+    this.database.exec('PRAGMA cache_spill = OFF; PRAGMA temp_store = MEMORY;');
+    this.#isInMemory = true;
+    try {
+      return work();
+    } finally {
+      this.#isInMemory = false;
+      this.database.exec('PRAGMA cache_spill = ON; PRAGMA temp_store = DEFAULT;');
+    }
+  }
+
+  get isInMemory(): boolean {
+    return this.#isInMemory;
+  }
+
+  /** Runs statements without reading their rows. Only then does every error have a result code, which tells a statement's errors from the node's. */
+  forErrors<T>(work: () => T): T {
+    this.#isForErrors = true;
+    try {
+      return work();
+    } finally {
+      this.#isForErrors = false;
+    }
+  }
+
+  /** The rows of a user's query, to be read within {@link asUser}. */
+  iterate({ sql, verb }: Statement, values: readonly SqlValue[]): Iterator<SqlValue[]> {
+    // Not cached, because each iteration needs a statement of its own.
+    const statement = this.#compiling(verb === 'explain' ? 'describe' : 'query', () =>
+      this.database.prepare(sql),
+    );
+    return statement.rows(values.map(bound));
+  }
+
+  /**
+   * Runs work under the authorizer. An error of the statement is returned as a result.
+   * @throws Error when the disk or the memory of this node fails
+   */
+  asUser(purpose: Purpose, work: () => SqlResult): SqlResult {
+    this.#purpose = purpose;
+    this.#denial = null;
+    try {
+      return work();
+    } catch (error) {
+      this.#purpose = null;
+      return this.failureOf(error, this.#denial);
+    } finally {
+      this.#purpose = null;
+      this.#isRowIdReset = false;
+    }
+  }
+
+  /** @throws Error the error itself, if it is a failure of this node */
+  failureOf(error: unknown, denial: string | null = null): SqlFailure {
+    if (this.#isInMemory && isFull(error))
+      return { ok: false, error: `a table has reached the maximum rowid, ${largestRowId}` };
+    if (isNodeFailure(error)) throw error;
+    if (denial !== null) return { ok: false, error: denial };
+    const described = describeError(error).replace(/\.$/, '');
+    if (this.output === 'plain') return { ok: false, error: described };
+    // SQLite clients get the message unchanged, since a trigger may have raised it.
+    const message = isSqliteError(error) ? (error as Error).message : described;
+    return { ok: false, error: message, code: resultCodeOf(error) ?? generalError };
+  }
+
+  close(): void {
+    this.#prepared.clear();
+    this.#own.clear();
+    this.database.close();
+  }
+
+  #authorize(access: Access): number {
+    if (this.#purpose === null) return codes.SQLITE_OK;
+    const denial = denialOf(this.#purpose, this.#rules, access);
+    if (denial !== null) {
+      this.#denial ??= denial;
+      return codes.SQLITE_DENY;
+    }
+    if (this.#purpose === 'describe') return codes.SQLITE_OK;
+    const { action, first, second } = access;
+    const effects = this.#effects;
+    if (action === codes.SQLITE_INSERT) {
+      const schema = access.schema === 'temp' && this.#rules >= scriptRules ? 'temp' : 'main';
+      effects.insertsInto.set(`${schema}.${quotedName(first)}`, { schema, name: first });
+      this.usesTemporary ||= schema === 'temp';
+    }
+    if (action === codes.SQLITE_FUNCTION && second === 'last_insert_rowid') effects.callsLastRowId = true;
+    if (action === codes.SQLITE_READ) effects.readsFrom.add(first);
+    if (action === codes.SQLITE_READ && statistics.test(first)) effects.readsStatistics = true;
+    if (isWrite(access) && !statistics.test(first)) effects.writesData = true;
+    if (changesPlans(access)) this.#plansChanged = true;
+    return codes.SQLITE_OK;
+  }
+
+  #compiling<T>(purpose: Purpose, work: () => T): T {
+    const outer = this.#purpose;
+    this.#purpose = purpose;
+    try {
+      return work();
+    } finally {
+      this.#purpose = outer;
+    }
+  }
+
+  /** Replaces the functions that tell the history of a connection: ours is shared by all clients, and differs between replicas. */
+  #defineCounters(): void {
+    const counter = (name: keyof Counters, call: string): bigint | number => {
+      // Older commands can reach these functions through a column default.
+      if (this.#rules < scriptRules) return this.#readCounters.run()[name];
+      const value = this.counters[name];
+      if (value !== undefined) return value;
+      throw new Error(`${call} needs an earlier write in the same SQL string, or a libSQL connection`);
+    };
+    const define = (name: string, call: () => bigint | number): void =>
+      this.database.define(name, call, false);
+    define('changes', () => counter('changes', 'changes()'));
+    define('last_insert_rowid', () => {
+      const id = this.#isRowIdReset ? this.#readCounters.run().lastInsertRowid : this.#noRowId;
+      return id === this.#noRowId ? counter('lastInsertRowid', 'last_insert_rowid()') : id;
+    });
+    define('total_changes', () => {
+      throw new Error(replicaSpecific('total_changes()'));
+    });
+  }
+
+  /** Stands for "nothing was inserted". No table may keep the maximum rowid. Before command version 3, an inserted rowid 0 was not reported. */
+  get #noRowId(): bigint {
+    return this.#rules >= scriptRules ? largestRowId : 0n;
+  }
+
+  #resetRowId(): void {
+    const purpose = this.#purpose;
+    this.#purpose = null;
+    this.run('INSERT OR REPLACE INTO _cluster_none VALUES (?)', this.#noRowId);
+    this.#purpose = purpose;
+    this.#isRowIdReset = true;
+  }
+
+  /** Records a statement that has changed rows. */
+  #count(
+    changes: number | bigint,
+    id: number | bigint,
+  ): { rowsAffected: number; lastInsertRowid: number | bigint | null } {
+    const hasInserted = BigInt(id) !== this.#noRowId;
+    this.counters = {
+      ...this.counters,
+      changes: BigInt(changes),
+      ...(hasInserted && { lastInsertRowid: BigInt(id) }),
+    };
+    return {
+      rowsAffected: Number(changes),
+      lastInsertRowid: hasInserted ? (plainValue(id) as number | bigint) : null,
+    };
+  }
+
+  #collect(statement: PreparedStatement, values: readonly SqlValue[], resultBytesMax: number): SqlResult {
+    if (this.output === 'none' || statement.columns.length === 0) {
+      statement.run(values.map(bound));
+      return noRows;
+    }
+    if (this.#isForErrors) return this.#firstRowError(statement, values);
+    const isTyped = this.output === 'typed';
+    const collector = new RowCollector(resultBytesMax, isTyped);
+    const rows = statement.rows(values.map(bound));
+    try {
+      for (const row of rows)
+        if (!collector.add(row))
+          return {
+            ok: false,
+            tooLarge: true,
+            error: `the result exceeds the limit of ${resultBytesMax} bytes`,
+          };
+    } catch (error) {
+      // Otherwise the next use of the cached statement would fail, too.
+      rows.return?.();
+      throw error;
+    }
+    // Read the columns now: SQLite recompiles a statement that is older than its tables.
+    const typed = statement.typedColumns;
+    const result = { ...noRows, columns: typed.map(({ name }) => name), rows: collector.rows };
+    return isTyped ? { ...result, types: typed.map(({ type }) => type) } : result;
+  }
+
+  #firstRowError(statement: PreparedStatement, values: readonly SqlValue[]): SqlResult {
+    try {
+      statement.first(values.map(bound));
+      return noRows;
+    } catch (error) {
+      const failure = this.failureOf(error, this.#denial);
+      // A replica that reads the rows gets no code from the driver, and all must store the same result.
+      return failure.code === undefined ? failure : { ...failure, code: generalError };
+    }
+  }
+
+  #insertsAtOnce(sql: string): boolean {
+    try {
+      return insertsAtOnce(this.#programOf(sql));
+    } catch {
+      // Its table is gone, or only writes of its version may run it.
+      return false;
+    }
+  }
+
+  #planOf(sql: string): readonly PlanStep[] {
+    return this.#compiling('describe', () => rowsOf(this.database.prepare(`EXPLAIN QUERY PLAN ${sql}`)));
+  }
+
+  #programOf(sql: string): readonly Operation[] {
+    return this.#compiling('describe', () => rowsOf(this.database.prepare(`EXPLAIN ${sql}`)));
+  }
+
+  /** Whether the table lacks the maximum rowid. */
+  #hasRoom(key: string, table: Table): boolean {
+    if (this.#tablesWithRoom.has(key)) return true;
+    if (this.#hasLargestRow(key, table)) return false;
+    this.#tablesWithRoom.add(key);
+    return true;
+  }
+
+  /** The failure, if the last statement has inserted into a table that now has the maximum rowid. */
+  #fullTable(): SqlResult | null {
+    for (const [key, table] of this.#effects.insertsInto)
+      if (this.#hasLargestRow(key, table)) return tableIsFull(table.name);
+    return null;
+  }
+
+  #hasLargestRow(key: string, { schema, name }: Table): boolean {
+    let find = this.#largestRows.get(key);
+    if (find === undefined) {
+      const id = rowIdOf(this, name, schema);
+      find = id === null ? null : this.database.prepare(`SELECT 1 FROM ${key} WHERE ${id} = ${largestRowId}`);
+      this.#largestRows.set(key, find);
+    }
+    return find !== null && find.first() !== undefined;
+  }
+
+  #ownStatement(sql: string): PreparedStatement {
+    return cached(this.#own, sql, () => this.database.prepare(sql));
+  }
+
+  #find(sql: string, purpose: Purpose): Prepared {
+    this.#effects = noEffects();
+    const prepare = (): Prepared => ({ statement: this.database.prepare(sql), effects: this.#effects });
+    // A cached EXPLAIN would read table names from the schema that it was compiled with, and crash the process if that is gone.
+    const isKept = purpose !== 'describe' && sql.length <= keptTextLength;
+    // The same SQL has other permissions as a query than in a write.
+    const prepared = isKept
+      ? cached(this.#prepared, purpose === 'query' ? `\0${sql}` : sql, prepare)
+      : prepare();
+    // SQLite may recompile the statement, and then reports its tables again.
+    this.#effects = prepared.effects;
+    return prepared;
+  }
+}
+
+const tableIsFull = (table: string): SqlResult => ({
+  ok: false,
+  error: `table ${table} contains the maximum rowid, ${largestRowId}`,
+});
+
+function rowsOf<Row>(statement: PreparedStatement, values: readonly SqlValue[] = []): Row[] {
+  const rows = statement.all(values);
+  const { columns } = statement;
+  return rows.map((row) => Object.fromEntries(row.map((value, i) => [columns[i], plainValue(value)])) as Row);
+}
+
+function cached<T>(cache: Map<string, T>, sql: string, make: () => T): T {
+  const found = cache.get(sql);
+  if (found !== undefined) return found;
+  if (cache.size >= preparedMax) cache.clear();
+  const made = make();
+  cache.set(sql, made);
+  return made;
+}
+
+function purposeOf({ verb, changesRows, readOnly }: Statement): Purpose {
+  if (changesRows || readOnly) return 'write';
+  return verb === 'create' ? 'create' : 'alter';
+}
+
+/** SQLite stores booleans as 1 and 0. The driver would truncate a string at its first NUL. */
+export function bound(value: SqlValue): SqlValue {
+  if (typeof value === 'boolean') return Number(value);
+  if (typeof value === 'string' && value.includes('\0'))
+    throw new Error('a string cannot contain NUL: pass it as a blob');
+  return value;
+}

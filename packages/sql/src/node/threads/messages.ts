@@ -1,0 +1,116 @@
+/** The messages to and from the threads of a database. */
+import type { Statement as StatementWithValues } from '@cluster/transactions';
+import type { Write } from '../../commands.ts';
+import type { SqlResult } from '../../results.ts';
+import type { Counters, Precondition, Script, SqlStep, Step } from '../../script.ts';
+import type { Batch } from '../apply/batch-parts.ts';
+import type { Applied, ApplyOptions, SessionRow } from '../engine.ts';
+import type { PinnedPages } from '../integrity/worker/page-checksums.ts';
+import type { Rehearsed } from '../transactions/worker/rehearsal.ts';
+import type { Sealed, Speculated, SpeculationCall } from '../transactions/worker/speculation.ts';
+
+/** A transaction is long once its statements have run for this time: see `long-work.ts`. */
+export const longTransactionMs = 200;
+
+/** The transaction that holds the database lock. */
+export type HolderMark = { readonly id: string; readonly timeoutMs: number } | null;
+
+interface Starting {
+  /** Returns as soon as the thread or the process has opened its files. */
+  start(): void;
+}
+
+/** Calls to the writing thread, with their results. They run one at a time, in order. */
+export interface WriterCalls extends Starting {
+  restore(): {
+    readonly appliedIndex: number;
+    readonly sessions: readonly SessionRow[];
+    readonly rules: number;
+  };
+  apply(batch: Batch): Applied;
+  /** Null: nothing has happened, because that would roll back a long transaction. */
+  applyOrDefer(batch: Batch): Applied | null;
+  rehearse(statements: readonly Write[], rules: number, isNext: boolean, isAdmitted: boolean): Rehearsed;
+  speculate(call: SpeculationCall, step: Step, isAdmitted: boolean): Speculated;
+  seal(call: SpeculationCall, precondition: Omit<Precondition, 'after'>): Sealed;
+  endSpeculation(transaction: number, isCommitted: boolean): void;
+  /** Rolls back all provisional work, which releases the write lock of the file. */
+  suspend(): void;
+  /** Makes every applied batch durable. */
+  flush(): void;
+  /** Verifies about so many bytes of the file, beginning at a page. @returns the number of pages. */
+  scrub(page: number, bytes: number): { readonly pages: number; readonly isLast: boolean };
+  /** Begins a snapshot. @param path of a new file for the pages that are overwritten before `unpin`. */
+  pin(path: string): PinnedPages;
+  unpin(path: string): void;
+  /** Completes the installation of a snapshot that covers the Raft log up to `index`. */
+  installed(index: number): { readonly rules: number };
+}
+
+/** Calls to a thread or a process that reads. */
+export interface ReaderCalls {
+  read(statement: StatementWithValues, resultBytesMax: number): SqlResult;
+  /** The columns that the last statement of a string returns, or why it does not compile. */
+  describe(sql: string): SqlResult;
+  /** Begins a result that is read in pages. */
+  open(statement: StatementWithValues): SqlResult;
+  /** The next page; one without rows is the end. */
+  next(): SqlResult;
+  stop(): void;
+  /** Whether the plans of all statements of a write show that their work is proportional to the data. Null: its only statement does not compile. */
+  judge(...sql: string[]): boolean | null;
+  /** Fails if the b-trees of the file are corrupt. */
+  checkStructure(): void;
+}
+
+/** Calls to the thread of read transactions. */
+export interface SnapshotCalls {
+  /** @returns also the data version of the snapshot. */
+  read(
+    transaction: number,
+    step: SqlStep,
+    counters: Counters,
+    resultBytesMax: number,
+    isAdmitted: boolean,
+  ): { readonly result: SqlResult; readonly version: number };
+  end(transaction: number): void;
+}
+
+/** Calls to a process for dry runs. */
+export interface DryRunCalls extends Starting {
+  /** Returns when the write has come to its end, without any change. False: it has failed, which proves nothing. */
+  run(write: StatementWithValues): boolean;
+  /** Writes a copy of the database, for `replay`. */
+  copyTo(path: string): void;
+  /** Really executes the script, and rolls it back. Without a copy, it needs the write lock of the file. */
+  replay(script: Script, copy?: string): void;
+}
+
+export type Calls = WriterCalls | ReaderCalls | SnapshotCalls | DryRunCalls;
+export type CallName = keyof WriterCalls | keyof ReaderCalls | keyof SnapshotCalls | keyof DryRunCalls;
+
+export interface Request {
+  readonly id: number;
+  readonly call: CallName | 'close';
+  readonly args: readonly unknown[];
+}
+
+export type Reply = {
+  readonly id: number;
+  /** A reader has met an error that a corrupt file may have caused. */
+  readonly isSuspect?: boolean;
+} & (
+  | { readonly ok: true; readonly value: unknown; readonly holder: HolderMark }
+  | { readonly ok: false; readonly error: string; readonly isCorrupt?: boolean }
+);
+
+export interface ThreadData {
+  /** Only for the writing thread. */
+  readonly applying?: ApplyOptions;
+  /** Only for the writing thread: a descriptor of the file, which it must not close. */
+  readonly descriptor?: number;
+  /** Only for a reading thread: it cannot be ended inside a statement, so it runs only queries that end soon. */
+  readonly isOnlyForShort?: boolean;
+  readonly purpose: 'write' | 'query' | 'snapshot' | 'dryRun';
+  readonly path: string;
+}

@@ -1,0 +1,193 @@
+/** What interactive transactions need from the replica on this node: its writer thread, read snapshots and dry runs. */
+import { type Done, toPromise } from '@cluster/core';
+import { systemRandom, systemWallClock } from '@cluster/core/node';
+import type { DatabaseHost } from '@cluster/transactions/database';
+import type { SqlColumn, SqlResult } from '../../results.ts';
+import { type Counters, packScript, type Script, scriptSql, type SqlStep, type Step } from '../../script.ts';
+import type { DryRuns } from '../admission/dry-runs.ts';
+import type { LongWork } from '../apply/long-work.ts';
+import type { WriterCalls } from '../threads/messages.ts';
+import type { ReadDispatch } from '../reads/read-dispatch.ts';
+import type { Sealed, Speculated, SpeculationCall } from './worker/speculation.ts';
+
+export type CallWriter = <Name extends keyof WriterCalls>(
+  name: Name,
+  args: Parameters<WriterCalls[Name]>,
+  done: Done<ReturnType<WriterCalls[Name]>>,
+) => void;
+
+export interface LocalReplicaParts {
+  readonly resultBytesMax: number;
+  readonly callWriter: CallWriter;
+  /** @throws ClusterError when the database is closed. */
+  readonly reads: () => Promise<ReadDispatch>;
+  /** Null without a program for child processes: then nothing can be stopped, and every statement is admitted. */
+  readonly dryRuns: DryRuns | null;
+  readonly longWork: LongWork;
+  /** Whether it is open, and the cluster has reached the command version of scripts. */
+  readonly supportsScripts: () => boolean;
+  readonly lockHolder: () => string | null;
+}
+
+/** The time and the random seed for a statement that is accepted now. */
+export const timeAndSeed = (): { readonly atMs: number; readonly seed: number } => ({
+  atMs: systemWallClock.nowMs(),
+  seed: systemRandom.u32(),
+});
+
+/** This node's replica, as interactive transactions use it. */
+export class LocalReplica {
+  /** The node that the database belongs to; null without a manager. */
+  host: DatabaseHost | null = null;
+  readonly #parts: LocalReplicaParts;
+  /** The ids of the scripts that were executed here and are being committed, by transaction. */
+  readonly #sealed = new Map<number, number>();
+  readonly #sealedIds = new Set<number>();
+  readonly #applyListeners = new Set<() => void>();
+  readonly #open = new Map<number, () => void>();
+  #transactions = 0;
+
+  constructor(parts: LocalReplicaParts) {
+    this.#parts = parts;
+  }
+
+  get resultBytesMax(): number {
+    return this.#parts.resultBytesMax;
+  }
+
+  get supportsScripts(): boolean {
+    return this.#parts.supportsScripts();
+  }
+
+  /** Whether a migration of `migrate()` is in its dry run here. */
+  get checksMigration(): boolean {
+    return (this.#parts.dryRuns?.migrations ?? 0) > 0;
+  }
+
+  get lockHolder(): string | null {
+    return this.#parts.lockHolder();
+  }
+
+  /** @param abort is called if the database closes before {@link end}. */
+  newTransaction(abort: () => void): number {
+    this.#open.set(++this.#transactions, abort);
+    return this.#transactions;
+  }
+
+  /** @throws ClusterError `SQL_REJECTED` for a statement that does not compile. */
+  async describe(sql: string): Promise<readonly SqlColumn[]> {
+    return (await this.#parts.reads()).describe(sql);
+  }
+
+  /** Reads from the transaction's snapshot, which its first read creates. */
+  async read(
+    transaction: number,
+    step: SqlStep,
+    counters: Counters,
+    { caller, signal }: { readonly caller: string | undefined; readonly signal: AbortSignal },
+  ): Promise<{ readonly result: SqlResult; readonly version: number }> {
+    const { resultBytesMax, dryRuns } = this.#parts;
+    const reads = await this.#parts.reads();
+    signal.throwIfAborted();
+    const first = await reads.inSnapshot(transaction, step, counters, resultBytesMax, dryRuns === null);
+    if (first.result.ok || first.result.mayBeLong !== true) return first;
+    // The snapshot's thread cannot be stopped. So the query first has to end in a process, which can.
+    const script = packScript({ steps: [step], counters, foreignKeys: 'on' });
+    await reads.query({ sql: scriptSql('read', step.sql), params: [script] }, resultBytesMax, caller, signal);
+    signal.throwIfAborted();
+    return reads.inSnapshot(transaction, step, counters, resultBytesMax, true);
+  }
+
+  endSnapshot(transaction: number): void {
+    this.#parts.reads().then(
+      (reads) => reads.endSnapshot(transaction),
+      () => undefined,
+    );
+  }
+
+  execute(call: SpeculationCall, step: Step, isAdmitted: boolean): Promise<Speculated> {
+    const { callWriter, dryRuns, longWork } = this.#parts;
+    const end = longWork.executing(call.transaction);
+    return toPromise((done) =>
+      callWriter('speculate', [call, step, isAdmitted || dryRuns === null], (outcome) => {
+        end(false);
+        done(outcome);
+      }),
+    );
+  }
+
+  /** Finds out whether the last step of the script ends. @throws ClusterError `SQL_WRITE_TOO_LONG` */
+  async dryRun(
+    transaction: number,
+    script: Script,
+    caller: string | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { dryRuns, longWork } = this.#parts;
+    const earlierMs = longWork.busyMs(transaction);
+    // Other writers wait only for so long. If they then change what the transaction has seen, it fails.
+    const end = longWork.executing(transaction, 2 * earlierMs + (dryRuns?.scaledMaxMs ?? 0));
+    try {
+      await dryRuns?.runLast(script, { caller, admission: { signal }, earlierMs });
+    } finally {
+      end(false);
+    }
+  }
+
+  async seal(call: SpeculationCall, lock: string): Promise<Sealed> {
+    // 52 random bits.
+    const id = -1 - (systemRandom.u32() * 2 ** 20 + (systemRandom.u32() >>> 12));
+    this.#unseal(call.transaction);
+    this.#sealed.set(call.transaction, id);
+    this.#sealedIds.add(id);
+    const end = this.#parts.longWork.executing(call.transaction);
+    return toPromise((done) =>
+      this.#parts.callWriter('seal', [call, { id, lock }], (outcome) => {
+        end(outcome.ok && outcome.value.status === 'sealed');
+        done(outcome);
+      }),
+    );
+  }
+
+  /** To be called when the replicas have rejected the commit. The transaction needs a new lock, so it must not keep the old one. */
+  conflicted(transaction: number): void {
+    this.#parts.longWork.ended(transaction);
+  }
+
+  /** Whether a script with this id was executed here, so that it is known to end. */
+  hasSealed(id: number): boolean {
+    return this.#sealedIds.has(id);
+  }
+
+  /** @param speculation how it has ended on the writer thread; null: it has not run there. */
+  end(transaction: number, speculation: 'committed' | 'aborted' | null): void {
+    this.#open.delete(transaction);
+    this.#parts.longWork.ended(transaction);
+    this.#unseal(transaction);
+    if (speculation !== null)
+      this.#parts.callWriter('endSpeculation', [transaction, speculation === 'committed'], () => undefined);
+  }
+
+  /** Rolls back the open transactions, whose timers would keep the process alive. */
+  closed(): void {
+    for (const abort of this.#open.values()) abort();
+  }
+
+  /** Calls the listener after each batch that this replica applies. @returns a function that removes it. */
+  onApplied(listener: () => void): () => void {
+    this.#applyListeners.add(listener);
+    return () => void this.#applyListeners.delete(listener);
+  }
+
+  applied(): void {
+    for (const listener of this.#applyListeners) listener();
+  }
+
+  #unseal(transaction: number): void {
+    this.#sealedIds.delete(this.#sealed.get(transaction) ?? 0);
+    this.#sealed.delete(transaction);
+  }
+}
+
+/** The replica of each `SqliteDatabase`, which is no part of that class's public interface. */
+export const localReplicas = new WeakMap<object, LocalReplica>();

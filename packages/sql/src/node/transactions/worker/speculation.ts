@@ -1,0 +1,246 @@
+/**
+ * Executes interactive transactions speculatively on the writer connection. Only applying the Raft log ever commits to the file.
+ *
+ * A transaction runs on top of the *pending* scripts: those that this node has proposed and not yet applied. So the next transaction does not wait for
+ * the previous one's Raft round trip. Before entries are applied, all of this is rolled back, and it is replayed when the next statement arrives.
+ *
+ * The *data version* identifies the last write that was applied. Each script states the version that it ran on, and every replica rejects it if the
+ * data has another. Safety therefore depends on neither the lock nor a clock. If the data changes under an open transaction, its statements run again,
+ * and it continues only if their results are the ones that the client has seen.
+ */
+import { pack } from '../../../packed.ts';
+import type { SqlFailure, SqlResult } from '../../../results.ts';
+import {
+  type Counters,
+  type ForeignKeys,
+  type Precondition,
+  type Script,
+  scriptRules,
+  settingsOf,
+  type Step,
+} from '../../../script.ts';
+import { usualSettings } from '../../../settings.ts';
+import { type Executor, replayOptions, type StepOptions } from '../../apply/worker/executor.ts';
+
+/** A step that has run, with the result that the client has seen. */
+export interface SeenStep {
+  readonly step: Step;
+  readonly result: SqlResult;
+}
+
+/** The state of a transaction before its first call. */
+export interface Opening {
+  readonly counters: Counters;
+  readonly foreignKeys: ForeignKeys;
+  readonly resultBytesMax: number;
+  /** The data version that its earlier reads have seen; null: it has not read. */
+  readonly version: number | null;
+}
+
+export interface SpeculationCall {
+  readonly transaction: number;
+  /** Only in the first call. */
+  readonly opening?: Opening;
+  /** Steps that have not run here yet: reads from a snapshot, savepoints and flags. */
+  readonly earlier: readonly SeenStep[];
+}
+
+export type Speculated =
+  /** `rolledBack`: the statement has ended the transaction, as `INSERT OR ROLLBACK` does. */
+  | { readonly status: 'ran' | 'rolledBack'; readonly result: SqlResult; readonly counters: Counters }
+  /** The plan does not bound the statement's run time. It has not run: dry-run it after these writes. */
+  | { readonly status: 'mayBeLong'; readonly writes: readonly Step[] }
+  | Conflict;
+
+export type Sealed =
+  | { readonly status: 'sealed'; readonly script: Script }
+  /** A deferred constraint is violated. The transaction stays open. */
+  | { readonly status: 'violated'; readonly failure: SqlFailure }
+  | Conflict;
+
+/** Other writes have changed a result that the client has seen. */
+interface Conflict {
+  readonly status: 'conflict';
+}
+
+interface Transaction extends Omit<Opening, 'version'> {
+  readonly history: SeenStep[];
+  /** The data version on which the history is known to hold. */
+  version: number | null;
+  /** Its script, once it is sealed. */
+  script: Script | null;
+}
+
+const conflict: Conflict = { status: 'conflict' };
+
+/** The open interactive transaction of the writer connection, above the pending scripts. */
+export class Speculation {
+  readonly #executor: Executor;
+  readonly #appliedVersion: () => number;
+  readonly #transactions = new Map<number, Transaction>();
+  /** Each has the previous one's id as its precondition. */
+  #pending: Script[] = [];
+  /** What the open SQLite transaction contains: the pending scripts, and the steps of `top`. Null: there is none. */
+  #loaded: { readonly foreignKeys: ForeignKeys; top: Transaction | null } | null = null;
+
+  constructor(executor: Executor, appliedVersion: () => number) {
+    this.#executor = executor;
+    this.#appliedVersion = appliedVersion;
+  }
+
+  /** @param isAdmitted whether the step may run even if its plan does not bound its run time. */
+  execute(call: SpeculationCall, step: Step, isAdmitted: boolean): Speculated {
+    const executor = this.#executor;
+    const transaction = this.#resume(call);
+    if (transaction === null) return conflict;
+    if (!isAdmitted && step.kind === 'sql' && !executor.isBounded(step.sql))
+      return { status: 'mayBeLong', writes: this.#writesOf(transaction) };
+    const result = executor.step(step, optionsOf(transaction));
+    const counters = { ...transaction.counters, ...executor.connection.counters };
+    if (!executor.isOpen) {
+      this.forget(call.transaction);
+      return { status: 'rolledBack', result, counters };
+    }
+    if (executor.continuesAfter(step, result)) transaction.history.push({ step, result });
+    // The replay leaves the step out, and so undoes it.
+    else this.suspend();
+    return { status: 'ran', result, counters };
+  }
+
+  /** Turns the transaction into a pending script. After a conflict in the Raft log, it can be sealed again. */
+  seal(call: SpeculationCall, { id, lock }: Omit<Precondition, 'after'>): Sealed {
+    const executor = this.#executor;
+    const transaction = this.#resume(call);
+    if (transaction === null || this.#loaded === null) return conflict;
+    executor.connection.output = 'typed';
+    const commit = executor.checkCommit();
+    if (!commit.ok) return { status: 'violated', failure: commit };
+    executor.connection.run('RELEASE _cluster_transaction');
+    executor.resetFlags();
+    const { counters, foreignKeys, version } = transaction;
+    const precondition = { id, after: version ?? 0, lock };
+    const script = { steps: this.#writesOf(transaction), counters, foreignKeys, precondition };
+    transaction.script = script;
+    this.#pending.push(script);
+    this.#loaded.top = null;
+    return { status: 'sealed', script };
+  }
+
+  /** Ends a transaction. If its script is still pending, later transactions no longer build on it. */
+  forget(id: number): void {
+    const transaction = this.#transactions.get(id);
+    if (transaction === undefined) return;
+    this.#transactions.delete(id);
+    if (this.#loaded?.top === transaction) this.suspend();
+    this.#withdraw(transaction);
+  }
+
+  /** Ends a transaction whose script is committed. The script stays pending until this replica has applied it. */
+  committed(id: number): void {
+    this.#transactions.delete(id);
+  }
+
+  /** Rolls everything back, so that the connection is free. */
+  suspend(): void {
+    if (this.#loaded === null) return;
+    this.#loaded = null;
+    const { connection } = this.#executor;
+    connection.rollback();
+    this.#executor.resetFlags();
+    connection.settings = usualSettings;
+  }
+
+  /** Makes the transaction the top of the open SQLite transaction. Null: a conflict has ended it. */
+  #resume({ transaction: id, opening, earlier }: SpeculationCall): Transaction | null {
+    if (opening !== undefined) this.#transactions.set(id, { ...opening, history: [], script: null });
+    const transaction = this.#transactions.get(id);
+    // A snapshot has replaced the database.
+    if (transaction === undefined) return null;
+    this.#withdraw(transaction);
+    const isLoaded = this.#loaded?.top === transaction;
+    const from = isLoaded ? transaction.history.length : 0;
+    for (const seen of earlier) transaction.history.push(seen);
+    const version = isLoaded ? transaction.version : this.#load(transaction);
+    // Version 0 stands for all data before the first command of version 3.
+    const isUnchanged = version === transaction.version && version !== 0;
+    transaction.version = version;
+    for (let at = from; at < transaction.history.length; at++) {
+      if (this.#replay(transaction, transaction.history[at] as SeenStep, isUnchanged)) continue;
+      this.forget(id);
+      return null;
+    }
+    return transaction;
+  }
+
+  /** @returns the data version under the transaction. */
+  #load(transaction: Transaction): number {
+    const { connection } = this.#executor;
+    const { foreignKeys } = transaction;
+    if (this.#loaded?.top !== null || this.#loaded.foreignKeys !== foreignKeys) this.suspend();
+    this.#loaded ??= this.#loadPending(foreignKeys);
+    this.#loaded.top = transaction;
+    connection.run('SAVEPOINT _cluster_transaction');
+    connection.counters = transaction.counters;
+    return this.#pending.at(-1)?.precondition?.id ?? this.#appliedVersion();
+  }
+
+  #loadPending(foreignKeys: ForeignKeys): { readonly foreignKeys: ForeignKeys; top: null } {
+    const executor = this.#executor;
+    const { connection } = executor;
+    const version = this.#appliedVersion();
+    const next = this.#pending.findIndex(({ precondition }) => precondition?.after === version);
+    // One SQLite transaction has one setting of `foreign_keys`. Leaving scripts out is safe: it can only cause a conflict.
+    this.#pending = this.#pending[next]?.foreignKeys === foreignKeys ? this.#pending.slice(next) : [];
+    connection.rules = scriptRules;
+    connection.settings = settingsOf({ foreignKeys }) ?? usualSettings;
+    const loaded = (this.#loaded = { foreignKeys, top: null });
+    connection.begin();
+    if (this.#pending.every((script) => executor.script(script, {}).status === 'done')) return loaded;
+    this.#pending = [];
+    connection.rollback();
+    connection.begin();
+    return loaded;
+  }
+
+  /** @returns whether the step has the result that the client has seen. */
+  #replay(transaction: Transaction, { step, result }: SeenStep, isUnchanged: boolean): boolean {
+    const executor = this.#executor;
+    if (isUnchanged)
+      return this.#isRead(step) || executor.continuesAfter(step, executor.step(step, replayOptions));
+    const now = executor.step(step, optionsOf(transaction));
+    return executor.isOpen && isSame(now, result);
+  }
+
+  #withdraw(transaction: Transaction): void {
+    const at = transaction.script === null ? -1 : this.#pending.indexOf(transaction.script);
+    transaction.script = null;
+    if (at === -1) return;
+    this.#pending.length = at;
+    this.suspend();
+  }
+
+  #writesOf({ history }: Transaction): readonly Step[] {
+    return history.flatMap(({ step, result }) => {
+      if (this.#isRead(step)) return [];
+      return step.kind === 'sql' ? { ...step, mayFail: !result.ok } : step;
+    });
+  }
+
+  #isRead(step: Step): boolean {
+    return step.kind === 'sql' && this.#executor.parse(step.sql).every(({ readOnly }) => readOnly);
+  }
+}
+
+const optionsOf = ({ resultBytesMax }: Transaction): StepOptions => ({
+  output: 'typed',
+  resultBytesMax,
+  readsLocally: true,
+});
+
+function isSame(one: SqlResult, other: SqlResult): boolean {
+  const content = (result: SqlResult): Uint8Array =>
+    pack(
+      result.ok ? [result.columns, result.rows, result.rowsAffected, result.lastInsertRowid] : result.error,
+    );
+  return Buffer.compare(content(one), content(other)) === 0;
+}
