@@ -12,6 +12,7 @@
 import { packPlain, unpackPlain } from '@cluster/core/thread';
 import type { Statement, TransactionEntry } from '@cluster/transactions';
 import { isPacked, unpackCommand } from './packed.ts';
+import { secureSeedRules } from './seed.ts';
 import type { Ruled, Write } from './write.ts';
 
 export type { CopyMark, Write } from './write.ts';
@@ -25,8 +26,9 @@ export type { CopyMark, Write } from './write.ts';
  * - 2: writes are packed (see packed.ts), and several can share an entry. The settings can leave foreign keys unchecked.
  * - 3: scripts (see script.ts), deferred foreign keys, `last_insert_rowid()`, `changes()`, idempotency keys and more forms of `ALTER TABLE`. The authorizer also covers
  *   the `temp` schema, column defaults and planner statistics.
+ * - 4: 128-bit seeds (see seed.ts). The date functions accept `'utc'` after `'now'`.
  */
-export const newestRules = 3;
+export const newestRules = 4;
 
 /** The command in an entry of the log. */
 export type Command = SingleCommand | SharedEntry;
@@ -69,9 +71,9 @@ export function readCommand(bytes: Uint8Array): Command | null {
   const { rules, atMs, writes } = command;
   if (isPacked(bytes)) return Array.isArray(writes) ? { writes: writes.map(sharing) } : packedWrite(command);
   // An application may propose objects of its own, with any fields.
-  if (typeof rules !== 'number' || !Array.isArray(atMs)) return checked({ ...command, rules: undefined });
+  if (typeof rules !== 'number' || !Array.isArray(atMs)) return checked({ ...command, rules: undefined }, 0);
   checkRules(rules);
-  const ruled = isObject(command['command']) ? checked(command['command']) : null;
+  const ruled = isObject(command['command']) ? checked(command['command'], rules) : null;
   return ruled && { ...ruled, rules };
 }
 
@@ -97,13 +99,16 @@ const sharing = (write: unknown): Write | null =>
 
 /** @throws Error for rules that this release does not know. */
 function packedWrite(command: unknown): Write | null {
-  if (!isObject(command) || typeof command['rules'] !== 'number' || !isWrite(command)) return null;
-  checkRules(command['rules']);
+  if (!isObject(command)) return null;
+  const { rules } = command;
+  if (typeof rules !== 'number' || !isWrite(command, rules)) return null;
+  checkRules(rules);
   return command as unknown as Write;
 }
 
-function checked(command: Fields): SingleCommand | null {
-  const isCommand = 'transaction' in command ? isTransaction(command['transaction']) : isWrite(command);
+function checked(command: Fields, rules: number): SingleCommand | null {
+  const isCommand =
+    'transaction' in command ? isTransaction(command['transaction']) : isWrite(command, rules);
   return isCommand ? (command as unknown as SingleCommand) : null;
 }
 
@@ -119,12 +124,14 @@ const isTime = (value: unknown): boolean =>
   Math.abs(Number(value)) <= dateMsMax &&
   (typeof value === 'number' || !Number.isNaN(new Date(value as number).getTime()));
 
-function isWrite(command: Fields): boolean {
+function isWrite(command: Fields, rules: number): boolean {
   const { atMs, seed, copy } = command;
   return (
     isStatement(command) &&
     (atMs === undefined || isTime(atMs)) &&
-    (seed === undefined || typeof seed === 'number') &&
+    (seed === undefined ||
+      typeof seed === 'number' ||
+      (typeof seed === 'string' && rules >= secureSeedRules)) &&
     (copy === undefined || isObject(copy))
   );
 }

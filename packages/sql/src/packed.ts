@@ -5,6 +5,7 @@
 import { decodeMsgpack, unpackPlain } from '@cluster/core/thread';
 import { Packr, RESET_BUFFER_MODE } from 'msgpackr';
 import type { SqlResult } from './results.ts';
+import { secureSeedRules } from './seed.ts';
 import type { Write } from './write.ts';
 
 const jsonStart = '{'.charCodeAt(0);
@@ -28,19 +29,27 @@ export const isPacked = (bytes: Uint8Array): boolean =>
   bytes[3] === 0x71 &&
   bytes[4] === 0x6c;
 
-/** The bytes of a write without settings. @param keep copies them out of memory that is used again. */
+/**
+ * The bytes of a write without settings. A 128-bit seed has a field of its own: older releases check the fields before the command version, so they
+ * would skip the write instead of stopping at it.
+ * @param keep copies the bytes out of memory that is used again.
+ */
 export const packWrite = (
   { rules, sql, params, atMs, seed, copy }: Write & Required<Pick<Write, 'rules' | 'atMs' | 'seed'>>,
   keep?: (bytes: Uint8Array) => Uint8Array,
-): Uint8Array => pack([mark, rules, sql, params, atMs, seed, copy ?? null], keep);
+): Uint8Array =>
+  typeof seed === 'string'
+    ? pack([mark, rules, sql, params, atMs, 0, copy ?? null, seed], keep)
+    : pack([mark, rules, sql, params, atMs, seed, copy ?? null], keep);
 
 /** The writes that share an entry, as `packWrite` has made them. */
 export const packShared = (writes: readonly Uint8Array[]): Uint8Array => pack([mark, writes]);
 
 /** What the bytes hold, which is still to be checked: a write, or the bytes of several. */
 export function unpackCommand(bytes: Uint8Array): object {
-  const [, first, sql, params, atMs, seed, copy] = unpack(bytes) as readonly unknown[];
+  const [, first, sql, params, atMs, shortSeed, copy, secureSeed] = unpack(bytes) as readonly unknown[];
   if (Array.isArray(first)) return { writes: first };
+  const seed = typeof first === 'number' && first >= secureSeedRules ? (secureSeed ?? shortSeed) : shortSeed;
   return { rules: first, sql, params, atMs, seed, ...(copy !== null && { copy }) };
 }
 

@@ -9,6 +9,7 @@ import { ClusterError } from '@cluster/core/thread';
 import type { QueryRows, SqlValue, Statement } from '@cluster/transactions';
 import { pack, unpack } from './packed.ts';
 import { noRows, type SqlResult, type SqlSuccess } from './results.ts';
+import type { Seed } from './seed.ts';
 import type { Settings } from './settings.ts';
 
 /** The command version that introduced scripts. */
@@ -41,7 +42,7 @@ export interface SqlStep extends Statement {
   readonly kind: 'sql';
   /** The time and random seed. Default: those of the command. */
   readonly atMs?: number;
-  readonly seed?: number;
+  readonly seed?: Seed;
   /** If SQLite fails it, the script continues with whatever SQLite kept, as after `INSERT OR FAIL`. */
   readonly mayFail?: boolean;
 }
@@ -152,6 +153,8 @@ const isValue = (value: unknown): value is SqlValue =>
   value === null || value instanceof Uint8Array || typeof value !== 'object';
 /** The range of a Date. */
 const isTime = (value: unknown): value is number => typeof value === 'number' && Math.abs(value) <= 8.64e15;
+const isSeed = (value: unknown): value is Seed =>
+  typeof value === 'string' || (typeof value === 'number' && value >>> 0 === value);
 
 function scriptOf(value: unknown): Script {
   const [steps, lastInsertRowid, changes, foreignKeys, given] = listOf(value);
@@ -173,7 +176,7 @@ function stepOf(value: unknown): Step {
     demand(second.every(isValue) && typeof third === 'boolean');
     const step = { kind: 'sql', sql: first, params: second, mayFail: third } as const;
     if (atMs === null) return step;
-    demand(isTime(atMs) && typeof seed === 'number' && seed >>> 0 === seed);
+    demand(isTime(atMs) && isSeed(seed));
     return { ...step, atMs, seed };
   }
   demand(typeof second === 'string');

@@ -1,5 +1,6 @@
 /** A write, as a command in the Raft log holds it. */
 import type { Statement } from '@cluster/transactions';
+import type { Seed } from './seed.ts';
 import type { Settings } from './settings.ts';
 
 /** How a command is to be applied. */
@@ -13,7 +14,7 @@ export interface Write extends Statement, Ruled {
   /** The time of the write, for `now`. Time and seed are missing in entries of older releases, whose statements use neither. */
   readonly atMs?: number;
   /** For `random()`. */
-  readonly seed?: number;
+  readonly seed?: Seed;
   /** For a change that rebuilds a table; since rules 1. */
   readonly settings?: Settings;
   /** Deduplicates the write; see idempotency-keys.ts. Since command version 3. */

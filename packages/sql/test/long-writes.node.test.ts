@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { silentLogger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
+import { newestRules } from '../src/commands.ts';
 import { libsqlClient, migrate, type MigrationProgress, sqlite } from '../src/node.ts';
 import { programOfSources } from './support/worker-program.ts';
 
@@ -27,7 +28,7 @@ beforeAll(async () => {
     nodes.push(node);
   }
   [a, b] = nodes as [ClusterNetworkManager, ClusterNetworkManager];
-  await vi.waitUntil(() => nodes.every(({ database }) => database?.rules?.current() === 3), {
+  await vi.waitUntil(() => nodes.every(({ database }) => database?.rules?.current() === newestRules), {
     timeout: 100_000,
   });
 });

@@ -35,6 +35,7 @@ import {
   settingsOf,
   writeScriptSql,
 } from '../script.ts';
+import { hasSecureSeed, secureSeedRules } from '../seed.ts';
 import { outdated, type Settings, takeSettings } from '../settings.ts';
 import { checkClockIndexes, checkCount, checkDeferredKeys, parseStatements } from '../statements.ts';
 import { withExactValues } from '../values.ts';
@@ -101,8 +102,9 @@ const writeTimeDefaultMs = 5000;
 const lockFactor = 10;
 /** A new cluster agrees on its command version within this time. */
 const versionWaitMs = 1500;
-/** Statements that older command versions reject in some cases. */
-const needsNewestRules = /\b(?:alter\s+table|virtual\s+table|deferred|last_insert_rowid)\b/i;
+/** Statements that older command versions reject in some cases, or give weak random numbers. */
+const needsNewestRules =
+  /\b(?:alter\s+table|virtual\s+table|deferred|last_insert_rowid|random|randomblob|utc)\b/i;
 
 /** The program of the threads; null where it is not beside this module, i.e. in a bundle and in sources. */
 function defaultProgram(): URL | null {
@@ -244,6 +246,7 @@ export class SqliteDatabase implements Database {
         this.#open === null ? Promise.reject(this.#files.unavailable) : Promise.resolve(this.#open.reading),
       dryRuns: this.#dryRuns,
       supportsScripts: () => this.#open !== null && this.#rules >= scriptRules,
+      rules: () => this.#rules,
       lockHolder: () => this.#open?.writer.holder?.id ?? null,
     });
     localReplicas.set(this, this.#local);
@@ -453,13 +456,17 @@ export class SqliteDatabase implements Database {
     accept: (statement) => {
       if (savepointStatement(statement.sql) !== null) return statement;
       checkClockIndexes(parseStatements(statement.sql));
-      return { ...withExactValues(statement), ...timeAndSeed() };
+      return { ...withExactValues(statement), ...timeAndSeed(this.#rules) };
     },
     rehearse: (statements, done) => void settle(this.#rehearse(statements), done),
     isRollback: (error) => this.#rollbacks.has(error),
     encode: (transaction) =>
       encodeCommand({
-        rules: this.#rules,
+        // Installing a snapshot may have lowered the version since the statements were accepted.
+        rules:
+          transaction.kind === 'prepare' && transaction.statements.some(hasSecureSeed)
+            ? Math.max(this.#rules, secureSeedRules)
+            : this.#rules,
         transaction:
           transaction.kind === 'finish'
             ? transaction
@@ -527,7 +534,7 @@ export class SqliteDatabase implements Database {
   #encode(statement: Statement, settings: Settings | null, mayShare: boolean, key?: string): Uint8Array {
     const mark = this.#checksums.takeMark();
     const copy = mark === null ? {} : { copy: mark };
-    const { atMs, seed } = timeAndSeed();
+    const { atMs, seed } = timeAndSeed(this.#rules);
     const ruled = { rules: this.#rules, sql: statement.sql, params: statement.params, atMs, seed, ...copy };
     // Releases without packed writes would skip them. They stop at the first versioned command, which is never packed.
     if (settings !== null || key !== undefined || this.#appliedRules < packedRules)

@@ -17,6 +17,7 @@ import { inStoredWording } from './legacy/error-wording.ts';
 import { isPacked, packResult, packResults } from '../packed.ts';
 import { noRows, type SqlResult } from '../results.ts';
 import { packOutcome, readScript, type Script, scriptRules, writeScriptSql } from '../script.ts';
+import { hasSecureSeed, secureSeedRules } from '../seed.ts';
 import { usualSettings } from '../settings.ts';
 import { type Batch, type Part, partsOf } from './apply/batch-parts.ts';
 import { Connection } from './sqlite/connection.ts';
@@ -124,7 +125,11 @@ export class SqlEngine {
     this.#connection = new Connection(path, 'write');
     this.#executor = new Executor(this.#connection);
     this.#rehearsal = new Rehearsal(this.#executor);
-    this.#speculation = new Speculation(this.#executor, () => this.#version);
+    this.#speculation = new Speculation(
+      this.#executor,
+      () => this.#version,
+      () => this.#rules,
+    );
     this.wal = new WalFile(this.#connection.database, path, pageChecksums);
     this.#disk = new DiskSpace(dirname(path));
     openInternalTables(this.#connection);
@@ -392,7 +397,7 @@ export class SqlEngine {
   }
 
   #perform(command: Write, index: number, write: (write: Write) => SqlResult): SqlResult {
-    const script = scriptOf(command);
+    const script = scriptOf(command, this.#rules);
     const precondition = script?.precondition;
     const holder = this.#holder?.id ?? null;
     if (script !== null && precondition !== undefined) {
@@ -413,8 +418,10 @@ export class SqlEngine {
     if (this.#vacuumed !== null && write.sql === vacuumSql) return this.#vacuumed;
     const rebuilt = rebuildsIndexes ? this.#executor.rebuildClockIndexes(write) : null;
     if (rebuilt?.ok === false) return rebuilt;
-    const script = scriptOf(write);
+    const script = scriptOf(write, this.#rules);
     if (script === null) return this.#executor.write(write);
+    // As when it ran speculatively, even if the node that proposed it had not learned of this version.
+    if (script.precondition !== undefined) this.#connection.rules = this.#rules;
     const outcome = this.#executor.script(script, write);
     if (outcome.status === 'done' && script.precondition !== undefined)
       this.#setVersion(script.precondition.id);
@@ -483,11 +490,16 @@ export class SqlEngine {
   }
 }
 
-/** Null for any other write. A malformed script then fails as a SQL statement. */
-function scriptOf({ sql, params, rules = 0 }: Write): Script | null {
+/**
+ * Null for any other write. A malformed script then fails as a SQL statement.
+ * @param appliedRules the highest command version in the Raft log so far.
+ */
+function scriptOf({ sql, params, rules = 0 }: Write, appliedRules: number): Script | null {
   if (sql !== writeScriptSql || rules < scriptRules) return null;
   try {
-    return readScript(params);
+    const script = readScript(params);
+    // Older releases may still apply this entry, and for them such a seed is malformed.
+    return appliedRules < secureSeedRules && script.steps.some(hasSecureSeed) ? null : script;
   } catch (error) {
     if (ClusterError.is(error)) return null;
     throw error;

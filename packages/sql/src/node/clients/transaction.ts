@@ -75,7 +75,8 @@ export class LocalTransaction implements OpenTransaction {
         this.#unsent.push({ step, result: noRows });
         return noRows;
       }
-      const timed = step.kind === 'sql' ? { ...step, ...timeAndSeed(), mayFail: true } : step;
+      const timed =
+        step.kind === 'sql' ? { ...step, ...timeAndSeed(this.#replica.rules), mayFail: true } : step;
       if (this.#grant === null && timed.kind === 'sql' && isRead(timed)) return await this.#read(timed);
       return await this.#execute(timed);
     } catch (error) {

@@ -4,6 +4,7 @@ import { systemRandom, systemWallClock } from '@cluster/core/node';
 import type { DatabaseHost } from '@cluster/transactions/database';
 import type { SqlColumn, SqlResult } from '../../results.ts';
 import { type Counters, packScript, type Script, scriptSql, type SqlStep, type Step } from '../../script.ts';
+import { newSeed, type Seed } from '../../seed.ts';
 import type { DryRuns } from '../admission/dry-runs.ts';
 import type { LongWork } from '../apply/long-work.ts';
 import type { WriterCalls } from '../threads/messages.ts';
@@ -26,13 +27,15 @@ export interface LocalReplicaParts {
   readonly longWork: LongWork;
   /** Whether it is open, and the cluster has reached the command version of scripts. */
   readonly supportsScripts: () => boolean;
+  /** The command version in use. */
+  readonly rules: () => number;
   readonly lockHolder: () => string | null;
 }
 
-/** The time and the random seed for a statement that is accepted now. */
-export const timeAndSeed = (): { readonly atMs: number; readonly seed: number } => ({
+/** The time and the random seed for a statement that is accepted now. @param rules the command version in use. */
+export const timeAndSeed = (rules: number): { readonly atMs: number; readonly seed: Seed } => ({
   atMs: systemWallClock.nowMs(),
-  seed: systemRandom.u32(),
+  seed: newSeed(rules),
 });
 
 /** This node's replica, as interactive transactions use it. */
@@ -57,6 +60,11 @@ export class LocalReplica {
 
   get supportsScripts(): boolean {
     return this.#parts.supportsScripts();
+  }
+
+  /** The command version in use. */
+  get rules(): number {
+    return this.#parts.rules();
   }
 
   /** Whether a migration of `migrate()` is in its dry run here. */

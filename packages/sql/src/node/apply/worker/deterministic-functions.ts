@@ -2,30 +2,37 @@
  * Deterministic time and random numbers for writes. The node that accepts a write reads its clock and draws a seed once. Every replica then uses these
  * for `datetime('now')`, `CURRENT_TIMESTAMP` and `random()`, also in column defaults and triggers.
  */
-import { Prng } from '@cluster/core/thread';
+import type { Seed } from '../../../seed.ts';
+import type { Connection } from '../../sqlite/connection.ts';
 import { DatabaseFile, type PreparedStatement } from '../../sqlite/driver.ts';
+import { type RandomStream, randomStream } from './random-stream.ts';
 
 type Value = null | number | bigint | string | Uint8Array;
 
+/** The command version since which `'utc'` may follow `'now'`. */
+const utcRules = 4;
+
 export class DeterministicFunctions {
+  readonly #connection: Connection;
   /** Null: there is none. */
   #atMs: number | null = null;
-  #seed = 0;
+  #seed: Seed = 0;
   /** Made when a statement asks for them. */
   #now: string | null = null;
-  #random: Prng | null = null;
+  #random: RandomStream | null = null;
   /** Runs the functions of SQLite itself. Only the current time is replaced. */
   readonly #calendar = new DatabaseFile(':memory:');
   readonly #prepared = new Map<string, PreparedStatement>();
 
   /** Replaces the functions of a connection. */
-  constructor(connection: DatabaseFile) {
+  constructor(connection: Connection) {
+    this.#connection = connection;
     const define = (name: string, call: (...args: Value[]) => Value, isPure = false): void =>
-      connection.define(name, call, isPure);
+      connection.database.define(name, call, isPure);
     define('current_timestamp', () => this.#text.slice(0, 19));
     define('current_date', () => this.#text.slice(0, 10));
     define('current_time', () => this.#text.slice(11, 19));
-    define('random', () => BigInt.asIntN(64, (BigInt(this.#draw()) << 32n) | BigInt(this.#draw())));
+    define('random', () => this.#stream.int64());
     define('randomblob', (length) => this.#bytes(Number(length)));
     // Allowed in indexes and constraints, as SQLite's own are.
     for (const name of ['date', 'time', 'datetime', 'julianday', 'unixepoch'])
@@ -39,7 +46,7 @@ export class DeterministicFunctions {
   }
 
   /** Sets the time and seed for the following statements. Without a time, they fail if they use either. */
-  set({ atMs, seed = 0 }: { readonly atMs?: number; readonly seed?: number }): void {
+  set({ atMs, seed = 0 }: { readonly atMs?: number; readonly seed?: Seed }): void {
     this.#atMs = atMs ?? null;
     this.#seed = seed;
     this.#now = null;
@@ -59,24 +66,25 @@ export class DeterministicFunctions {
     return this.#now;
   }
 
-  /** The next 32 bits. */
-  #draw(): number {
+  get #stream(): RandomStream {
     void this.#text;
-    this.#random ??= Prng.fromSeed(this.#seed);
-    return this.#random.u32();
+    this.#random ??= randomStream(this.#seed);
+    return this.#random;
   }
 
   #bytes(length: number): Uint8Array {
     if (length > bytesMax) throw new Error(`randomblob() is limited to ${bytesMax} bytes in a write`);
-    const bytes = new Uint8Array(Math.max(1, length || 0));
-    for (let at = 0; at < bytes.length; at++) bytes[at] = this.#draw();
-    return bytes;
+    return this.#stream.bytes(Math.max(1, Math.trunc(length) || 0));
   }
 
   #evaluate(name: string, args: readonly Value[]): Value {
     // The first argument of `strftime` is its format.
     const first = name === 'strftime' ? 1 : 0;
-    const fixed = args.map((arg, i) => (i < first ? arg : this.#fix(textOf(arg))));
+    // The current time is in UTC already, so SQLite ignores the modifier.
+    const ignoresUtc =
+      this.#connection.rules >= utcRules && name !== 'timediff' && isWord(args[first], 'now');
+    const given = ignoresUtc ? args.filter((arg, i) => i <= first || !isWord(arg, 'utc')) : args;
+    const fixed = given.map((arg, i) => (i < first ? arg : this.#fix(textOf(arg))));
     // `unixepoch('subsec')` means now, with its fraction.
     if (isFraction(fixed[first])) fixed.splice(first, 0, this.#text);
     const sql = `SELECT ${name}(${fixed.map(() => '?').join(', ')})`;
@@ -105,5 +113,7 @@ function textOf(arg: Value): Value {
   const text = arg instanceof Uint8Array ? Buffer.from(arg).toString() : arg;
   return typeof text === 'string' ? (text.split('\0', 1)[0] ?? '') : text;
 }
+const isWord = (arg: Value | undefined, word: string): boolean =>
+  typeof arg === 'string' && arg.toLowerCase() === word;
 const isFraction = (arg: Value | undefined): boolean =>
   typeof arg === 'string' && /^subsec(ond)?$/i.test(arg.trim());

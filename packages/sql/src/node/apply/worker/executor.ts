@@ -12,6 +12,7 @@ import {
   scriptRules,
   type Step,
 } from '../../../script.ts';
+import { seedOfStep } from '../../../seed.ts';
 import {
   checkCount,
   checkDeferredKeys,
@@ -76,7 +77,7 @@ export class Executor {
 
   constructor(connection: Connection) {
     this.connection = connection;
-    this.#functions = new DeterministicFunctions(connection.database);
+    this.#functions = new DeterministicFunctions(connection);
     this.#checks = new CommitChecks(connection);
   }
 
@@ -115,7 +116,7 @@ export class Executor {
         const options = isReplay
           ? replayOptions
           : { ...writeOptions, output: 'typed' as const, resultBytesMax: leftBytes };
-        const result = this.step(step, options, { atMs, seed: (seed + at) >>> 0 });
+        const result = this.step(step, options, { atMs, seed: seedOfStep(seed, at) });
         if (!this.continuesAfter(step, result)) return result;
         if (isReplay) continue;
         if (!result.ok && !mayBeOrFail(result)) return result;

@@ -77,15 +77,17 @@ const conflict: Conflict = { status: 'conflict' };
 export class Speculation {
   readonly #executor: Executor;
   readonly #appliedVersion: () => number;
+  readonly #appliedRules: () => number;
   readonly #transactions = new Map<number, Transaction>();
   /** Each has the previous one's id as its precondition. */
   #pending: Script[] = [];
   /** What the open SQLite transaction contains: the pending scripts, and the steps of `top`. Null: there is none. */
   #loaded: { readonly foreignKeys: ForeignKeys; top: Transaction | null } | null = null;
 
-  constructor(executor: Executor, appliedVersion: () => number) {
+  constructor(executor: Executor, appliedVersion: () => number, appliedRules: () => number) {
     this.#executor = executor;
     this.#appliedVersion = appliedVersion;
+    this.#appliedRules = appliedRules;
   }
 
   /** @param isAdmitted whether the step may run even if its plan does not bound its run time. */
@@ -191,7 +193,8 @@ export class Speculation {
     const next = this.#pending.findIndex(({ precondition }) => precondition?.after === version);
     // One SQLite transaction has one setting of `foreign_keys`. Leaving scripts out is safe: it can only cause a conflict.
     this.#pending = this.#pending[next]?.foreignKeys === foreignKeys ? this.#pending.slice(next) : [];
-    connection.rules = scriptRules;
+    // A new command version also changes the data version, so a script is applied under the one that it ran with here.
+    connection.rules = Math.max(scriptRules, this.#appliedRules());
     connection.settings = settingsOf({ foreignKeys }) ?? usualSettings;
     const loaded = (this.#loaded = { foreignKeys, top: null });
     connection.begin();
