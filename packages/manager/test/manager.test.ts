@@ -8,12 +8,12 @@ import type { Demand, PickRequest } from '../src/queries/ports.ts';
 import type { MemberView } from '../src/membership/ports.ts';
 import { managerConfigSchema, parseManagerConfig } from '../src/config.ts';
 import type { ManagerConfigInput } from '../src/generated/options.ts';
-import { encodeHeartbeat } from '../src/queries/heartbeat-wire.ts';
 import type { NodeInfo, RoutingChange } from '../src/index.ts';
 import { PortableManager } from '../src/manager.ts';
 import { MessageCodec } from '../src/messaging/codec.ts';
 import { Dispatcher } from '../src/messaging/dispatcher.ts';
-import { type ClusterMessageInput, controlTypeIds, messageTypeIds } from '../src/messaging/messages.ts';
+import { controlMessages, controlTypeIds } from '../src/messaging/control-messages.ts';
+import { type ClusterMessageInput, messageTypeIds } from '../src/messaging/messages.ts';
 import {
   FakeBalancer,
   FakeDatabase,
@@ -106,7 +106,7 @@ it('a read goes where heartbeats say that the data is new enough, and the balanc
   };
   messenger.requestPlan = async (to, typeId) => {
     if (typeId !== controlTypeIds.heartbeat) throw failure('UNEXPECTED', 'useless');
-    return encodeHeartbeat({
+    return controlMessages.heartbeat.response.encode({
       replica: { appliedIndex: to === 'n3' ? 900 : 800, isLeader: false, waitedMs: 0 },
       demand: { queriesPerSecond: 7, keys: [] },
     });

@@ -8,7 +8,8 @@ import { isManager, tagNames } from '../membership/node-info.ts';
 import type { JoinRequest, NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipComponent, MemberView } from '../membership/ports.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { handleControl } from '../messaging/control.ts';
+import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
@@ -90,7 +91,7 @@ export class NodeBootstrap {
       this.#setTag(tagNames.expectedVoters, String(engine.situation.settings.expect));
     localLogs?.onFirstWrite(() => engine.refresh());
     members.onForgotten((nodeId) => engine.forget(nodeId));
-    messenger.handle(controlTypeIds.bootstrap, ['node'], async (bytes, { from }) => {
+    handleControl(messenger, controlMessages.bootstrap, async (bytes, { from }) => {
       const request = decodeBootstrapRequest(bytes);
       if (request.report.nodeId !== from)
         throw managerError(

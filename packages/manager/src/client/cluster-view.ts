@@ -5,10 +5,10 @@
  * and refreshes the topology. An idle client sends nothing.
  */
 import type { Clock } from '@cluster/core';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { requestControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { BalancerComponent, Endpoint } from '../queries/ports.ts';
-import { decodeTopology } from '../queries/topology.ts';
 
 const probeEveryMs = 1000;
 const topologyEveryMs = 5000;
@@ -107,11 +107,9 @@ export class ClusterView {
     this.#topologyMs = clock.nowMs();
     this.#topologyRequests++;
     try {
-      const bytes = await messenger.request(nodeId, controlTypeIds.topology, new Uint8Array(0), {
-        timeoutMs,
-        failFast: true,
-      });
-      this.#replicas = new Map(decodeTopology(bytes).replicas.map((replica) => [replica.nodeId, replica]));
+      const call = { timeoutMs, failFast: true };
+      const { replicas } = await requestControl(messenger, nodeId, controlMessages.topology, undefined, call);
+      this.#replicas = new Map(replicas.map((replica) => [replica.nodeId, replica]));
       this.#updateEndpoints();
     } catch {
       // A 0.3 node does not know this request. Without a topology, the client lets the nodes route its reads.

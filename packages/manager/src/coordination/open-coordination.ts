@@ -19,7 +19,8 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ManagerConfig } from '../config.ts';
 import { managerError } from '../errors.ts';
 import { agreedMembers } from '../replication/committed-members.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { handleControl } from '../messaging/control.ts';
+import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
 import type { Logs } from '../replication/raft-groups.ts';
 import { ControlStoreGroup, controlStoreSettings } from './control-store-group.ts';
 
@@ -115,9 +116,9 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     records: coordination.records,
     isAlive: (node) => ['Alive', 'Suspect'].includes(stateOf(node) ?? ''),
   });
-  messenger.handle(
-    controlTypeIds.coordination,
-    ['node'],
+  handleControl(
+    messenger,
+    controlMessages.coordination,
     (bytes) =>
       new Promise((resolve, reject) => {
         coordination.answer(bytes, (outcome) =>

@@ -4,7 +4,7 @@ import * as z from 'zod';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { LeadershipStatus } from '../replication/leadership.ts';
 import type { Survival } from './survival.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { controlTypeIds } from '../messaging/control-messages.ts';
 import type { NodeInfo, NodeState } from '../types.ts';
 import type { HealthReport } from './health-check.ts';
 import { activitiesSchema, type NodeActivity } from './node-activity.ts';

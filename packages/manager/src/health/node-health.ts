@@ -10,7 +10,8 @@ import type { Departure } from '../leave/departure.ts';
 import type { Lifecycle } from '../lifecycle/lifecycle.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipComponent } from '../membership/ports.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { handleControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ClientGuard } from '../queries/client-permissions.ts';
 import type { BalancerComponent } from '../queries/ports.ts';
@@ -78,7 +79,7 @@ export class HealthReporter {
     const { messenger } = node.components;
     /** A survey queries every node, so concurrent requests share one. */
     let survey: Promise<Uint8Array> | null = null;
-    messenger.handle(controlTypeIds.pathMatrix, ['client'], async (_bytes, peer) => {
+    handleControl(messenger, controlMessages.pathMatrix, async (_bytes, peer) => {
       const refusal = guard.refusal(peer, { to: 'metadata' });
       if (refusal !== null) throw refusal;
       lifecycle.assertOpen('paths');
@@ -87,8 +88,8 @@ export class HealthReporter {
         .finally(() => (survey = null));
       return survey;
     });
-    messenger.handle(controlTypeIds.nodeHealth, ['node'], async () => encodeNodeHealth(this.#summary(node)));
-    messenger.handle(controlTypeIds.nodeActivity, ['node'], async () =>
+    handleControl(messenger, controlMessages.nodeHealth, async () => encodeNodeHealth(this.#summary(node)));
+    handleControl(messenger, controlMessages.nodeActivity, async () =>
       encodeJson(activitiesOf(node.replicas, context.logger)),
     );
   }

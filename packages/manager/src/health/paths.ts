@@ -10,7 +10,8 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import type { PathsComponent } from './ports.ts';
 import { asClusterError } from '../errors.ts';
 import { decodePathReport, encodePathReport, type PathReport } from './path-wire.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { handleControl } from '../messaging/control.ts';
+import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
 import type { MeasuredPath } from '../types.ts';
 
 type Pings = Pick<MembershipComponent, 'ping' | 'heardMsAgo'>;
@@ -126,11 +127,11 @@ export class MeasuredPaths implements PathsComponent {
   constructor(options: MeasuredPathsOptions) {
     this.#options = options;
     const { messenger, monitor } = options;
-    messenger.handle(controlTypeIds.pathReport, ['node'], async (bytes, { from }) => {
+    handleControl(messenger, controlMessages.pathReport, async (bytes, { from }) => {
       this.#handleReport(from, decodePathReport(bytes));
       return encodePathReport(this.#report(monitor.report().doubted));
     });
-    messenger.handle(controlTypeIds.pathTrain, ['node'], async () => undefined);
+    handleControl(messenger, controlMessages.pathTrain, () => undefined);
     messenger.onPeer(({ up, peer, reason }) => {
       if (up) this.#connected.add(peer);
       else this.#connected.delete(peer);

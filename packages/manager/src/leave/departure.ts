@@ -1,8 +1,8 @@
 /** Wires graceful leave to a running node: this node's own leave, and the permits that it grants as the leader. */
-import { complete, decodeJson, encodeJson, onAbort, toPromise } from '@cluster/core';
-import * as z from 'zod';
+import { complete, onAbort, toPromise } from '@cluster/core';
 import { tagNames } from '../membership/node-info.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { handleControl, requestControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 import type { LogComponent } from '../replication/ports.ts';
 import { GracefulLeave } from './graceful-leave.ts';
 import { LeavePermits } from './leave-permits.ts';
@@ -15,8 +15,6 @@ export interface DepartureOptions extends LeavingNode {
 }
 
 const barrierMs = 1000;
-const responseSchema = z.object({ obstacle: z.string().nullable() });
-const accepted = { expected: 'response to a leave request', bytesMax: 4096 };
 
 export class Departure {
   readonly #options: DepartureOptions;
@@ -36,9 +34,9 @@ export class Departure {
       requestPermit: (leaderId, timeoutMs, done) =>
         void complete(() => this.#request(leaderId, timeoutMs), done),
     });
-    messenger.handle(controlTypeIds.departure, ['node'], async (_bytes, { from }) =>
-      encodeJson({ obstacle: await this.#decide(from) }),
-    );
+    handleControl(messenger, controlMessages.departure, async (_request, { from }) => ({
+      obstacle: await this.#decide(from),
+    }));
     // A sole voter elects itself while its log opens, before any listener exists.
     this.#permits.refresh();
     log?.onEvent(() => void this.#permits.refresh());
@@ -79,8 +77,8 @@ export class Departure {
     const { context, messenger } = this.#options;
     if (leaderId === context.nodeId) return this.#decide(leaderId);
     const options = { timeoutMs, failFast: true };
-    const response = await messenger.request(leaderId, controlTypeIds.departure, new Uint8Array(0), options);
-    return decodeJson(responseSchema, response, accepted).obstacle;
+    return (await requestControl(messenger, leaderId, controlMessages.departure, undefined, options))
+      .obstacle;
   }
 
   #decide(nodeId: string): Promise<string | null> {

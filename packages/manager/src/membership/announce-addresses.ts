@@ -4,7 +4,7 @@ import type { Transport } from '@cluster/transport';
 import type { MembershipComponent } from './ports.ts';
 import { AddressAnnouncer, AddressFollower } from './node-addresses.ts';
 import { tagNames } from './node-info.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { controlTypeIds } from '../messaging/control-messages.ts';
 import type { MemberDirectory } from './directory.ts';
 
 /** At a node. */

@@ -11,7 +11,8 @@ import * as z from 'zod';
 import type { MembershipComponent } from './ports.ts';
 import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
 import { asClusterError } from '../errors.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { handleControl } from '../messaging/control.ts';
+import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
 
 const addressSchema = z.strictObject({
   host: z.string().min(1).max(255),
@@ -46,7 +47,7 @@ export class Introductions {
 
   constructor(options: IntroductionsOptions) {
     this.#options = options;
-    options.messenger.handle(controlTypeIds.introduction, ['node'], (bytes, context) =>
+    handleControl(options.messenger, controlMessages.introduction, (bytes, context) =>
       this.#receive(bytes, context),
     );
     options.membership.onKnownElsewhere?.(() => {

@@ -5,7 +5,7 @@
 import { type Address, type Clock, decodeJson, encodeJson, type TimerHandle } from '@cluster/core';
 import * as z from 'zod';
 import { parseAddress, splitAddress } from '../config.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { controlTypeIds } from '../messaging/control-messages.ts';
 
 const nodesMax = 4096;
 const accepted = { expected: 'node address list', bytesMax: 1_048_576 };

@@ -2,14 +2,11 @@
  * Removes a node that will not return from every member list. Otherwise it would stay listed as dead for a day, and
  * block rolling restarts.
  */
-import { decodeJson, encodeJson } from '@cluster/core';
-import * as z from 'zod';
 import type { MembershipComponent } from './ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { handleControl, requestControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 
-const schema = z.strictObject({ forget: z.string().min(1).max(128) });
-const accepted = { expected: 'request to forget a node', bytesMax: 1024 };
 const timeoutMs = 2000;
 
 export interface RemovedMembersParts {
@@ -25,18 +22,17 @@ export class RemovedMembers {
 
   constructor(parts: RemovedMembersParts) {
     this.#parts = parts;
-    parts.messenger.handle(controlTypeIds.forgetMember, ['node'], async (bytes) => {
-      this.#forgetHere(decodeJson(schema, bytes, accepted).forget);
-      return new Uint8Array(0);
-    });
+    handleControl(parts.messenger, controlMessages.forgetMember, ({ forget }) => this.#forgetHere(forget));
   }
 
   /** A node that knows the member to be alive keeps it. One that cannot be reached, or runs an older release, forgets it after a day. */
   async forget(nodeId: string): Promise<void> {
     const { messenger, others } = this.#parts;
-    const question = encodeJson({ forget: nodeId });
+    const request = { forget: nodeId };
     await Promise.allSettled(
-      others().map((to) => messenger.request(to, controlTypeIds.forgetMember, question, { timeoutMs })),
+      others().map((to) =>
+        requestControl(messenger, to, controlMessages.forgetMember, request, { timeoutMs }),
+      ),
     );
     this.#forgetHere(nodeId);
   }

@@ -1,6 +1,6 @@
 /** The type of the message that carries a request. Nodes of older releases know only requests without extras. */
 import { hasExtras } from '@cluster/sessions';
-import { controlTypeIds } from './messages.ts';
+import { controlTypeIds } from './control-messages.ts';
 
 export const typeOf = (bytes: Uint8Array): number =>
   hasExtras(bytes) ? controlTypeIds.sessionRequest : controlTypeIds.sessionCall;

@@ -167,7 +167,7 @@ export const messageSchemas = {
   Custom: customSchema,
 } as const satisfies Record<MessageKind, z.ZodType>;
 
-/** Transport type ids: 16–63 belong to the manager. */
+/** The transport type of each kind. `control-messages.ts` has the manager's other types. */
 export const messageTypeIds = {
   Query: 16,
   QueryResult: 17,
@@ -179,40 +179,6 @@ export const messageTypeIds = {
   TransactionAbort: 23,
   Custom: 24,
 } as const satisfies Record<MessageKind, number>;
-
-/** Transport type IDs of the manager's internal messages. */
-export const controlTypeIds = {
-  raft: 1,
-  openSession: 32,
-  roster: 33,
-  coordination: 34,
-  sessionCall: 35,
-  sessionCopy: 36,
-  transactionWork: 37,
-  nodeAddresses: 38,
-  introduction: 39,
-  nodeReport: 40,
-  pathReport: 41,
-  pathMatrix: 42,
-  pathTrain: 43,
-  heartbeat: 44,
-  commandRules: 45,
-  sessionRequest: 46,
-  forgetMember: 47,
-  nodeHealth: 48,
-  departure: 49,
-  leader: 50,
-  rows: 51,
-  nodeActivity: 54,
-  checksum: 55,
-  topology: 60,
-  nodeChange: 58,
-  bootstrap: 56,
-  autopilot: 57,
-  gatewayTransaction: 61,
-  sqlStream: 62,
-  replicaProgress: 63,
-} as const;
 
 /** Kinds a client (a process outside the cluster) may send; all others are for nodes. */
 export const clientKinds: readonly MessageKind[] = ['Query', 'ReplicationLog'];

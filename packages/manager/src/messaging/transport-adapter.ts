@@ -12,7 +12,9 @@ import {
   toPromise,
   withReason,
 } from '@cluster/core';
-import { controlTypeIds, messageTypeIds } from './messages.ts';
+import { controlTypeIds } from './control-messages.ts';
+import { messageTypeIds } from './messages.ts';
+import { withExtendedTypes } from './extended-types.ts';
 import type { Loopback } from './loopback.ts';
 
 /** Statements and rows. Not sessions and messages of the application: the compressed length could give away a secret in them. */
@@ -125,7 +127,7 @@ export function messengerComponent(
   const requestFor = (done: Done<Uint8Array>, ...sent: Parameters<typeof request>): void =>
     void complete(() => request(...sent), done);
 
-  return {
+  return withExtendedTypes({
     address: transport.local,
     requestTimeoutMs,
     handle: (typeId, roles, handler, { lent } = { lent: false }) => {
@@ -184,5 +186,5 @@ export function messengerComponent(
         request_duration_ms: value('request_duration_ms'),
       };
     },
-  };
+  });
 }

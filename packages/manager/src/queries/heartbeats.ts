@@ -6,8 +6,9 @@
 import type { Clock, TimerHandle } from '@cluster/core';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { asClusterError } from '../errors.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
-import { decodeHeartbeat, encodeHeartbeat, type Heartbeat } from './heartbeat-wire.ts';
+import { requestControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import type { Heartbeat } from '../messaging/control-schemas.ts';
 
 const intervalMs = 1000;
 /** A node that has sent a heartbeat within this time is not asked. */
@@ -44,9 +45,9 @@ export class Heartbeats {
   }
 
   /** Takes the heartbeat of another node. @returns that of this node. */
-  receive(from: string, bytes: Uint8Array): Uint8Array {
-    this.#record(from, decodeHeartbeat(bytes));
-    return encodeHeartbeat(this.#options.read());
+  receive(from: string, heartbeat: Heartbeat): Heartbeat {
+    this.#record(from, heartbeat);
+    return this.#options.read();
   }
 
   stop(): void {
@@ -71,8 +72,7 @@ export class Heartbeats {
     const { clock, messenger, read } = this.#options;
     const call = { priority: 'High', timeoutMs: intervalMs } as const;
     try {
-      const bytes = encodeHeartbeat(read());
-      this.#record(to, decodeHeartbeat(await messenger.request(to, controlTypeIds.heartbeat, bytes, call)));
+      this.#record(to, await requestControl(messenger, to, controlMessages.heartbeat, read(), call));
     } catch (error) {
       // Not reported: the next heartbeat may arrive.
       if (asClusterError(error).code === 'TRANSPORT_REMOTE_ERROR')

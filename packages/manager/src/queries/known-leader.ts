@@ -4,7 +4,7 @@
  */
 import type { Clock } from '@cluster/core';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { controlTypeIds } from '../messaging/control-messages.ts';
 
 /** How long an answer counts, while there are writes. */
 const freshMs = 1000;

@@ -8,7 +8,9 @@ import { toNodeInfo } from '../membership/node-info.ts';
 import type { MembershipComponent } from '../membership/ports.ts';
 import type { Callers } from '../messaging/callers.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
-import { type ClusterMessageInput, controlTypeIds, type MessageOf } from '../messaging/messages.ts';
+import { handleControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import type { PeerContext } from '../messaging/ports.ts';
 import { decodeWriterRequest, encodeWriterAnswer, identityOf } from '../messaging/writer-wire.ts';
 import type { ShardReplica } from '../replication/shard-logs.ts';
@@ -20,7 +22,6 @@ import type { QueryOptions } from './query-service.ts';
 import type { RouteRequest } from './replica-choice.ts';
 import { ReplicaReads } from './replica-reads.ts';
 import { RowStreams } from './row-streams.ts';
-import { encodeTopology } from './topology.ts';
 
 export interface NodeQueriesOptions extends QueryRoutingOptions {
   readonly membership: Pick<MembershipComponent, 'members'>;
@@ -164,32 +165,30 @@ export class NodeQueries {
       const { term = 0, commitIndex = 0 } = replicas.data?.log.status() ?? {};
       return { kind: 'HeartBeat', nodeId, term, commitIndex, load: this.routing.load.report() };
     });
-    messenger.handle(controlTypeIds.heartbeat, ['node'], async (bytes, { from }) =>
-      this.routing.heartbeats.receive(from, bytes),
+    handleControl(messenger, controlMessages.heartbeat, (heartbeat, { from }) =>
+      this.routing.heartbeats.receive(from, heartbeat),
     );
-    messenger.handle(controlTypeIds.openSession, ['node', 'client'], (bytes, peer) =>
-      this.#openWriter(bytes, peer),
-    );
-    messenger.handle(controlTypeIds.leader, ['node', 'client'], async (_bytes, { role, from }) => {
+    handleControl(messenger, controlMessages.openSession, (bytes, peer) => this.#openWriter(bytes, peer));
+    handleControl(messenger, controlMessages.leader, (_request, { role, from }) => {
       const replica = this.#replicaFor(identityOf(role, from)) ?? replicas.data;
       return new TextEncoder().encode(replica?.log.status().leaderId ?? '');
     });
-    messenger.handle(controlTypeIds.topology, ['client'], async () => {
+    handleControl(messenger, controlMessages.topology, () => {
       const hosts = this.#hasDatabase && !dispatcher.hasHandler('Query') ? replicas.hosts() : [];
       const nodes = this.#options.membership
         .members()
         .filter(({ id }) => hosts.includes(id))
         .map((member) => toNodeInfo(member, member.state, 0));
-      return encodeTopology({
+      return {
         replicas: nodes.map(({ id, capacity, datacenter, rack }) => ({
           nodeId: id,
           weight: capacity,
           datacenter,
           rack,
         })),
-      });
+      };
     });
-    messenger.handle(controlTypeIds.rows, ['node', 'client'], async (bytes, peer) => {
+    handleControl(messenger, controlMessages.rows, async (bytes, peer) => {
       const refusal = guard.refusalOfQuery(peer, 'read');
       return this.#rowStreams.answer(bytes, identityOf(peer.role, peer.from), refusal);
     });

@@ -5,12 +5,8 @@ import type { NodeContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, logMissing, managerError } from '../errors.ts';
 import type { Dispatcher, SendMessageOptions } from '../messaging/dispatcher.ts';
-import {
-  type ClusterMessage,
-  type ClusterMessageInput,
-  controlTypeIds,
-  type MessageOf,
-} from '../messaging/messages.ts';
+import { controlTypeIds } from '../messaging/control-messages.ts';
+import type { ClusterMessage, ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
 import { decodeWriterAnswer, encodeWriterRequest } from '../messaging/writer-wire.ts';
 import type { Proposer } from '../replication/proposer.ts';

@@ -14,7 +14,7 @@ import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import { Deadline, renewableDeadline, renewed } from '../deadline.ts';
 import { askAnother, managerError } from '../errors.ts';
-import type { ReplicaReport } from './heartbeat-wire.ts';
+import type { ReplicaReport } from '../messaging/control-schemas.ts';
 import { joinIdempotencyKey, type KeyedStatement, splitIdempotencyKey } from './idempotency-key.ts';
 import type { LoadMeter } from './load.ts';
 import type { ManagerMetrics } from '../base/metrics.ts';

@@ -12,7 +12,7 @@
 import type { Clock } from '@cluster/core';
 import type { BalancerComponent, PickRequest, Route } from './ports.ts';
 import type { LogComponent, LogStatus } from '../replication/ports.ts';
-import type { ReplicaReport } from './heartbeat-wire.ts';
+import type { ReplicaReport } from '../messaging/control-schemas.ts';
 import { ReplicaPositions } from './replica-positions.ts';
 
 export interface ReplicaChoiceOptions {

@@ -17,7 +17,7 @@ import type { SqlParams, SqlValue } from '@cluster/transactions';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import { MessageCodec } from '../messaging/codec.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { controlTypeIds } from '../messaging/control-messages.ts';
 
 /** Options of `rows()`. */
 export interface RowsOptions extends Pick<CallOptions, 'signal'> {

@@ -2,7 +2,8 @@
 import type { Clock } from '@cluster/core';
 import type { DatabaseChannel } from '@cluster/transactions/database';
 import { managerError } from '../errors.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { type ControlMessage, handleControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { askLeader, KnownLeader } from './known-leader.ts';
 
@@ -15,18 +16,18 @@ export interface SqlStreams {
 }
 
 export class SqlStreamChannel implements SqlStreams {
-  readonly #typeId: number;
+  readonly #message: ControlMessage<Uint8Array, Uint8Array>;
   #handler: ((request: Uint8Array) => Promise<Uint8Array>) | null = null;
   #messenger: MessengerComponent | null = null;
 
-  constructor(typeId: number = controlTypeIds.sqlStream) {
-    this.#typeId = typeId;
+  constructor(message: ControlMessage<Uint8Array, Uint8Array> = controlMessages.sqlStream) {
+    this.#message = message;
   }
 
   /** To be called when the node has opened its transport. */
   attach(messenger: MessengerComponent): void {
     this.#messenger = messenger;
-    messenger.handle(this.#typeId, ['node'], async (request) => {
+    handleControl(messenger, this.#message, async (request) => {
       if (this.#handler === null) throw managerError('MANAGER_NO_ENDPOINT', 'This node runs no SQL server.');
       return this.#handler(request);
     });
@@ -38,7 +39,7 @@ export class SqlStreamChannel implements SqlStreams {
 
   async forward(nodeId: string, request: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     if (this.#messenger === null) throw managerError('MANAGER_NOT_RUNNING', 'The manager is not running.');
-    return this.#messenger.request(nodeId, this.#typeId, request, { timeoutMs, failFast: true });
+    return this.#messenger.request(nodeId, this.#message.id, request, { timeoutMs, failFast: true });
   }
 }
 
@@ -47,7 +48,7 @@ export class GatewayChannel extends SqlStreamChannel implements DatabaseChannel 
   replicas = (): readonly string[] => [];
 
   constructor() {
-    super(controlTypeIds.gatewayTransaction);
+    super(controlMessages.gatewayTransaction);
   }
 
   /** As `attach`. @param others the other nodes with a replica. */

@@ -1,21 +1,11 @@
 /** A gateway is not a member of any Raft group, so it forwards `addNode` and `removeNode` to a voter as a whole. */
-import { type ClusterError, decodeJson, encodeJson } from '@cluster/core';
-import * as z from 'zod';
+import type { ClusterError } from '@cluster/core';
 import type { Deadline } from '../deadline.ts';
 import { asClusterError, isUnknownType } from '../errors.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { handleControl, orFailure, requestControl, throwIfFailed } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import { decodeRosterAnswer, encodeRosterAnswer } from '../replication/roster-wire.ts';
-
-const nodeId = z.string().min(1).max(128);
-const changeSchema = z.discriminatedUnion('call', [
-  z.object({ call: z.literal('addNode'), nodeId, voter: z.boolean() }),
-  z.object({ call: z.literal('removeNode'), nodeId, bar: z.boolean(), mustExist: z.boolean() }),
-]);
-const requestSchema = z.object({ change: changeSchema, timeoutMs: z.number().min(0) });
-const accepted = { expected: 'membership change request', bytesMax: 1024 };
-
-export type NodeChange = z.output<typeof changeSchema>;
+import type { NodeChange } from '../messaging/control-schemas.ts';
 
 const retryMs = 100;
 /** Caps an infinite timeout, which JSON cannot carry. */
@@ -33,15 +23,9 @@ export function serveGateways(
   messenger: Pick<MessengerComponent, 'handle'>,
   apply: (change: NodeChange, options: { timeoutMs: number; signal: AbortSignal }) => Promise<void>,
 ): void {
-  messenger.handle(controlTypeIds.nodeChange, ['node'], async (bytes, { signal }) => {
-    try {
-      const { change, timeoutMs } = decodeJson(requestSchema, bytes, accepted);
-      await apply(change, { timeoutMs, signal });
-      return encodeRosterAnswer(null);
-    } catch (error) {
-      return encodeRosterAnswer(asClusterError(error));
-    }
-  });
+  handleControl(messenger, controlMessages.nodeChange, ({ change, timeoutMs }, { signal }) =>
+    orFailure(() => apply(change, { timeoutMs, signal })),
+  );
 }
 
 /**
@@ -69,20 +53,22 @@ export async function forwardToVoter(
     if (to === undefined) return false;
     deadline.check('MANAGER_CHANGE_UNFINISHED', last);
     const timeoutMs = Math.min(deadline.leftMs, attemptMsMax);
-    let response: Uint8Array | null = null;
+    let hasResponded = false;
     try {
       const call = { timeoutMs, signal: deadline.signal, failFast: true };
-      response = await messenger.request(
+      const response = await requestControl(
+        messenger,
         to,
-        controlTypeIds.nodeChange,
-        encodeJson({ change, timeoutMs }),
+        controlMessages.nodeChange,
+        { change, timeoutMs },
         call,
       );
-      decodeRosterAnswer(response);
+      hasResponded = true;
+      throwIfFailed(response);
       return true;
     } catch (error) {
       last = asClusterError(error);
-      const isFinal = response === null ? last.code === 'TRANSPORT_CLOSED' : !unableCodes.has(last.code);
+      const isFinal = hasResponded ? !unableCodes.has(last.code) : last.code === 'TRANSPORT_CLOSED';
       if (isFinal) throw last;
       if (isUnknownType(last)) outdated.add(to);
       failures.set(to, (failures.get(to) ?? 0) + 1);

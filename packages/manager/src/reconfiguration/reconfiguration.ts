@@ -4,16 +4,17 @@ import type { NodeBootstrap } from '../bootstrap/node-bootstrap.ts';
 import type { NodeContext } from '../context.ts';
 import type { RevocationsComponent } from '../coordination/ports.ts';
 import { Deadline } from '../deadline.ts';
-import { asClusterError, controlStoreMissing, managerError } from '../errors.ts';
+import { controlStoreMissing, managerError } from '../errors.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipComponent } from '../membership/ports.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { handleControl, orFailure } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
-import { decodeRosterRequest, encodeRosterAnswer } from '../replication/roster-wire.ts';
+import type { NodeChange, RosterRequest } from '../messaging/control-schemas.ts';
 import { withdraw } from '../voters/autopilot.ts';
-import { forwardToVoter, type NodeChange, serveGateways } from './gateway-forwarding.ts';
+import { forwardToVoter, serveGateways } from './gateway-forwarding.ts';
 import { whileProgressing } from './while-progressing.ts';
 
 export interface ReconfigurationOptions {
@@ -47,8 +48,8 @@ export class Reconfiguration {
 
   constructor(options: ReconfigurationOptions) {
     this.#options = options;
-    options.messenger.handle(controlTypeIds.roster, ['node'], (bytes, { signal }) =>
-      this.#serve(bytes, signal),
+    handleControl(options.messenger, controlMessages.roster, (request, { signal }) =>
+      orFailure(() => this.#serve(request, signal)),
     );
     serveGateways(options.messenger, async (change, call) => {
       options.replicas.requireData(change.call);
@@ -132,19 +133,13 @@ export class Reconfiguration {
     ]);
   }
 
-  /** Makes a change that another node has forwarded to this one as the leader. An error is returned in the response. */
-  async #serve(bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+  /** Makes a change that another node has forwarded to this one as the leader. */
+  async #serve({ log, change }: RosterRequest, signal: AbortSignal): Promise<void> {
     const { context, quorum, replicas } = this.#options;
-    try {
-      const { log, change } = decodeRosterRequest(bytes);
-      const roster = (log === 'data' ? replicas.data : quorum)?.roster;
-      if (!roster)
-        throw managerError('MANAGER_NOT_VOTER', `This node is not a member of the ${log} Raft group.`);
-      await roster.serve(change, { timeoutMs: context.config.attemptTimeoutMs, signal });
-      return encodeRosterAnswer(null);
-    } catch (error) {
-      return encodeRosterAnswer(asClusterError(error));
-    }
+    const roster = (log === 'data' ? replicas.data : quorum)?.roster;
+    if (!roster)
+      throw managerError('MANAGER_NOT_VOTER', `This node is not a member of the ${log} Raft group.`);
+    await roster.serve(change, { timeoutMs: context.config.attemptTimeoutMs, signal });
   }
 
   #deadline({ signal, timeoutMs }: CallOptions): Deadline {

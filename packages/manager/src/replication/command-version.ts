@@ -2,10 +2,10 @@
  * Wires the command version upgrade (`command-version.machine.ts`) to the databases of a node. The same request also
  * reports how far a member has applied the Raft log.
  */
-import { type Clock, complete, decodeJson, encodeJson, type TimerHandle, type Tracer } from '@cluster/core';
+import { type Clock, complete, type TimerHandle, type Tracer } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
-import * as z from 'zod';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { handleControl, requestControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { CommandVersionUpgrade } from './command-version-upgrade.ts';
 import { agreedMembers } from './committed-members.ts';
@@ -13,10 +13,6 @@ import type { LogComponent } from './ports.ts';
 
 const pollMs = 1000;
 const timeoutMs = 5000;
-
-const requestSchema = z.object({ group: z.int().min(0) });
-const responseSchema = z.object({ rules: z.int().min(0), appliedIndex: z.int().min(0) });
-type Response = z.output<typeof responseSchema>;
 
 export interface CommandVersionsOptions {
   readonly nodeId: string;
@@ -37,16 +33,10 @@ export class CommandVersions {
   constructor(options: CommandVersionsOptions) {
     this.#options = options;
     const { nodeId, clock, tracer, databases, logOf, messenger, onBug } = options;
-    messenger.handle(controlTypeIds.commandRules, ['node'], async (bytes) => {
-      const { group } = decodeJson(requestSchema, bytes, {
-        expected: 'command version request',
-        bytesMax: 1024,
-      });
-      return encodeJson({
-        rules: databases.find((one) => one.group === group)?.database.rules?.newest ?? 0,
-        appliedIndex: logOf(group)?.status().appliedIndex ?? 0,
-      } satisfies Response);
-    });
+    handleControl(messenger, controlMessages.commandRules, ({ group }) => ({
+      rules: databases.find((one) => one.group === group)?.database.rules?.newest ?? 0,
+      appliedIndex: logOf(group)?.status().appliedIndex ?? 0,
+    }));
     for (const { group, database } of databases) {
       database.watchCopies?.((index) => this.#hasAppliedElsewhere(group, index));
       if (database.rules === undefined) continue;
@@ -97,15 +87,9 @@ export class CommandVersions {
     return responses.some((one) => one.status === 'fulfilled' && one.value.appliedIndex >= index);
   }
 
-  async #request(nodeId: string, group: number): Promise<Response> {
+  #request(nodeId: string, group: number): Promise<{ rules: number; appliedIndex: number }> {
     const { messenger } = this.#options;
     const options = { timeoutMs, failFast: true };
-    const response = await messenger.request(
-      nodeId,
-      controlTypeIds.commandRules,
-      encodeJson({ group }),
-      options,
-    );
-    return decodeJson(responseSchema, response, { expected: 'command version response', bytesMax: 1024 });
+    return requestControl(messenger, nodeId, controlMessages.commandRules, { group }, options);
   }
 }

@@ -1,17 +1,14 @@
 /** Wires the majority vote on diverged replicas (`divergence.machine.ts`) to the databases of a node. */
-import { type Clock, decodeJson, encodeJson, type Tracer } from '@cluster/core';
-import * as z from 'zod';
-import { controlTypeIds } from '../messaging/messages.ts';
+import type { Clock, Tracer } from '@cluster/core';
+import { handleControl, requestControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { agreedMembers } from './committed-members.ts';
 import { DivergenceVote } from './divergence-vote.ts';
 import type { Replicas } from './replicas.ts';
 
 const pollMs = 1000;
-const timeoutMs = 5000;
-
-const requestSchema = z.object({ group: z.int().min(0), block: z.int().min(0), checksum: z.number() });
-const responseSchema = z.object({ checksum: z.number().nullable() });
+const call = { timeoutMs: 5000, failFast: true };
 
 export interface DivergenceOptions {
   readonly nodeId: string;
@@ -26,10 +23,9 @@ export interface DivergenceOptions {
 export function startDivergenceVotes(options: DivergenceOptions): { stop(): void } {
   const { nodeId, clock, tracer, messenger, replicas, onBug } = options;
   const votes = new Map<number, DivergenceVote>();
-  messenger.handle(controlTypeIds.checksum, ['node'], async (bytes) => {
-    const request = decodeJson(requestSchema, bytes, { expected: 'checksum request', bytesMax: 1024 });
-    return encodeJson({ checksum: votes.get(request.group)?.serve(request) ?? null });
-  });
+  handleControl(messenger, controlMessages.checksum, (request) => ({
+    checksum: votes.get(request.group)?.serve(request) ?? null,
+  }));
   for (const { group, database } of replicas.databases) {
     if (database.checksums === undefined) continue;
     const vote = new DivergenceVote({
@@ -45,18 +41,10 @@ export function startDivergenceVotes(options: DivergenceOptions): { stop(): void
         return log && agreedMembers(log);
       },
       request: (to, request, respond) =>
-        void messenger
-          .request(to, controlTypeIds.checksum, encodeJson({ group, ...request }), {
-            timeoutMs,
-            failFast: true,
-          })
-          .then((bytes) =>
-            decodeJson(responseSchema, bytes, { expected: 'checksum response', bytesMax: 1024 }),
-          )
-          .then(
-            ({ checksum }) => respond(checksum),
-            () => undefined,
-          ),
+        void requestControl(messenger, to, controlMessages.checksum, { group, ...request }, call).then(
+          ({ checksum }) => respond(checksum),
+          () => undefined,
+        ),
     });
     votes.set(group, vote);
   }

@@ -4,7 +4,7 @@
  */
 import type { RaftChannel } from '@cluster/raft';
 import type { Transport } from '@cluster/transport';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { controlTypeIds } from '../messaging/control-messages.ts';
 import type { IsFar } from '../messaging/ports.ts';
 
 /** @param isFar entries and snapshots for these nodes are compressed, where the transport finds that it pays. */

@@ -12,7 +12,7 @@ import {
   type RestartRecord,
   restartRecord,
 } from '@cluster/leases';
-import type { GroupReport, NodeReport } from './node-report.ts';
+import type { GroupReport, NodeReport } from '../messaging/control-schemas.ts';
 
 /** A Raft group on this node. */
 export interface RestartGroup {

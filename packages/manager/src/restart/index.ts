@@ -5,7 +5,7 @@ import * as restart from './rolling-restart.ts';
 
 export type { RestartProgress } from '../types.ts';
 export type { RestartAgentOptions, RestartGroup } from './agent.ts';
-export type { GroupReport, NodeReport } from './node-report.ts';
+export type { GroupReport, NodeReport } from '../messaging/control-schemas.ts';
 export type { RollingRestartParts, RollingRestartPlan } from './rolling-restart.ts';
 
 /** Performs this node's part of the rolling restart that the control store records. */

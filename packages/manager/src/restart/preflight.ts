@@ -4,7 +4,7 @@
  */
 import { failoverRecord, type NodeLeaseRecord, nodeLeaseRecord, type RecordsView } from '@cluster/leases';
 import { type SlotRecord, slotRecord } from '@cluster/sessions';
-import type { NodeReport } from './node-report.ts';
+import type { NodeReport } from '../messaging/control-schemas.ts';
 
 export interface Situation {
   /** The members that have not left the cluster, and whether each seems alive from this node. */

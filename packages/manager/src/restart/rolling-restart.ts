@@ -29,7 +29,7 @@ import {
 } from '@cluster/leases';
 import { managerError } from '../errors.ts';
 import type { RestartProgress, RestartStep } from '../types.ts';
-import type { NodeReport } from './node-report.ts';
+import type { NodeReport } from '../messaging/control-schemas.ts';
 import {
   drainObstacle,
   highestCommits,

@@ -19,10 +19,10 @@ import type { MemberView } from '../membership/ports.ts';
 import type { MessengerComponent, SendOptions } from '../messaging/ports.ts';
 import { managerError } from '../errors.ts';
 import { typeOf } from '../messaging/message-type.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { handleControl, requestControl } from '../messaging/control.ts';
+import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import { RestartAgent, type RestartGroup } from '../restart/agent.ts';
-import { decodeReport, encodeReport } from '../restart/node-report.ts';
 import { progressOf } from '../restart/progress.ts';
 import { RestartService } from '../restart/service.ts';
 import type { NodeInfo, RestartProgress } from '../types.ts';
@@ -155,8 +155,7 @@ export class NodeSessions {
         if (to === nodeId) return done({ ok: true, value: this.#agent.report() });
         const options = { timeoutMs: reportTimeoutMs };
         void complete(
-          async () =>
-            decodeReport(await messenger.request(to, controlTypeIds.nodeReport, new Uint8Array(0), options)),
+          () => requestControl(messenger, to, controlMessages.nodeReport, undefined, options),
           done,
         );
       },
@@ -166,10 +165,10 @@ export class NodeSessions {
 
   #listen(): void {
     const { messenger, coordination } = this.#options;
-    for (const type of [controlTypeIds.sessionCall, controlTypeIds.sessionRequest])
-      messenger.handle(
-        type,
-        ['node', 'client'],
+    for (const message of [controlMessages.sessionCall, controlMessages.sessionRequest])
+      handleControl(
+        messenger,
+        message,
         (bytes, context) =>
           new Promise((resolve, reject) => {
             const { role, from } = context;
@@ -178,16 +177,16 @@ export class NodeSessions {
             this.#engine.receiveCall(bytes, sender, resolve, reject);
           }),
       );
-    messenger.handle(
-      controlTypeIds.sessionCopy,
-      ['node'],
+    handleControl(
+      messenger,
+      controlMessages.sessionCopy,
       async (bytes, { from }) => this.#engine.receiveCopies(bytes, from),
       { lent: true },
     );
-    messenger.handle(controlTypeIds.nodeReport, ['node'], async () => {
+    handleControl(messenger, controlMessages.nodeReport, () => {
       // A node that is asked for a report has to follow the record of the rolling restart, and takes a lease for it.
       coordination.records.start();
-      return encodeReport(this.#agent.report());
+      return this.#agent.report();
     });
   }
 

@@ -1,6 +1,7 @@
 /** Distributed tracing. The transport propagates the W3C trace context with each message. */
 import type { MessengerComponent } from '../messaging/ports.ts';
-import { controlTypeIds, messageTypeIds } from '../messaging/messages.ts';
+import { controlTypeIds } from '../messaging/control-messages.ts';
+import { messageTypeIds } from '../messaging/messages.ts';
 
 /** The attributes of a span. */
 export type SpanAttributes = Readonly<Record<string, string | number | boolean>>;

@@ -34,7 +34,8 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import { managerError } from '../errors.ts';
 import { MessageCodec } from '../messaging/codec.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { handleControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 import { TransportParticipants } from './remote-participants.ts';
 import type { Shard, ShardLog } from '../replication/shard.ts';
 import { decodeWork, encodeWorkAnswer, parsePartName } from './wire.ts';
@@ -285,7 +286,7 @@ export class NodeTransactions {
         if (lease !== undefined) lastLeases.set(node, lease.id);
       }
     });
-    messenger.handle(controlTypeIds.transactionWork, ['node'], async (bytes) => {
+    handleControl(messenger, controlMessages.transactionWork, async (bytes) => {
       const { statement, timeoutMs, ...key } = decodeWork(this.#codec, bytes);
       const outcome = await new Promise<Outcome<StatementResult>>((resolve) => {
         this.#participations.work(key, statement, timeoutMs, resolve);

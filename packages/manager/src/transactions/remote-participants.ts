@@ -12,7 +12,8 @@ import { partName } from '@cluster/transactions/database';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { MessageCodec } from '../messaging/codec.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
-import { type ClusterMessageInput, controlTypeIds } from '../messaging/messages.ts';
+import { controlTypeIds } from '../messaging/control-messages.ts';
+import type { ClusterMessageInput } from '../messaging/messages.ts';
 import { decodeWorkAnswer, encodeWork } from './wire.ts';
 
 export interface TransportParticipantsOptions {

@@ -6,7 +6,8 @@ import { managerError } from '../errors.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipComponent, MemberView } from '../membership/ports.ts';
-import { controlTypeIds } from '../messaging/messages.ts';
+import { handleControl } from '../messaging/control.ts';
+import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { AutopilotEngine, type LeaderView, type ObservedServer } from './autopilot-engine.ts';
@@ -74,7 +75,7 @@ export class Autopilot {
         void complete(async () => (await request(messenger, id, 'ask'))[0] === 1, done),
       change: (change, done) => void complete(() => this.#change(change), done),
     });
-    messenger.handle(controlTypeIds.autopilot, ['node'], (bytes) => {
+    handleControl(messenger, controlMessages.autopilot, (bytes) => {
       this.#isWithdrawn ||= bytes[0] === requests.withdraw;
       // A node that is a member here, and a spare to the leader, belongs to a different cluster or has yet to learn of its removal.
       const isSpare = replicas.openLog !== null && replicas.data === null;

@@ -3,12 +3,12 @@ import { ManualClock } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { PortableClient } from '../../src/client/client.ts';
 import { MessageCodec } from '../../src/messaging/codec.ts';
-import { controlTypeIds, messageTypeIds, type MessageOf } from '../../src/messaging/messages.ts';
+import { controlMessages, controlTypeIds } from '../../src/messaging/control-messages.ts';
+import { messageTypeIds, type MessageOf } from '../../src/messaging/messages.ts';
 import type { SendOptions } from '../../src/messaging/ports.ts';
 import { encodeWriterAnswer } from '../../src/messaging/writer-wire.ts';
 import type { BalancerSettings } from '../../src/queries/balancer-adapter.ts';
 import { databaseError, rowsToSend } from '../../src/queries/database-error.ts';
-import { encodeTopology } from '../../src/queries/topology.ts';
 
 interface Node {
   roundTripMs: number;
@@ -66,7 +66,7 @@ async function setUp({
       rack: '',
       datacenter: nodes[nodeId].datacenter,
     }));
-    return encodeTopology({ replicas });
+    return controlMessages.topology.response.encode({ replicas });
   };
   const client = new PortableClient({
     clock,

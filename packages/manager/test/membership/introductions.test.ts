@@ -1,7 +1,7 @@
 import { decode, encode, failure, settle } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { Introductions } from '../../src/membership/introductions.ts';
-import { controlTypeIds } from '../../src/messaging/messages.ts';
+import { controlTypeIds } from '../../src/messaging/control-messages.ts';
 import { FakeMembership, FakeMessenger } from '../fakes.ts';
 
 function setUp(plan: (to: string) => Promise<void> = async () => undefined) {

@@ -2,10 +2,12 @@
 import { ManualClock, settle } from '@cluster/sim/testing';
 import { RemoteHandlerError } from '@cluster/transport';
 import { describe, expect, it } from 'vitest';
-import { decodeHeartbeat, encodeHeartbeat, type Heartbeat } from '../../src/queries/heartbeat-wire.ts';
+import { controlMessages } from '../../src/messaging/control-messages.ts';
+import type { Heartbeat } from '../../src/messaging/control-schemas.ts';
 import { Heartbeats } from '../../src/queries/heartbeats.ts';
 import { FakeMessenger } from '../fakes.ts';
 
+const { request: body } = controlMessages.heartbeat;
 const heartbeat = (appliedIndex: number | null, queriesPerSecond = 0): Heartbeat => ({
   replica: appliedIndex === null ? null : { appliedIndex, isLeader: false, waitedMs: 0 },
   demand: { queriesPerSecond, keys: [] },
@@ -24,7 +26,7 @@ function makeNodes(names: readonly string[], old: readonly string[] = []) {
     messenger.requestPlan = async (to, _typeId, bytes) => {
       asked.push(`${name} ${to}`);
       if (old.includes(to)) throw new RemoteHandlerError(to, 'TRANSPORT_NO_HANDLER', 'no handler');
-      return (nodes.get(to) as Heartbeats).receive(name, bytes);
+      return body.encode((nodes.get(to) as Heartbeats).receive(name, body.decode(bytes)));
     };
     const heartbeats = new Heartbeats({
       nodeId: name,
@@ -80,13 +82,11 @@ describe('heartbeats', () => {
   });
 
   it('are refused when they are none', () => {
-    const good = encodeHeartbeat(heartbeat(3, 5));
-    expect(decodeHeartbeat(good)).toEqual(heartbeat(3, 5));
+    const good = body.encode(heartbeat(3, 5));
+    expect(body.decode(good)).toEqual(heartbeat(3, 5));
     const bad = [{}, heartbeat(-1), heartbeat(0.5), heartbeat(3, -5), { replica: null, demand: { keys: 5 } }];
-    const bytes = [Uint8Array.of(1, 2), ...bad.map((one) => encodeHeartbeat(one as Heartbeat))];
+    const bytes = [Uint8Array.of(1, 2), ...bad.map((one) => body.encode(one as Heartbeat))];
     for (const one of bytes)
-      expect(() => decodeHeartbeat(one)).toThrow(
-        expect.objectContaining({ code: 'MANAGER_MESSAGE_REFUSED' }),
-      );
+      expect(() => body.decode(one)).toThrow(expect.objectContaining({ code: 'MANAGER_MESSAGE_REFUSED' }));
   });
 });

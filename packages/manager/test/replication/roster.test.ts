@@ -1,14 +1,11 @@
+import { type ClusterError, failureOf } from '@cluster/core';
 import { failure, ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import type { LogStatus, MemberChange, RosterChange } from '../../src/replication/ports.ts';
 import { Deadline } from '../../src/deadline.ts';
-import {
-  decodeRosterAnswer,
-  decodeRosterRequest,
-  encodeRosterAnswer,
-  encodeRosterRequest,
-  forwardRosterChange,
-} from '../../src/replication/roster-wire.ts';
+import { throwIfFailed } from '../../src/messaging/control.ts';
+import { controlMessages } from '../../src/messaging/control-messages.ts';
+import { forwardRosterChange } from '../../src/replication/roster-wire.ts';
 import { RosterChanges } from '../../src/replication/roster.ts';
 import { FakeLog, FakeMessenger } from '../fakes.ts';
 
@@ -216,6 +213,10 @@ describe('a removal', () => {
 });
 
 describe('the wire', () => {
+  const { roster } = controlMessages;
+  const encodeRosterAnswer = (error: ClusterError | null): Uint8Array =>
+    roster.response.encode({ failure: error && failureOf(error) });
+  const decodeRosterAnswer = (bytes: Uint8Array): void => throwIfFailed(roster.response.decode(bytes));
   const request = (more: object): string =>
     JSON.stringify({ log: 'data', change: { nodeId: 'a', becomes: 'staged', epoch: null, ...more } });
 
@@ -224,7 +225,7 @@ describe('the wire', () => {
       log: 'coordinator',
       change: { nodeId: 'n4', becomes: 'staged', epoch: 7 },
     } as const;
-    expect(decodeRosterRequest(encodeRosterRequest(request))).toEqual(request);
+    expect(roster.request.decode(roster.request.encode(request))).toEqual(request);
     expect(() => decodeRosterAnswer(encodeRosterAnswer(null))).not.toThrow();
     expect(() => decodeRosterAnswer(encodeRosterAnswer(underWay))).toThrow(
       expect.objectContaining({ code: 'RAFT_CHANGE_UNDER_WAY', fault: 'caller', retry: 'safe' }),
@@ -241,7 +242,7 @@ describe('the wire', () => {
     ['too much', ' '.repeat(40_000)],
   ])('refuses %s', (_what, text) => {
     const bytes = new TextEncoder().encode(text);
-    expect(() => decodeRosterRequest(bytes)).toThrow(
+    expect(() => roster.request.decode(bytes)).toThrow(
       expect.objectContaining({ code: 'MANAGER_MESSAGE_REFUSED' }),
     );
   });
@@ -250,7 +251,7 @@ describe('the wire', () => {
     const messenger = new FakeMessenger();
     const asked: unknown[] = [];
     messenger.requestPlan = async (to, _typeId, bytes) => {
-      asked.push([to, decodeRosterRequest(bytes)]);
+      asked.push([to, roster.request.decode(bytes)]);
       return encodeRosterAnswer(asked.length === 1 ? null : underWay);
     };
     const change = { nodeId: 'n4', becomes: 'removed', epoch: null } as const;

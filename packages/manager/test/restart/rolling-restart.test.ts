@@ -12,7 +12,7 @@ import { FakeLease } from '@cluster/leases/testing';
 import { ManualClock } from '@cluster/sim/testing';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { RestartAgent } from '../../src/restart/agent.ts';
-import type { GroupReport, NodeReport } from '../../src/restart/node-report.ts';
+import type { GroupReport, NodeReport } from '../../src/messaging/control-schemas.ts';
 import { RollingRestart, type RollingRestartPlan } from '../../src/restart/rolling-restart.ts';
 import { RestartService } from '../../src/restart/service.ts';
 import type { NodeInfo, RestartProgress } from '../../src/types.ts';

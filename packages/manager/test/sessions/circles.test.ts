@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { decode, encode, failure } from '@cluster/sim/testing';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { controlTypeIds } from '../../src/messaging/messages.ts';
+import { controlTypeIds } from '../../src/messaging/control-messages.ts';
 import { ManagerCluster } from '../manager-cluster.ts';
 
 let cluster: ManagerCluster;

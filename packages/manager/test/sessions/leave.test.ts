@@ -3,7 +3,7 @@ import { counter } from '@cluster/sessions/testing';
 import { decode, encode } from '@cluster/sim/testing';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { PortableManager } from '../../src/manager.ts';
-import { controlTypeIds } from '../../src/messaging/messages.ts';
+import { controlTypeIds } from '../../src/messaging/control-messages.ts';
 import { ManagerCluster } from '../manager-cluster.ts';
 
 const ids = Array.from({ length: 40 }, (_, i) => `cart-${i}`);

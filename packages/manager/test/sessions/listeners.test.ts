@@ -2,7 +2,7 @@
 import { decodeSessionRequest, type OpenSession, type SessionEvent } from '@cluster/sessions';
 import { decode, encode } from '@cluster/sim/testing';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { controlTypeIds } from '../../src/messaging/messages.ts';
+import { controlTypeIds } from '../../src/messaging/control-messages.ts';
 import type { ByteResponder } from '../../src/messaging/ports.ts';
 import { ManagerCluster } from '../manager-cluster.ts';
 

@@ -8,7 +8,7 @@ import type { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
 import type { LogComponent } from '../ports.ts';
 import { type ReceivedReport, ReplicaProgress, type ReplicaProgressOptions } from './replica-progress.ts';
-import type { ProgressReport } from './wire.ts';
+import type { ProgressReport } from '../../messaging/control-schemas.ts';
 
 type BarrierOptions = Parameters<LogComponent['barrier']>[0];
 type Applying = NonNullable<ProgressReport['applying']>;

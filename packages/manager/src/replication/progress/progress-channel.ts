@@ -1,13 +1,14 @@
 /** Connects the databases of a node that report long writes to their replicas on other nodes. */
 import type { NodeContext } from '../../context.ts';
 import { managerError } from '../../errors.ts';
-import { controlTypeIds } from '../../messaging/messages.ts';
+import { handleControl, requestControl } from '../../messaging/control.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import type { LogComponent } from '../ports.ts';
 import type { Shard } from '../shard.ts';
 import { LongWrites } from './long-writes.ts';
 import { pollTimeoutMs } from './replica-progress.ts';
-import { decodeReport, encodeReport, type ProgressReport } from './wire.ts';
+import type { ProgressReport } from '../../messaging/control-schemas.ts';
 
 export interface ProgressChannelOptions {
   readonly context: NodeContext;
@@ -28,19 +29,18 @@ export function watchLongWrites({
 }: ProgressChannelOptions): void {
   const { nodeId, clock, tracer } = context;
   const call = { timeoutMs: pollTimeoutMs, priority: 'High', failFast: true } as const;
-  const exchange = async (to: string, report: ProgressReport): Promise<ProgressReport> =>
-    decodeReport(await messenger.request(to, controlTypeIds.replicaProgress, encodeReport(report), call));
+  const exchange = (to: string, report: ProgressReport): Promise<ProgressReport> =>
+    requestControl(messenger, to, controlMessages.replicaProgress, report, call);
   for (const shard of databases) {
     const log = logOf(shard.group);
     if (log !== null && shard.database.visibleIndex !== undefined)
       shard.longWrites = new LongWrites({ nodeId, clock, tracer, shard, log, exchange, onBug });
   }
-  messenger.handle(controlTypeIds.replicaProgress, ['node'], async (bytes, { from }) => {
-    const report = decodeReport(bytes);
+  handleControl(messenger, controlMessages.replicaProgress, (report, { from }) => {
     const progress = databases.find(({ group }) => group === report.group)?.longWrites?.progress;
     if (progress === undefined)
       throw managerError('MANAGER_NOT_VOTER', `This node has no replica in Raft group ${report.group}.`);
     progress.received(from, report);
-    return encodeReport(progress.report());
+    return progress.report();
   });
 }

@@ -12,7 +12,7 @@
  */
 import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';
-import type { ReadBound } from './wire.ts';
+import type { ReadBound } from '../../messaging/control-schemas.ts';
 
 export type ProgressEvent =
   /** This replica has a leader and a committed configuration, and needs a barrier. */

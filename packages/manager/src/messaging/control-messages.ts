@@ -1,0 +1,130 @@
+/**
+ * The control messages that managers exchange: ID, permitted senders, request and response.
+ *
+ * Transport types 1 to 63 are reserved for Raft and the manager, and types from 64 belong to applications. That range is
+ * closed. A new message takes the next `extended(n)`, which travels inside transport type 31 (see `extended-types.ts`).
+ * A node that does not know a message rejects it with `TRANSPORT_UNKNOWN_TYPE`, whatever its release, and the sender must
+ * handle that (`isUnknownType`). An ID is never reused, and a released body never changes.
+ */
+import * as z from 'zod';
+import { type ControlMessage, empty, json, raw } from './control.ts';
+import * as schemas from './control-schemas.ts';
+
+const nodes = ['node'] as const;
+const clients = ['client'] as const;
+const all = ['node', 'client'] as const;
+
+const kibi = 1024;
+const index = z.int().min(0);
+const binary = { request: raw, response: raw };
+const outcome = json('response to a membership change', schemas.outcomeSchema, 32 * kibi);
+const heartbeat = json('heartbeat', schemas.heartbeatSchema, 128 * kibi);
+const progress = json('replica progress report', schemas.progressReportSchema, 4 * kibi);
+
+export const controlMessages = {
+  /** One-way messages of all Raft groups. */
+  raft: { id: 1, from: nodes, ...binary },
+  /** Opens a Raft client session: `writer-wire.ts`. */
+  openSession: { id: 32, from: all, ...binary },
+  /** Forwards a Raft configuration change to the leader. */
+  roster: {
+    id: 33,
+    from: nodes,
+    request: json('Raft configuration change', schemas.rosterRequestSchema, 32 * kibi),
+    response: outcome,
+  },
+  /** Control store requests and lease heartbeats, encoded by `@cluster/leases`. */
+  coordination: { id: 34, from: nodes, ...binary },
+  /** Session calls without the extras of `sessionRequest`, encoded by `@cluster/sessions`. */
+  sessionCall: { id: 35, from: all, ...binary },
+  /** Replicates sessions to their backup replica. */
+  sessionCopy: { id: 36, from: nodes, ...binary },
+  /** One statement of a distributed transaction: `transactions/wire.ts`. */
+  transactionWork: { id: 37, from: nodes, ...binary },
+  /** A client requests the node addresses. Nodes also push them to clients under this ID. */
+  nodeAddresses: { id: 38, from: clients, ...binary },
+  /** Binds a gossip address to the sender's certificate. */
+  introduction: { id: 39, from: nodes, ...binary },
+  /** Polled by the coordinator of a rolling restart. */
+  nodeReport: {
+    id: 40,
+    from: nodes,
+    request: empty,
+    response: json('node report', schemas.nodeReportSchema, 256 * kibi),
+  },
+  /** Exchanges path measurements: `health/path-wire.ts`. */
+  pathReport: { id: 41, from: nodes, ...binary },
+  /** `ClusterClient.paths()`. */
+  pathMatrix: { id: 42, from: clients, ...binary },
+  /** Padding that measures bandwidth. */
+  pathTrain: { id: 43, from: nodes, request: raw, response: empty },
+  /** Exchanges replica progress and query rates. */
+  heartbeat: { id: 44, from: nodes, request: heartbeat, response: heartbeat },
+  /** The newest command version of a database, and its applied index. */
+  commandRules: {
+    id: 45,
+    from: nodes,
+    request: json('command version request', z.object({ group: index })),
+    response: json('command version response', z.object({ rules: index, appliedIndex: index })),
+  },
+  /** Session calls that releases before 0.3 cannot decode. */
+  sessionRequest: { id: 46, from: all, ...binary },
+  /** Removes a dead node from the member list. */
+  forgetMember: {
+    id: 47,
+    from: nodes,
+    request: json('request to forget a node', z.strictObject({ forget: z.string().min(1).max(128) })),
+    response: empty,
+  },
+  /** For `status()`: `health/cluster-status.ts`. */
+  nodeHealth: { id: 48, from: nodes, ...binary },
+  /** Requests the leader's permit to leave. */
+  departure: {
+    id: 49,
+    from: nodes,
+    request: empty,
+    response: json('response to a leave request', z.object({ obstacle: z.string().nullable() }), 4 * kibi),
+  },
+  /** The leader of the sender's database as UTF-8; empty if unknown. */
+  leader: { id: 50, from: all, request: empty, response: raw },
+  /** One page of a streamed result: `queries/row-streams.ts`. */
+  rows: { id: 51, from: all, ...binary },
+  /** For `status()`: `health/node-activity.ts`. */
+  nodeActivity: { id: 54, from: nodes, ...binary },
+  /** Compares checksums in a vote on diverged replicas. */
+  checksum: {
+    id: 55,
+    from: nodes,
+    request: json('checksum request', z.object({ group: index, block: index, checksum: z.number() })),
+    response: json('checksum response', z.object({ checksum: z.number().nullable() })),
+  },
+  /** Surveys peers before bootstrap: `bootstrap/wire.ts`. */
+  bootstrap: { id: 56, from: nodes, ...binary },
+  /** Offers a vote to a spare, or withdraws it as a candidate. One byte each way. */
+  autopilot: { id: 57, from: nodes, ...binary },
+  /** Forwards `addNode` or `removeNode` to a voter. */
+  nodeChange: {
+    id: 58,
+    from: nodes,
+    request: json('membership change request', schemas.nodeChangeSchema),
+    response: outcome,
+  },
+  /** The replicas among which a client balances its reads. */
+  topology: {
+    id: 60,
+    from: clients,
+    request: empty,
+    response: json('cluster topology', schemas.topologySchema, kibi * kibi),
+  },
+  /** A gateway's interactive SQL transaction, encoded by the database. */
+  gatewayTransaction: { id: 61, from: nodes, ...binary },
+  /** A request of an open stream of `serveSql()`, forwarded to its node. */
+  sqlStream: { id: 62, from: nodes, ...binary },
+  /** Exchanges progress during a long write. */
+  replicaProgress: { id: 63, from: nodes, request: progress, response: progress },
+} as const satisfies Record<string, ControlMessage<unknown, unknown>>;
+
+/** The ID of each control message. */
+export const controlTypeIds = Object.fromEntries(
+  Object.entries(controlMessages).map(([name, { id }]) => [name, id]),
+) as Readonly<Record<keyof typeof controlMessages, number>>;

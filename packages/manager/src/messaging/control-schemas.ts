@@ -1,0 +1,119 @@
+/**
+ * The JSON bodies of control messages. A released schema never changes: a strict one rejects further fields, and the others
+ * ignore those of later releases.
+ */
+import { failureSchema } from '@cluster/core';
+import * as z from 'zod';
+
+const name = z.string().min(1).max(128);
+const index = z.int().min(0);
+const amount = z.number().min(0);
+
+/** The response to a request without a result. Null: it succeeded. */
+export const outcomeSchema = z.strictObject({ failure: failureSchema.nullable() });
+
+/** A Raft configuration change, forwarded to the leader. */
+export const rosterRequestSchema = z.strictObject({
+  /** The Raft group: the data group, or the quorum coordinator, whose voters are the roster. */
+  log: z.enum(['data', 'coordinator']),
+  change: z.strictObject({
+    nodeId: z.string().regex(/^[A-Za-z0-9._-]{1,128}$/),
+    /** `staged`: a learner that is promoted once it has nearly caught up. */
+    becomes: z.enum(['staged', 'learner', 'removed']),
+    /** The configuration that is to be changed; null: the current one. */
+    epoch: index.nullable(),
+  }),
+});
+export type RosterRequest = z.output<typeof rosterRequestSchema>;
+
+/** A call of `addNode` or `removeNode`, forwarded to a voter. */
+export const nodeChangeSchema = z.object({
+  change: z.discriminatedUnion('call', [
+    z.object({ call: z.literal('addNode'), nodeId: name, voter: z.boolean() }),
+    z.object({ call: z.literal('removeNode'), nodeId: name, bar: z.boolean(), mustExist: z.boolean() }),
+  ]),
+  timeoutMs: amount,
+});
+export type NodeChange = z.output<typeof nodeChangeSchema>['change'];
+
+/** What replicas and the nodes that route queries to them exchange once a second. */
+export const heartbeatSchema = z.object({
+  /** The progress of the replica; null: the node holds no data. */
+  replica: z
+    .object({
+      appliedIndex: index,
+      isLeader: z.boolean(),
+      /** The longest time that a read has recently waited there for an index. */
+      waitedMs: amount,
+    })
+    .nullable(),
+  /** The queries it gets, from all nodes together. */
+  demand: z.object({
+    queriesPerSecond: amount,
+    keys: z
+      .array(z.object({ key: z.string().max(1024), queriesPerSecond: amount }))
+      .max(16)
+      .readonly(),
+  }),
+});
+export type Heartbeat = z.output<typeof heartbeatSchema>;
+export type ReplicaReport = NonNullable<Heartbeat['replica']>;
+
+/** What a client needs to balance its reads. */
+export const topologySchema = z.object({
+  /** Empty if the application handles queries itself, or has no database: every node then routes the queries that it receives. */
+  replicas: z
+    .array(
+      z.object({
+        nodeId: z.string().min(1),
+        weight: z.number().positive(),
+        datacenter: z.string(),
+        rack: z.string(),
+      }),
+    )
+    .max(4096),
+});
+export type Topology = z.output<typeof topologySchema>;
+
+/** What replicas exchange during a long write. */
+export const progressReportSchema = z.object({
+  group: index,
+  /** The last entry that reads at the replica can see. */
+  visibleIndex: index,
+  /** No later entry was acknowledged or read through this replica; see `progress.machine.ts`. Null: it cannot promise that. */
+  bound: z.object({ epoch: z.string().max(256), index }).nullable(),
+  /** The long entry that it is applying. */
+  applying: z.object({ index, elapsedMs: amount }).nullable(),
+  /** Whether it executes a long transaction. */
+  hasLongTransaction: z.boolean(),
+});
+export type ProgressReport = z.output<typeof progressReportSchema>;
+export type ReadBound = NonNullable<ProgressReport['bound']>;
+
+const groupReportSchema = z.looseObject({
+  /** `data`, `records` or `shard <n>`. */
+  name,
+  isLeader: z.boolean(),
+  /** Whether this node stores its replica on disk. */
+  isDurable: z.boolean(),
+  commitIndex: index,
+  appliedIndex: index,
+  voters: z.array(name).max(31),
+  /** A membership change is in progress. */
+  isChanging: z.boolean(),
+});
+/** One Raft group on one node. */
+export type GroupReport = z.output<typeof groupReportSchema>;
+
+/** A node's report to the coordinator of a rolling restart. */
+export const nodeReportSchema = z.looseObject({
+  /** Null: the node has no lease yet. */
+  life: z.string().max(160).nullable(),
+  groups: z.array(groupReportSchema).max(64),
+  /** Transactions that the node coordinates. */
+  transactions: index,
+  /** How long the oldest transaction has been waiting for its outcome here. */
+  oldestTransactionMs: amount,
+});
+/** The state of a node, before and after its restart. */
+export type NodeReport = z.output<typeof nodeReportSchema>;

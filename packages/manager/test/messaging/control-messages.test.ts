@@ -1,0 +1,71 @@
+/** The table of control messages, and the extension of its ID range. */
+import { ManualClock, rejection } from '@cluster/sim/testing';
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+import { isUnknownType } from '../../src/errors.ts';
+import { handleControl, json, requestControl } from '../../src/messaging/control.ts';
+import { controlTypeIds } from '../../src/messaging/control-messages.ts';
+import { envelopeTypeId, extended, withExtendedTypes } from '../../src/messaging/extended-types.ts';
+import { Loopback } from '../../src/messaging/loopback.ts';
+import { messageTypeIds } from '../../src/messaging/messages.ts';
+import type { MessengerComponent } from '../../src/messaging/ports.ts';
+import { FakeMessenger } from '../fakes.ts';
+
+const number = json('number', z.number());
+const double = { id: extended(258), from: ['node'], request: number, response: number } as const;
+
+/** A messenger that receives its own requests. */
+function connected(): { messenger: MessengerComponent; sent: (readonly number[])[] } {
+  const loopback = new Loopback('n1', new ManualClock());
+  const sent: (readonly number[])[] = [];
+  const wire: MessengerComponent = Object.assign(new FakeMessenger(), {
+    handle: loopback.handle.bind(loopback),
+    request: (_to: string, typeId: number, bytes: Uint8Array) => {
+      sent.push([typeId, ...bytes]);
+      return loopback.request(typeId, bytes, { timeoutMs: 1000 });
+    },
+  });
+  return { messenger: withExtendedTypes(wire), sent };
+}
+
+describe('control message IDs', () => {
+  it('are unique, and outside the range of applications', () => {
+    const ids = [envelopeTypeId, ...Object.values(controlTypeIds), ...Object.values(messageTypeIds)];
+    expect(new Set(ids).size).toBe(ids.length);
+    expect(ids.filter((id) => id >= 64 && id < extended(0))).toEqual([]);
+  });
+
+  it('keep their released values', () => {
+    const released = `openSession roster coordination sessionCall sessionCopy transactionWork nodeAddresses introduction
+      nodeReport pathReport pathMatrix pathTrain heartbeat commandRules sessionRequest forgetMember nodeHealth departure
+      leader rows - - nodeActivity checksum bootstrap autopilot nodeChange - topology gatewayTransaction sqlStream
+      replicaProgress`;
+    const from32 = released.split(/\s+/).flatMap((name, at) => (name === '-' ? [] : [[name, 32 + at]]));
+    expect(controlTypeIds).toMatchObject({ raft: 1, ...Object.fromEntries(from32) });
+  });
+});
+
+describe('an extended message', () => {
+  it('travels in the envelope type, after its 16-bit number', async () => {
+    const { messenger, sent } = connected();
+    handleControl(messenger, double, (value) => value * 2);
+    expect(await requestControl(messenger, 'n1', double, 4, {})).toBe(8);
+    expect(sent).toEqual([[31, 1, 2, '4'.charCodeAt(0)]]);
+  });
+
+  it('is rejected as an unknown type by a node that knows only other extended messages', async () => {
+    const { messenger } = connected();
+    handleControl(messenger, { ...double, id: extended(0) }, (value) => value);
+    expect(isUnknownType(await rejection(requestControl(messenger, 'n1', double, 4, {})))).toBe(true);
+    const truncated = messenger.request('n1', envelopeTypeId, Uint8Array.of(0), {});
+    expect(isUnknownType(await rejection(truncated))).toBe(true);
+  });
+
+  it('is rejected from a role that may not send it', async () => {
+    const { messenger } = connected();
+    handleControl(messenger, { ...double, from: ['client'] }, (value) => value);
+    expect(await rejection(requestControl(messenger, 'n1', double, 4, {}))).toMatchObject({
+      remoteCode: 'TRANSPORT_NOT_AUTHORIZED',
+    });
+  });
+});
