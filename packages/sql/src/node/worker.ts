@@ -1,11 +1,14 @@
 /** The program of a database's threads, and of the process that tries writes. */
 import { parentPort, Worker, workerData } from 'node:worker_threads';
+import { useGate } from './threads/exit-gate.ts';
 import type { Reply, Request, ThreadData } from './threads/messages.ts';
 import { serve } from './threads/worker/serve.ts';
 
 if (parentPort !== null) {
   const port = parentPort;
-  run(workerData as ThreadData, {
+  const data = workerData as ThreadData;
+  if (data.gate !== undefined) useGate(data.gate);
+  run(data, {
     send: (reply) => port.postMessage(reply),
     onRequest: (take) => port.on('message', take),
     close: () => port.close(),

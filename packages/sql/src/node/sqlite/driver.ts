@@ -1,6 +1,7 @@
 /** The only module that uses the SQLite driver. It works around the driver's bugs. */
 import type { SqlValue } from '@cluster/transactions';
 import type { SqlColumn } from '../../results.ts';
+import { parkIfExiting } from '../threads/exit-gate.ts';
 import {
   backup,
   constants,
@@ -132,6 +133,7 @@ export class PreparedStatement {
     readonly changes: number | bigint;
     readonly lastInsertRowid: number | bigint;
   } {
+    parkIfExiting();
     return this.#statement.run(...complete(values));
   }
 
@@ -146,6 +148,7 @@ export class PreparedStatement {
 
   /** Reads the rows one by one. A statement has one such reader at a time. */
   rows(values: readonly SqlValue[] = []): IterableIterator<SqlValue[]> {
+    parkIfExiting();
     const rows = this.#statement.iterate(...complete(values)) as IterableIterator<SqlValue[]>;
     statementsInUse.set(rows, this.#statement);
     return rows;

@@ -111,6 +111,8 @@ export interface ThreadData {
   readonly descriptor?: number;
   /** Only for a reading thread: it cannot be ended inside a statement, so it runs only queries that end soon. */
   readonly isOnlyForShort?: boolean;
+  /** Only for a worker thread; see `exit-gate.ts`. */
+  readonly gate?: SharedArrayBuffer;
   readonly purpose: 'write' | 'query' | 'snapshot' | 'dryRun';
   readonly path: string;
 }

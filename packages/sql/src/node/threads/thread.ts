@@ -4,6 +4,7 @@ import { constants, getPriority, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { ClusterError, type Done } from '@cluster/core';
+import { startGated } from './exit-gate.ts';
 import { inheritedOptions } from './inherited-flags.ts';
 import type { Calls, HolderMark, Reply, Request, ThreadData } from './messages.ts';
 import { serve } from './worker/serve.ts';
@@ -26,7 +27,9 @@ export interface ThreadPort {
 export function startThread(program: URL | null, workerData: ThreadData): ThreadPort {
   return program === null
     ? new SameThread(workerData)
-    : new Worker(program, { workerData, ...inheritedOptions(program) });
+    : startGated(
+        (gate) => new Worker(program, { workerData: { ...workerData, gate }, ...inheritedOptions(program) }),
+      );
 }
 
 /** A thread in a process of its own, which can be ended while it is inside a statement. */

@@ -1,5 +1,6 @@
 /** Runs in a thread of a database: handles one request at a time. */
 import { describeError } from '@cluster/core/thread';
+import { insideGate } from '../exit-gate.ts';
 import type { Reply, Request, ThreadData } from '../messages.ts';
 import { CorruptFile, watchingForCorruption } from '../../sqlite/node-failures.ts';
 import { Reader } from '../../reads/worker/read-worker.ts';
@@ -52,5 +53,5 @@ export function serve(data: ThreadData, answer: (reply: Reply) => void): (reques
   };
   // Without a worker thread, the caller must not be called back before it has returned.
   let last = Promise.resolve();
-  return (request) => (last = last.then(() => answer(reply(request))));
+  return (request) => (last = last.then(() => answer(insideGate(() => reply(request)))));
 }
