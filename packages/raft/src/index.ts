@@ -34,6 +34,7 @@ export type {
   SnapshotProgress,
   Transition,
 } from './core/types.ts';
+export { isRestoredFrom } from './core/origin.ts';
 export type { LogLoss } from './core/storages.ts';
 export { MemoryLogStorage } from './memory-storage.ts';
 export type {

@@ -16,7 +16,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { HeldState } from '../src/backup/backup.ts';
 import { batchesOf } from '../src/backup/batches.ts';
 import type { Entry } from '../src/core/types.ts';
-import type { Raft, RaftChannel, StateMachine } from '../src/index.ts';
+import { isRestoredFrom, type Raft, type RaftChannel, type StateMachine } from '../src/index.ts';
 import { recoverLogs, restoreBackup, verifyBackup, startRaft } from '../src/node.ts';
 import { Ledger, text } from './support/ledger.ts';
 import { StoredLedger } from './support/stored-ledger.ts';
@@ -111,6 +111,37 @@ describe.each([
     for (const ledger of ledgers) expect(ledger.lines).toEqual([...numbers(1, 50), 'line 61']);
     expect(nodes[0]?.status().voters).toEqual(names);
     expect(source.status()).toMatchObject({ role: 'leader', voters: ['a'] });
+    const [log, sourceLog] = [nodes[0]?.status().log ?? '', source.status().log ?? ''];
+    expect([isRestoredFrom(log, sourceLog), isRestoredFrom(sourceLog, log)]).toEqual([true, false]);
+  });
+
+  it.each([
+    { ofMajority: 'monday', ofThird: 'tuesday', lines: ['monday', 'new'] },
+    { ofMajority: 'tuesday', ofThird: 'monday', lines: ['monday', 'tuesday', 'new'] },
+  ])('of $ofThird is refused by voters restored from $ofMajority', async ({ ofMajority, ofThird, lines }) => {
+    const source = await new Cluster(takesImages).start('a', ['a'], new Ledger());
+    for (const day of ['monday', 'tuesday']) {
+      await source.propose(text(day));
+      await writeFile(join(folder, day), await source.backup());
+    }
+    const voters = ['x', 'y', 'z'];
+    for (const nodeId of voters) {
+      const file = join(folder, nodeId === 'z' ? ofThird : ofMajority);
+      await restoreBackup(file, { dataDir: join(folder, nodeId), nodeId, voters });
+    }
+    const next = new Cluster(takesImages);
+    const [ofX, ofZ] = [new Ledger(), new Ledger()];
+    const [z, x] = [await next.start('z', voters, ofZ), await next.start('x', voters, ofX)];
+    await next.start('y', voters, new Ledger());
+    await x.propose(text('new'), { timeoutMs: 60_000 });
+    await x.barrier();
+    expect(ofX.lines).toEqual(lines);
+    const strangers = (raft: Raft): string[] => raft.status().strangers.map(({ nodeId }) => nodeId);
+    await expect
+      .poll(() => [strangers(x), strangers(z).toSorted()], { timeout: 60_000 })
+      .toEqual([['z'], ['x', 'y']]);
+    expect(z.status()).toMatchObject({ leaderId: null, log: null });
+    expect(ofZ.lines).not.toContain('new');
   });
 
   it('is refused when a byte of it is wrong or missing, and leaves nothing behind', async () => {

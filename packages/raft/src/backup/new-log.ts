@@ -3,11 +3,12 @@
  *
  * The new log has the same commands at the same indexes. It keeps nothing about the nodes of the old log: no members,
  * no number, no storages and no votes. So members of the old log refuse its messages, and its first leader gives it a
- * number of its own.
+ * number of its own, which records the origin (see `core/origin.ts`).
  */
 import { votersOnly } from '../core/configuration.ts';
 import type { StorageRecord } from '../core/storages.ts';
 import type { Entry, SnapshotMeta } from '../core/types.ts';
+import { decodeStorages } from '../storages-codec.ts';
 
 const nothing = new Uint8Array(0);
 
@@ -17,16 +18,25 @@ export const entryOfNewLog = (entry: Entry): Entry =>
     ? { ...entry, kind: 'noop', command: nothing }
     : entry;
 
+/** The log ID that these entries record; 0 if they record none. */
+export const logIdIn = (entries: readonly Entry[]): number =>
+  entries.reduce((id, { kind, command }) => id || (kind === 'noop' && decodeStorages(command)?.log) || 0, 0);
+
 export const metaOfNewLog = (
   { index, term, sessions }: SnapshotMeta,
   voters: readonly string[],
 ): SnapshotMeta => ({ index, term, sessions, configuration: votersOnly(voters) });
 
 /** The storage record of a first voter, before its first start. */
-export const storageOfNewLog = (nodeId: string, voters: readonly string[]): StorageRecord => ({
+export const storageOfNewLog = (
+  nodeId: string,
+  voters: readonly string[],
+  origin: number,
+): StorageRecord => ({
   nodeId,
   voters,
   log: 0,
   starts: [],
   missing: 0,
+  origin,
 });

@@ -10,6 +10,8 @@
  * a log ID are accepted then. A voter with an empty log cannot tell a new cluster from a wiped data directory. So it
  * neither votes nor campaigns until it has heard from every other voter, or a grace period has passed.
  *
+ * A restored log accepts only leaders and candidates with the same origin (see `origin.ts`), also before it has an ID.
+ *
  * This class collects the evidence. The machine `raft.identity` decides whether the node may campaign.
  */
 import { MachineInstance, Prng, type Sink, type Stepper } from '@cluster/core';
@@ -19,6 +21,7 @@ import type { RaftEffect, RaftOut } from './inputs-and-effects.ts';
 import { type Label, noMember, unknownStorage } from './label.ts';
 import type { RaftLog } from './log.ts';
 import type { Membership } from './membership.ts';
+import { originOf } from './origin.ts';
 import { majorityOf } from './quorum.ts';
 import {
   drawStart,
@@ -189,6 +192,11 @@ export class StorageIdentity {
     return this.#agreedLog;
   }
 
+  /** The origin of a restored log until its ID is committed; otherwise 0. */
+  get origin(): number {
+    return this.#agreedLog === 0 ? (this.#own?.origin ?? 0) : 0;
+  }
+
   /** The latest start of this node's storage. */
   get start(): number {
     return this.#own === null ? 0 : lastStart(this.#own);
@@ -350,7 +358,7 @@ export class StorageIdentity {
     if (label === undefined) return this.#checkUnlabelled(from, out);
     const agreed = this.#agreedLog;
     const isOther = agreed !== 0 && label.isAgreed && label.log !== agreed;
-    if (isOther) {
+    if (isOther || this.#hasOtherOrigin(label)) {
       this.#reportForeignMember(from, label, out);
       return 'otherLog';
     }
@@ -363,7 +371,15 @@ export class StorageIdentity {
 
   /** Whether the sender of this label can lead this node or be elected by it: it has the log whose number is committed here. */
   isOfThisLog(label: Label | undefined): boolean {
-    return this.#agreedLog === 0 || label?.log === this.#agreedLog;
+    if (this.#agreedLog !== 0) return label?.log === this.#agreedLog;
+    return this.origin === 0 || originOf(label?.log ?? 0) === this.origin;
+  }
+
+  /** Whether one of the two nodes has just been restored, and the other one has a log with another origin. */
+  #hasOtherOrigin({ log, isAgreed }: Label): boolean {
+    if (log === 0 || isOfFounders(log)) return false;
+    if (this.origin !== 0) return originOf(log) !== this.origin;
+    return this.#agreedLog !== 0 && !isAgreed && log === originOf(log) && log !== originOf(this.#agreedLog);
   }
 
   /**
@@ -384,7 +400,7 @@ export class StorageIdentity {
    */
   knowsThisLog(label: Label | undefined): boolean {
     if (this.#own === null || label === undefined) return this.#agreedLog === 0;
-    return label.log === (this.storages?.log ?? 0);
+    return label.log === (this.storages?.log ?? this.origin);
   }
 
   /**
@@ -396,7 +412,7 @@ export class StorageIdentity {
     const own = this.#own;
     if (own === null) return undefined;
     const heard = this.#heard.get(to)?.label ?? null;
-    if (this.#agreedLog === 0 && heard === null && !isCertain) return undefined;
+    if (this.#agreedLog === 0 && this.origin === 0 && heard === null && !isCertain) return undefined;
     const calledAs = heard?.knownAs ?? noMember;
     // While this node has no log, its label also depends on the time, so it cannot be reused.
     if (this.#isFresh()) return this.#makeLabel(to, calledAs);
@@ -417,7 +433,7 @@ export class StorageIdentity {
 
   #makeLabel(to: string, calledAs: number): Label {
     return {
-      log: this.storages?.log ?? (this.#isFresh() ? this.#founders : this.#agreedLog),
+      log: this.storages?.log ?? (this.#isFresh() ? this.#founders : this.#agreedLog || this.origin),
       isAgreed: this.#agreedLog !== 0,
       start: this.start,
       knownAs: this.#knownAsOf(to),

@@ -11,6 +11,7 @@ import { encodeStorages } from '../storages-codec.ts';
 import { isJoint, membersOf } from './configuration.ts';
 import { hasVote } from './membership.ts';
 import type { RaftEffect } from './inputs-and-effects.ts';
+import { drawLogFrom } from './origin.ts';
 import type { ReadmissionEvent, readmissionMachine } from './readmission.machine.ts';
 import type { Replication } from './replication.ts';
 import type { Shared } from './state.ts';
@@ -71,7 +72,7 @@ export class StorageRegistration {
     if (!identity.isOn) return nothing;
     // If this entry begins the log, the log gets its number at once, unless a node that was heard from does not
     // understand labels.
-    const begins = log.lastIndex === 0 && identity.allNameLogs(this.#shared.peers);
+    const begins = (log.lastIndex === 0 || identity.origin !== 0) && identity.allNameLogs(this.#shared.peers);
     return identity.storages !== null || begins ? this.#storagesEntry(nowMs, false) : nothing;
   }
 
@@ -147,8 +148,14 @@ export class StorageRegistration {
       isNews ||= start !== before;
     }
     if (!isNews) return nothing;
-    const log = known?.log ?? drawLog(Prng.fromSeed(this.#seed + Math.floor(nowMs), `log ${config.nodeId}`));
+    const log = known?.log ?? this.#drawLog(nowMs);
     return encodeStorages({ log, voters: known?.voters ?? configuration.voters, starts });
+  }
+
+  #drawLog(nowMs: number): number {
+    const { identity, config } = this.#shared;
+    const prng = Prng.fromSeed(this.#seed + Math.floor(nowMs), `log ${config.nodeId}`);
+    return identity.origin === 0 ? drawLog(prng) : drawLogFrom(identity.origin, prng);
   }
 
   /** The start to record for a voter in the first entry of a log. */

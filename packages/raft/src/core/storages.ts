@@ -37,6 +37,8 @@ export interface StorageRecord {
   readonly missing: number;
   /** What the log was found to have lost. The replica clears it when it has caught up with a leader. */
   readonly loss?: LogLoss;
+  /** For a restored or recovered log: see `origin.ts`. */
+  readonly origin?: number;
 }
 
 /**

@@ -6,7 +6,8 @@ import { toPromise } from '@cluster/core';
 import { fileDisk, makeFolder, renameDurably } from '@cluster/core/node';
 import { batchesOf } from '../backup/batches.ts';
 import { targetInUse } from '../backup/errors.ts';
-import { entryOfNewLog, metaOfNewLog, storageOfNewLog } from '../backup/new-log.ts';
+import { entryOfNewLog, logIdIn, metaOfNewLog, storageOfNewLog } from '../backup/new-log.ts';
+import { newOrigin, type OriginKind } from '../core/origin.ts';
 import type { Entry } from '../core/types.ts';
 import type { ByteSource, LogWrite, StoredSnapshot } from '../ports.ts';
 import { SnapshotFiles } from '../snapshots/snapshot-files.ts';
@@ -68,6 +69,8 @@ export class NewLog {
   readonly #term: number;
   readonly #storage: WriteAheadLog;
   readonly snapshots: SnapshotFiles;
+  /** The ID of the log that is copied, and its last index so far. */
+  #source = { log: 0, index: 0 };
 
   /** @param term no term in the new log is lower than this. */
   constructor(folder: string, groupId: number, term: number, owner: NewLogOwner) {
@@ -82,15 +85,21 @@ export class NewLog {
   async open(): Promise<void> {
     await toPromise((done) => this.#storage.recover(this.#groupId, done));
     await toPromise((done) => this.snapshots.recover(this.#groupId, done));
+    await this.#write({ hardState: { term: this.#term, vote: null } });
+  }
+
+  /** Records the owner and the origin of the log. Call it after all contents are written. */
+  finish(kind: OriginKind): Promise<void> {
     const { nodeId, voters } = this.#owner;
-    await this.#write({
+    return this.#write({
       hardState: { term: this.#term, vote: null },
-      storage: storageOfNewLog(nodeId, voters),
+      storage: storageOfNewLog(nodeId, voters, newOrigin(kind, this.#source.log, this.#source.index)),
     });
   }
 
   /** Makes the log begin after this snapshot. @param image is closed in any case. */
   async beginWith({ meta }: Pick<StoredSnapshot, 'meta'>, image: ByteSource): Promise<void> {
+    this.#source = { log: meta.storages?.log ?? 0, index: meta.index };
     const newMeta = metaOfNewLog(meta, this.#owner.voters);
     const saved = await toPromise<StoredSnapshot>((done) =>
       this.snapshots.save(this.#groupId, newMeta, image, done),
@@ -100,6 +109,8 @@ export class NewLog {
   }
 
   async append(entries: readonly Entry[]): Promise<void> {
+    const { log, index } = this.#source;
+    this.#source = { log: log || logIdIn(entries), index: entries.at(-1)?.index ?? index };
     for (const batch of batchesOf(entries)) await this.#write({ entries: batch.map(entryOfNewLog) });
   }
 

@@ -164,6 +164,7 @@ async function copy(source: OpenLog, place: LogPlace, target: string, owner: Rec
       await log.beginWith(stored, image);
     } else if (base.index > 0) index = await copyStateMachine(source, place, log, target, owner);
     await log.append(entries.slice(index - base.index));
+    await log.finish('recovered');
   } finally {
     await log.close();
   }

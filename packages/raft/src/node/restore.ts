@@ -22,6 +22,7 @@ export interface RestoredLog {
 /**
  * Writes the data directory of a voter of a new cluster from a backup. Run it for each voter, with the same file and
  * the same `voters`; or for a single voter, and add the other nodes later. The state machine must start empty.
+ * Voters that were restored from different backups refuse each other.
  *
  * @throws ClusterError `RAFT_BACKUP_DAMAGED`, `RAFT_FOLDER_NOT_EMPTY`, `RAFT_STORAGE_FAILED`. No partial directory is
  * left.
@@ -48,6 +49,7 @@ async function restoreOne(
   try {
     await log.open();
     await (head.snapshot === null ? copyEntries(source, head, log) : copySnapshot(source, head, log));
+    await log.finish('restored');
   } finally {
     await log.close();
   }
