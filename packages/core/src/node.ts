@@ -3,6 +3,8 @@ export { makeSystemClock, systemClock, type SystemClockOptions, systemWallClock 
 export { udpDatagrams } from './node/datagrams.ts';
 export { fileDisk } from './node/disk.ts';
 export { checkUnlocked, type FolderLock, type FolderLockOptions, lockFolder } from './node/folder-lock.ts';
+/** @internal */
+export { HttpConnections } from './node/http-connections.ts';
 export { makeFolder, renameDurably } from './node/make-folder.ts';
 export {
   type FieldsFirstLogger,

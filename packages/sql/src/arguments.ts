@@ -59,10 +59,12 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
     },
     importSql: { onProgress: rules.any },
     libsqlClient: { transactionMaxMs: rules.whole(1), consistency, intMode },
+    drain: { timeoutMs: rules.whole(0) },
     serveSql: {
       transactionMaxMs: rules.whole(1),
       consistency,
       bind: rules.name,
+      connectionsMax: rules.whole(2),
       token: rules.name,
       tokens: {
         accepts: (value) =>
