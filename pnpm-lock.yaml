@@ -579,6 +579,9 @@ importers:
       '@cluster/transport':
         specifier: workspace:^
         version: link:../../packages/transport
+      commander:
+        specifier: 'catalog:'
+        version: 14.0.3
       oxc-parser:
         specifier: 'catalog:'
         version: 0.159.0

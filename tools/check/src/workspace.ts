@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -34,6 +34,28 @@ export function workspacePackages(root: string): WorkspacePackage[] {
     }
   }
   return found;
+}
+
+/** A published entry of a package's `exports`. */
+export interface EntryPoint {
+  /** `@cluster/raft/node` */
+  readonly specifier: string;
+  /** `./node` */
+  readonly path: string;
+  /** The TypeScript file. */
+  readonly source: string;
+}
+
+export function entryPoints({ name, folder }: WorkspacePackage): readonly EntryPoint[] {
+  const { exports = {} } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
+    readonly exports?: Readonly<Record<string, string | Readonly<Record<string, string>>>>;
+  };
+  return Object.entries(exports).flatMap(([path, target]) => {
+    const file = typeof target === 'string' ? undefined : target['@cluster/source'];
+    // Shared test helpers are not published.
+    if (file === undefined || path.startsWith('./testing') || !existsSync(join(folder, file))) return [];
+    return [{ specifier: `@cluster/${name}${path.slice(1)}`, path, source: join(folder, file) }];
+  });
 }
 
 /** Every TypeScript file below `folder`, in a stable order; build output and dependencies are left out. */

@@ -50,18 +50,18 @@ export type Tone = 'high' | 'low';
 export class Gong {}
 `;
 
-it('a page lists what a package exports, with signatures and comments, and nothing that is private or deprecated', () => {
+it('lists main names first, then their types, other exports and deprecated names, and nothing private', () => {
   const { root, plant } = plantedWorkspace();
   plant('packages/sim/src/index.ts', index);
   plant('packages/sim/src/bell.ts', bell);
   const [sim] = workspacePackages(root).filter(({ name }) => name === 'sim');
   if (sim === undefined) throw new Error('There is no package sim.');
-  const { text } = packagePage('sim', apiEntries(sim));
-  expect(text.slice(text.indexOf('## '))).toBe(`## @cluster/sim
+  const { text } = packagePage('sim', apiEntries(sim), ['Bell']);
+  expect(text.slice(text.indexOf('## '))).toBe(`## Start here
 
-### Classes
+### Bell
 
-#### Bell
+From \`@cluster/sim\`.
 
 Rings, see \`ring\`.
 
@@ -71,20 +71,31 @@ Rings, see \`ring\`.
 - \`hum(seconds: number): void\`
 - \`stop(): Promise<void>\` Ends it.
 
-### Functions
+## Types that these use
 
-#### loudness
+### Tone
+
+From \`@cluster/sim\`.
+
+\`type Tone = 'high' | 'low'\`
+
+## Advanced use and plumbing
+
+### loudness
+
+From \`@cluster/sim\`.
 
 \`loudness = (of: Bell): number\`
 
 How loud: from 0 to 1.
 
-### Types
+## Re-exported
 
-#### Tone
+- \`Clock\` of \`@cluster/core\`
 
-\`type Tone = 'high' | 'low'\`
+## Deprecated
 
-Also exported here: \`Clock\` of \`@cluster/core\`.
+- \`Bong\` Internal.
+- \`Gong\` Use Bell.
 `);
 });

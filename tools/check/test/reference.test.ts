@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { compareGenerated, writeGenerated } from '../src/generated.ts';
+import { mainNames } from '../src/reference/main-names.ts';
 import { reference } from '../src/reference/reference.ts';
 import { workspaceRoot } from '../src/workspace.ts';
 import { plantedWorkspace } from './planted-workspace.ts';
@@ -39,4 +40,10 @@ it('a page is stale when the schema says otherwise', async () => {
 it('a setting that a manager gives another default shows both', () => {
   const page = readFileSync(join(workspaceRoot(), reference.folder, 'settings.md'), 'utf8');
   expect(page).toMatch(/`raft\.commandBytesMax` \| `8388608` in a manager, `1048576` alone/);
+});
+
+it.each(Object.entries(mainNames))('the page of %s opens with its main names', (name, names) => {
+  const page = readFileSync(join(workspaceRoot(), reference.folder, `${name}.md`), 'utf8');
+  const [, first = ''] = page.split(/^## /m);
+  expect(first.match(/(?<=^### ).*/gm)).toEqual(names);
 });

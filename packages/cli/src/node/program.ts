@@ -43,7 +43,8 @@ export const operatorCommands = (nodeDefaults: { readonly database: boolean }): 
   walCommand,
 ];
 
-const program = {
+/** The published program. */
+export const program = {
   description: 'Runs and administers a cluster of nodes with a replicated SQL database.',
   commands: [...operatorCommands({ database: true }), labCommand],
 };

@@ -2,19 +2,9 @@
  * What the entries of a package export, with their comments, as the sources say it. A parser is enough: the sources name their types, and no
  * type checker has to look at nine packages for a page of the docs.
  */
-import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import {
-  type Class,
-  type ClassElement,
-  type Comment,
-  type Declaration,
-  type MethodDefinition,
-  parseSync,
-  type Program,
-  type TSSignature,
-} from 'oxc-parser';
-import type { WorkspacePackage } from '../workspace.ts';
+import type { Class, ClassElement, MethodDefinition, TSSignature } from 'oxc-parser';
+import { commentBefore, type Declared, type Found, type Module, Modules, namesOf } from '../modules.ts';
+import { entryPoints, type WorkspacePackage } from '../workspace.ts';
 
 export interface ApiMember {
   readonly signature: string;
@@ -39,27 +29,27 @@ export interface ApiEntry {
   readonly exports: readonly ApiExport[];
   /** Names that come from another package. */
   readonly borrowed: readonly { readonly name: string; readonly from: string }[];
+  readonly deprecated: readonly { readonly name: string; readonly advice: string }[];
 }
 
 /** Machines have their diagrams, and threads their programs. The others are parts of the manager, for those who put one together. */
-const leftOut = /\/(machines|worker|internal|coordination|transactions|sessions|restart)$|package\.json$/;
+const leftOut = /\/(machines|worker|internal|coordination|transactions|sessions|restart)$/;
 
 /** @param withAll also of the entries that a reference leaves out. */
-export function apiEntries({ name, folder }: WorkspacePackage, withAll = false): readonly ApiEntry[] {
-  const manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
-    readonly exports?: Readonly<Record<string, string | Readonly<Record<string, string>>>>;
-  };
-  const modules = new Modules(folder);
-  return Object.entries(manifest.exports ?? {}).flatMap(([path, target]) => {
-    const file = typeof target === 'string' ? undefined : target['@cluster/source'];
-    // What tests share is not published.
-    if (file === undefined || path.startsWith('./testing')) return [];
-    if ((leftOut.test(path) && !withAll) || !existsSync(join(folder, file))) return [];
-    const found = [...modules.exportsOf(join(folder, file))].filter(([, one]) => !isDeprecated(one));
+export function apiEntries(member: WorkspacePackage, withAll = false): readonly ApiEntry[] {
+  const described = new PackageExports(member.folder);
+  return entryPoints(member).flatMap(({ specifier, path, source }) => {
+    if (leftOut.test(path) && !withAll) return [];
+    const all = [...described.modules.exportsOf(source)];
+    const found = all.filter(([, one]) => !isHidden(commentsOn(one)));
     return [
       {
-        specifier: `@cluster/${name}${path.slice(1)}`,
-        exports: found.flatMap(([as, one]) => (one.type === 'declared' ? [modules.describe(as, one)] : [])),
+        specifier,
+        exports: found.flatMap(([as, one]) => (one.type === 'declared' ? [described.describe(as, one)] : [])),
+        deprecated: all.flatMap(([name, one]) => {
+          const [, advice] = /@deprecated\b(.*)/.exec(commentsOn(one)) ?? [];
+          return advice === undefined ? [] : [{ name, advice }];
+        }),
         borrowed: found.flatMap(([as, one]) =>
           one.type === 'borrowed' ? [{ name: as, from: one.specifier }] : [],
         ),
@@ -68,56 +58,13 @@ export function apiEntries({ name, folder }: WorkspacePackage, withAll = false):
   });
 }
 
-interface Module {
-  readonly file: string;
-  readonly text: string;
-  readonly program: Program;
-  readonly comments: readonly Comment[];
-}
-
-interface Declared {
-  readonly type: 'declared';
-  readonly module: Module;
-  readonly node: Declaration;
-  /** Of the statement, before which the comment stands. */
-  readonly start: number;
-}
-
-type Found = Declared | { readonly type: 'borrowed'; readonly specifier: string };
-
-class Modules {
+/** Describes the exports of one package. */
+class PackageExports {
   readonly #folder: string;
-  readonly #modules = new Map<string, Module>();
+  readonly modules = new Modules();
 
   constructor(folder: string) {
     this.#folder = folder;
-  }
-
-  exportsOf(file: string): ReadonlyMap<string, Found> {
-    const module = this.#module(file);
-    const found = new Map<string, Found>();
-    for (const statement of module.program.body) {
-      if (isHidden(commentBefore(module, statement.start))) continue;
-      if (statement.type === 'ExportAllDeclaration' && statement.source.value.startsWith('.'))
-        for (const [name, one] of this.exportsOf(join(dirname(file), statement.source.value)))
-          found.set(name, one);
-      if (statement.type !== 'ExportNamedDeclaration') continue;
-      for (const name of namesOf(statement.declaration)) {
-        // A value and a type may share a name: the value comes first.
-        if (found.has(name)) continue;
-        const node = statement.declaration as Declaration;
-        found.set(name, { type: 'declared', module, node, start: statement.start });
-      }
-      for (const { local, exported, start } of statement.specifiers) {
-        if (isHidden(commentBefore(module, start))) continue;
-        const one =
-          statement.source === null
-            ? this.#local(module, nameOf(local))
-            : this.#from(module, statement.source.value, nameOf(local));
-        if (one !== undefined) found.set(nameOf(exported), one);
-      }
-    }
-    return found;
   }
 
   describe(name: string, { module, node, start }: Declared): ApiExport {
@@ -140,7 +87,7 @@ class Modules {
           .map((member) => memberOf(module, member))
           .filter(({ comment }) => !isHidden(comment)),
       };
-    if (node.type === 'FunctionDeclaration')
+    if (node.type === 'FunctionDeclaration' || node.type === 'TSDeclareFunction')
       return { ...common, kind: 'function', signature: until(node.body?.start ?? node.end), members: [] };
     if (node.type === 'VariableDeclaration') {
       const one = node.declarations.find(({ id }) => id.type === 'Identifier' && id.name === name);
@@ -169,7 +116,7 @@ class Modules {
       .map((member) => ({ ...member, comment: member.comment || commentOf(promised, member) }))
       .filter(({ comment }) => !isHidden(comment));
     const base =
-      node.superClass?.type === 'Identifier' ? this.#local(module, node.superClass.name) : undefined;
+      node.superClass?.type === 'Identifier' ? this.modules.local(module, node.superClass.name) : undefined;
     if (base?.type !== 'declared' || base.node.type !== 'ClassDeclaration') return own;
     const known = new Set(['constructor', ...own.map(({ signature }) => wordOf(signature))]);
     const inherited = this.#membersOf(base.module, base.node);
@@ -178,7 +125,7 @@ class Modules {
 
   /** Its own, and those of the interfaces that it extends. */
   #interfaceMembers(module: Module, name: string): readonly ApiMember[] {
-    const found = this.#local(module, name);
+    const found = this.modules.local(module, name);
     if (found?.type !== 'declared' || found.node.type !== 'TSInterfaceDeclaration') return [];
     const { node, module: home } = found;
     const inherited = node.extends.flatMap(({ expression }) =>
@@ -186,54 +133,16 @@ class Modules {
     );
     return [...node.body.body.map((member) => memberOf(home, member)), ...inherited];
   }
-
-  /** What a name stands for in a module: declared there, or imported. */
-  #local(module: Module, name: string): Found | undefined {
-    for (const statement of module.program.body) {
-      const node = statement.type === 'ExportNamedDeclaration' ? statement.declaration : statement;
-      if (node !== null && namesOf(node as Declaration).includes(name))
-        return { type: 'declared', module, node: node as Declaration, start: statement.start };
-      if (statement.type !== 'ImportDeclaration') continue;
-      for (const specifier of statement.specifiers)
-        if (specifier.type === 'ImportSpecifier' && specifier.local.name === name)
-          return this.#from(module, statement.source.value, nameOf(specifier.imported));
-    }
-    return undefined;
-  }
-
-  #from(module: Module, specifier: string, name: string): Found | undefined {
-    if (!specifier.startsWith('.')) return { type: 'borrowed', specifier };
-    return this.exportsOf(join(dirname(module.file), specifier)).get(name);
-  }
-
-  #module(file: string): Module {
-    const known = this.#modules.get(file);
-    if (known !== undefined) return known;
-    const text = readFileSync(file, 'utf8');
-    const { program, comments } = parseSync(file, text);
-    const module = { file, text, program, comments };
-    this.#modules.set(file, module);
-    return module;
-  }
 }
 
 /** Not for the page. */
 const isHidden = (comment: string): boolean => /@(deprecated|internal)\b/.test(comment);
 
-const isDeprecated = (found: Found): boolean =>
-  found.type === 'declared' && isHidden(commentBefore(found.module, found.start));
-
-const nameOf = (node: { readonly name?: string; readonly value?: unknown }): string =>
-  node.name ?? String(node.value);
-
-/** What a statement declares; nothing for a statement that declares nothing. */
-function namesOf(node: Declaration | null): readonly string[] {
-  if (node === null) return [];
-  if (node.type === 'VariableDeclaration')
-    return node.declarations.flatMap(({ id }) => (id.type === 'Identifier' ? [id.name] : []));
-  const { id } = node as { readonly id?: { readonly name?: string } | null };
-  return id?.name === undefined ? [] : [id.name];
-}
+/** One line for each comment on the way from an entry to the declaration. */
+const commentsOn = (found: Found): string =>
+  [...(found.via ?? []), found.type === 'declared' ? commentBefore(found.module, found.start) : '']
+    .map((comment) => comment.replaceAll('\n', ' '))
+    .join('\n');
 
 const isPublic = (member: ClassElement): boolean =>
   'key' in member &&
@@ -283,14 +192,3 @@ const lineOf = (text: string): string =>
     .replaceAll(/,(?=[)\]])/g, '')
     .replace(/[;{\s]+$/, '')
     .trim();
-
-/** The text of the `/** … *\/` that ends where the node begins. */
-function commentBefore({ comments, text }: Module, start: number): string {
-  const comment = comments.findLast(({ end }) => end <= start);
-  if (comment === undefined || !comment.value.startsWith('*') || text.slice(comment.end, start).trim() !== '')
-    return '';
-  return comment.value
-    .slice(1)
-    .replaceAll(/^\s*\* ?/gm, '')
-    .trim();
-}

@@ -1,30 +1,63 @@
-/** What the entries of a package export, but for what has a page of its own. */
+/** A package's exports, most used first, except those that have a page of their own. */
 import type { ApiEntry, ApiExport } from './api-exports.ts';
 import { isErrorList } from './errors-page.ts';
-import { anchorOf, code, type Page, textOf } from './page.ts';
+import { anchorOf, byName, code, type Page, textOf } from './page.ts';
 
-const kinds = [
-  ['class', 'Classes'],
-  ['function', 'Functions'],
-  ['constant', 'Constants'],
-  ['type', 'Types'],
-] as const;
-
-/** @param shown classes that have a page of their own. */
+/**
+ * @param main the names with which the page opens.
+ * @param shown the pages of classes that have their own.
+ */
 export function packagePage(
   name: string,
   entries: readonly ApiEntry[],
-  shown: ReadonlySet<string> = new Set(),
+  main: readonly string[],
+  shown: ReadonlyMap<string, string> = new Map(),
 ): Page {
   const file = `${name}.md`;
-  const listed = entries
-    .flatMap(({ exports }) => exports)
-    .filter((one) => !isErrorList(one) && !shown.has(one.name));
+  const all = entries.flatMap(({ exports }) => exports);
+  const listed = [...new Map(all.map((one) => [one.source, one])).values()]
+    .filter((one) => !isErrorList(one) && !shown.has(one.name))
+    .toSorted(byName);
+  const first = main.flatMap((wanted) => listed.filter((one) => one.name === wanted));
+  const used = usedBy([...first, ...all.filter((one) => shown.has(one.name))], listed);
+  const rest = listed.filter((one) => !first.includes(one));
+  const itemsOf = (exports: readonly ApiExport[]): string =>
+    exports
+      .map((one) =>
+        itemOf(
+          one,
+          entries.filter((entry) => entry.exports.some(({ source }) => source === one.source)),
+        ),
+      )
+      .join('\n');
+  const lines = (line: (entry: ApiEntry) => readonly string[]): string =>
+    [...new Set(entries.flatMap(line))]
+      .toSorted()
+      .map((one) => `- ${one}\n`)
+      .join('');
+  const sections: readonly (readonly [title: string, text: string])[] = [
+    ['Start here', itemsOf(first)],
+    ['Types that these use', itemsOf(rest.filter((one) => used.has(one)))],
+    ['Advanced use and plumbing', itemsOf(rest.filter((one) => !used.has(one)))],
+    ['Re-exported', lines(({ borrowed }) => borrowed.map((one) => `${code(one.name)} of ${code(one.from)}`))],
+    [
+      'Deprecated',
+      lines(({ deprecated }) => deprecated.map((one) => `${code(one.name)} ${textOf(one.advice)}`.trimEnd())),
+    ],
+  ];
+  const body = sections
+    .flatMap(([title, text]) => (text === '' ? [] : [`## ${title}\n\n${text}`]))
+    .join('\n');
+  const classes = [
+    ...new Set(
+      all.filter((one) => shown.has(one.name)).map((one) => `[${one.name}](${shown.get(one.name)}), `),
+    ),
+  ];
   return {
     file,
     title: `@cluster/${name}`,
     about: 'classes, functions and types',
-    text: `[The package](../../packages/${name}/README.md), [its settings](settings.md), [its errors](errors.md).\n\n${apiPart(entries, shown)}`,
+    text: `See also ${classes.join('')}[the package](../../packages/${name}/README.md), [its settings](settings.md) and [its errors](errors.md).\n\n${body}`,
     entries: [...new Map(listed.map((one) => [one.name, one])).values()].map((one) => ({
       kind: one.kind === 'class' ? 'class' : 'function or type',
       name: one.name,
@@ -34,34 +67,28 @@ export function packagePage(
   };
 }
 
-function apiPart(entries: readonly ApiEntry[], shown: ReadonlySet<string>): string {
-  const told = new Set<string>();
-  const parts = entries.map(({ specifier, exports, borrowed }) => {
-    const isElsewhere = (one: ApiExport): boolean => isErrorList(one) || shown.has(one.name);
-    const fresh = exports.filter((one) => !told.has(one.source) && !isElsewhere(one));
-    for (const { source } of fresh) told.add(source);
-    const also = exports
-      .filter((one) => !fresh.includes(one) && !isElsewhere(one))
-      .map(({ name }) => code(name));
-    const others = borrowed.map(({ name, from }) => `${code(name)} of ${code(from)}`);
-    const lists = kinds.flatMap(([kind, title]) => {
-      const found = fresh.filter((one) => one.kind === kind).toSorted((a, b) => (a.name < b.name ? -1 : 1));
-      return found.length === 0 ? [] : [`### ${title}\n\n${found.map(itemOf).join('\n')}`];
-    });
-    const rest = [...also, ...others];
-    if (rest.length > 0) lists.push(`Also exported here: ${rest.join(', ')}.\n`);
-    return lists.length === 0 ? '' : `## ${specifier}\n\n${lists.join('\n')}`;
-  });
-  return parts.filter((part) => part !== '').join('\n');
+/** The exports that the signatures of `roots` name, directly or through each other. */
+function usedBy(roots: readonly ApiExport[], exports: readonly ApiExport[]): ReadonlySet<ApiExport> {
+  const used = new Set(roots);
+  for (const one of used) {
+    const signatures = [one, ...one.members].map(({ signature }) => signature).join(' ');
+    const names = new Set(signatures.match(/\b[A-Z]\w*/g));
+    for (const other of exports) if (names.has(other.name)) used.add(other);
+  }
+  return used;
 }
 
-function itemOf({ kind, name, signature, comment, members, source }: ApiExport): string {
+function itemOf(
+  { kind, name, signature, comment, members, source }: ApiExport,
+  homes: readonly ApiEntry[],
+): string {
+  const heading = `### ${name}\n\nFrom ${homes.map(({ specifier }) => code(specifier)).join(' or ')}.`;
   if (source.startsWith('src/generated/'))
-    return `#### ${name}\n\n[The settings](settings.md), as passed by a program.\n`;
+    return `${heading}\n\n[The settings](settings.md), as passed by a program.\n`;
   const title =
     kind === 'class' || members.length > 0
-      ? `#### ${name}\n\n${kind === 'class' ? '' : extendsOf(signature)}${textOf(comment)}\n`
-      : `#### ${name}\n\n${code(shorten(signature))}\n\n${textOf(comment)}\n`;
+      ? `${heading}\n\n${kind === 'class' ? '' : extendsOf(signature)}${textOf(comment)}\n`
+      : `${heading}\n\n${code(shorten(signature))}\n\n${textOf(comment)}\n`;
   const list = members.map((member) => `- ${code(member.signature)} ${textOf(member.comment)}`.trimEnd());
   return `${title.trimEnd()}\n${list.length === 0 ? '' : `\n${list.join('\n')}\n`}`;
 }

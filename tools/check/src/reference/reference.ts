@@ -5,6 +5,7 @@ import { apiEntries } from './api-exports.ts';
 import { classPages } from './class-pages.ts';
 import { errorsPage } from './errors-page.ts';
 import { eventsPage } from './events-page.ts';
+import { mainNames } from './main-names.ts';
 import { metricsPage } from './metrics-page.ts';
 import { packagePage } from './package-page.ts';
 import { byName, contentOf, type IndexEntry, type Page } from './page.ts';
@@ -27,8 +28,16 @@ export const reference: GeneratedFolder = {
       eventsPage(entries),
       metricsPage(packages.map(({ member }) => member)),
     ];
-    const shown = new Set(main.flatMap((page) => page.entries.map(({ name }) => name)));
-    const others = packages.map((one) => packagePage(one.member.name, one.entries, shown));
+    const shown = new Map(
+      main.flatMap((page) =>
+        page.entries.flatMap(({ kind, name, of, link }) =>
+          kind === 'class' && of === undefined ? [[name, link] as const] : [],
+        ),
+      ),
+    );
+    const others = packages.map((one) =>
+      packagePage(one.member.name, one.entries, mainNames[one.member.name] ?? [], shown),
+    );
     const pages = [...main, ...others, indexPage(main, others)];
     return new Map(pages.map((page) => [page.file, contentOf(page)]));
   },
@@ -58,7 +67,7 @@ function indexPage(main: readonly Page[], others: readonly Page[]): Page {
     file: 'README.md',
     title: 'Reference',
     about: 'the index',
-    text: `This page indexes every public name.\n\n${listOf(main)}\n\nFor authors of protocols and custom databases:\n\n${listOf(others)}\n\n${lists.join('\n\n')}`,
+    text: `This page indexes every public name.\n\n${listOf(main)}\n\nEach package:\n\n${listOf(others)}\n\n${lists.join('\n\n')}`,
     entries: [],
   };
 }

@@ -104,11 +104,11 @@ type GiveLogSettings = (config: {
   readonly messaging: object;
 }) => Readonly<Record<string, unknown>>;
 
-const isSchema = (value: unknown): value is Schema =>
+export const isSchema = (value: unknown): value is Schema =>
   typeof value === 'object' && value !== null && '_zod' in value && 'safeParse' in value;
 
 /** The object among the choices of a setting that may also be `false`. */
-function objectIn(schema: Schema): Schema {
+export function objectIn(schema: Schema): Schema {
   const { options = [] } = schema.def as { readonly options?: readonly Schema[] };
   return options.find(({ def }) => def.type === 'object') ?? schema;
 }

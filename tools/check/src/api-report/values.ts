@@ -1,0 +1,79 @@
+/** The parts of a package's public API that its types do not show: settings with their defaults, error codes and flags. */
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { describeConfig } from '@cluster/core';
+import type { Command } from 'commander';
+import { isSchema, objectIn } from '../reference/settings-page.ts';
+import type { EntryPoint, WorkspacePackage } from '../workspace.ts';
+
+type Exports = Readonly<Record<string, unknown>>;
+
+const load = (file: string): Promise<Exports> => import(pathToFileURL(file).href) as Promise<Exports>;
+
+const part = (title: string, lines: readonly string[]): readonly string[] =>
+  lines.length === 0 ? [] : [`## ${title}\n\n${lines.join('\n')}`];
+
+export async function valueParts(
+  member: WorkspacePackage,
+  entries: readonly EntryPoint[],
+): Promise<readonly string[]> {
+  // These two are programs: importing one runs it.
+  const modules = entries
+    .filter(({ path }) => !['./worker', './vitest'].includes(path))
+    .map(({ source }) => load(source));
+  const values = [...new Map((await Promise.all(modules)).flatMap((one) => Object.entries(one)))].toSorted(
+    ([a], [b]) => (a < b ? -1 : 1),
+  );
+  const codes = values.flatMap(([name, value]) =>
+    /^[a-z]\w*Errors$/.test(name) ? Object.keys(value as object) : [],
+  );
+  return [
+    ...values.flatMap(([name, value]) => part(`Settings: ${name}`, settingsOf(name, value))),
+    ...part('Error codes', [...new Set(codes)].toSorted()),
+    ...part(
+      'Commands and flags',
+      (await commandsOf(member)).flatMap((one) => flagsOf(one, '')),
+    ),
+  ];
+}
+
+function settingsOf(name: string, value: unknown): readonly string[] {
+  if (name.endsWith('Presets'))
+    return Object.entries(value as Record<string, Exports>).flatMap(([preset, settings]) =>
+      Object.entries(settings).map(([key, given]) => `${preset}.${key} = ${JSON.stringify(given)}`),
+    );
+  if (!name.endsWith('ConfigSchema') || !isSchema(value)) return [];
+  return describeConfig(objectIn(value))
+    .map(({ key, type, range, default: usual, leftOut }) => {
+      const fallback = usual === undefined ? leftOut : JSON.stringify(usual);
+      return `${key}: ${type}${range === '' ? '' : ` (${range})`}${fallback === undefined ? '' : ` = ${fallback}`}`;
+    })
+    .toSorted();
+}
+
+/** The commands are only built, so they need no output streams. */
+async function commandsOf({ name, folder }: WorkspacePackage): Promise<readonly Command[]> {
+  type Make = (context: object) => Command;
+  if (name === 'cli') {
+    const { program } = await load(join(folder, 'src/node/program.ts'));
+    return (program as { readonly commands: readonly Make[] }).commands.map((make) => make({}));
+  }
+  if (name !== 'lab') return [];
+  const { labCommand, stepCommand } = await load(join(folder, 'src/node.ts'));
+  return [labCommand, stepCommand].map((make) => (make as Make)({}));
+}
+
+function flagsOf(command: Command, parent: string): readonly string[] {
+  const name = `${parent}${command.name()}`;
+  const withDefault = (text: string, value: unknown): string =>
+    `${name} ${text}${value === undefined ? '' : ` = ${JSON.stringify(value)}`}`;
+  return [
+    `${name} ${command.usage()}`,
+    ...command.options
+      .map(({ flags, argChoices, defaultValue }) =>
+        withDefault(argChoices === undefined ? flags : `${flags} (${argChoices.join(' | ')})`, defaultValue),
+      )
+      .toSorted(),
+    ...command.commands.flatMap((one) => flagsOf(one, `${name} `)),
+  ];
+}
