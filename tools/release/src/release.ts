@@ -13,7 +13,7 @@ import { availableParallelism, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { bundleSingle, unbundled, zodNamesIn } from './bundle.ts';
 import { type Manifest, withPeers } from './manifest.ts';
-import { unpackedFolder } from './repository-manifest.ts';
+import { unpackedFolder, writeEntryFiles } from './repository-manifest.ts';
 import { readManifest, writeWholePackage } from './whole-package.ts';
 import { writeSimCommand } from './sim-command.ts';
 import { run } from './run.ts';
@@ -45,6 +45,7 @@ export async function writeUnpacked(root: string): Promise<void> {
     const target = join(root, unpackedFolder);
     rmSync(target, { recursive: true, force: true });
     await writeWholePackage('manager', await stagePackages(root, work), target);
+    writeEntryFiles(target);
   } finally {
     rmSync(work, { recursive: true, force: true });
   }

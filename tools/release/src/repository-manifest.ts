@@ -1,9 +1,9 @@
 /**
- * What the repository's own manifest says to people who install from git: npm reads the entries and dependencies there before anything is
- * built, so they stand in package.json, as the whole package has them.
+ * The root package.json is also the manifest for an installation from git. npm reads its entries and dependencies before anything is
+ * built, so they are checked in. One export pattern covers all entries, through generated files that re-export them.
  */
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Manifest } from './manifest.ts';
 import { run } from './run.ts';
@@ -20,9 +20,11 @@ export function installedFields(root: string): Installed {
     packageNames(root).map((name) => [name, readManifest(join(root, 'packages', name))]),
   );
   const whole = wholeManifest('manager', manifests);
-  const exports = Object.fromEntries(
-    Object.entries(whole.exports).map(([path, target]) => [path, moved(target)]),
-  );
+  const exports = {
+    '.': inUnpacked(`./${entryFile('.')}.js`),
+    './*': inUnpacked(`./${entryFile('./*')}.js`),
+    './package.json': './package.json',
+  };
   const versions = catalog(readFileSync(join(root, 'pnpm-workspace.yaml'), 'utf8'));
   const dependencies = Object.fromEntries(
     Object.entries(whole.dependencies ?? {})
@@ -78,10 +80,22 @@ const packageNames = (root: string): readonly string[] =>
 
 const inUnpacked = (file: string): string => `./${unpackedFolder}/${file.slice(2)}`;
 
-const moved = (target: Manifest['exports'][string]): Manifest['exports'][string] =>
-  typeof target === 'string'
-    ? target
-    : Object.fromEntries(Object.entries(target).map(([condition, file]) => [condition, inUnpacked(file)]));
+/** Without its extension. */
+const entryFile = (path: string): string => (path === '.' ? 'entry' : `entries/${path.slice(2)}`);
+
+/** Adds the files behind the export pattern to the all-in-one package in `directory`. */
+export function writeEntryFiles(directory: string): void {
+  for (const [path, target] of Object.entries(readManifest(directory).exports)) {
+    if (typeof target === 'string') continue;
+    const file = entryFile(path);
+    const specifier = posix
+      .relative(posix.dirname(file), target['default'] as string)
+      .replace(/^(?!\.)/, './');
+    mkdirSync(join(directory, posix.dirname(file)), { recursive: true });
+    for (const extension of ['.js', '.d.ts'])
+      writeFileSync(join(directory, file + extension), `export * from '${specifier}';\n`);
+  }
+}
 
 /** The versions that the workspace shares: `  name: range` below `catalog:`. */
 function catalog(yaml: string): Map<string, string> {

@@ -25,7 +25,7 @@ export interface TryOptions {
   readonly print?: (line: string) => void;
 }
 
-const nodeVersions = ['20', '22', '24'];
+const nodeVersions = ['20', '22', '24', '26'];
 
 /** What the examples of the SQL manual import beside our packages. */
 const sqlClients = 'drizzle-orm @libsql/client';

@@ -14,7 +14,7 @@ import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { bundle, bundleSingle, zodNamesIn } from '../src/bundle.ts';
-import { installedFields, releasedVersion } from '../src/repository-manifest.ts';
+import { installedFields, releasedVersion, writeEntryFiles } from '../src/repository-manifest.ts';
 import { type Manifest, withPeers } from '../src/manifest.ts';
 import { writeRelease } from '../src/release.ts';
 import { readManifest, writeWholePackage } from '../src/whole-package.ts';
@@ -36,6 +36,7 @@ function stage(name: string, dependencies: Record<string, string>, files: Record
   const manifest = {
     name: `@cluster/${name}`,
     version: '1.2.3',
+    type: 'module',
     exports: { '.': entry('index'), './node': entry('node'), './package.json': './package.json' },
     dependencies,
     scripts: { build: 'tsc' },
@@ -126,6 +127,21 @@ describe('the package that holds everything', () => {
       default: './packages/raft/dist/node.js',
     });
     expect(manifest).not.toHaveProperty('scripts');
+  });
+
+  it('resolves every entry through the export pattern of an installation from git', async () => {
+    const installed = join(folder, 'node_modules/from-git');
+    await writeWholePackage('manager', staged(), join(installed, 'release/package'));
+    writeEntryFiles(join(installed, 'release/package'));
+    const { exports } = installedFields(join(import.meta.dirname, '../../..'));
+    writeFileSync(join(installed, 'package.json'), JSON.stringify({ exports }));
+    const program = `for (const path of ['', '/node', '/raft', '/raft/node'])
+      console.log(Object.keys(await import('from-git' + path)).join());`;
+    const said = execFileSync(process.execPath, ['--input-type=module', '-e', program], { cwd: folder });
+    expect(String(said)).toBe('Raft\nRaft,open\nRaft\nstart\n');
+    expect(readFileSync(join(installed, 'release/package/entries/raft/node.d.ts'), 'utf8')).toBe(
+      `export * from '../../packages/raft/dist/node.js';\n`,
+    );
   });
 
   it('refuses a sibling that it does not hold', async () => {
