@@ -41,7 +41,7 @@ catalog:
   vitest: ^4.1.12
   ws: ^8.23.4
   xstate: ^5.20.0
-  # The ends of that range, for tools/lab/test/xstate.node.test.ts.
+  # The ends of that range, for tools/lab/test/xstate.system.test.ts.
   xstate-newest: npm:xstate@^5.33.4
   xstate-oldest: npm:xstate@5.20.0
   zod: ^4.6.7

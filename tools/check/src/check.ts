@@ -1,5 +1,4 @@
 import { type CheckStep, checkSteps } from './steps.ts';
-import { runCached } from './turbo-cache.ts';
 import { workspaceRoot } from './workspace.ts';
 
 export interface CheckOptions {
@@ -7,7 +6,7 @@ export interface CheckOptions {
   readonly root?: string;
   /** Names of the steps to run. Default: all. */
   readonly only?: readonly string[];
-  /** Skips the slow steps whose inputs are unchanged since they last passed. Default: false. */
+  /** Lets turbo skip the tasks whose inputs are unchanged since they last passed. Default: true. */
   readonly cache?: boolean;
   /** Takes each line of the report. Default: standard output. */
   readonly print?: (line: string) => void;
@@ -27,7 +26,7 @@ export const printLine = (line: string): void => void process.stdout.write(`${li
  * @throws RangeError when `only` names a step that does not exist.
  */
 export async function runCheck(options: CheckOptions = {}): Promise<StepReport[]> {
-  const { root = workspaceRoot(), only, cache = false, print = printLine } = options;
+  const { root = workspaceRoot(), only, cache = true, print = printLine } = options;
   const unknown = only?.find((name) => checkSteps.every((step) => step.name !== name));
   if (unknown !== undefined) {
     const names = checkSteps.map((step) => step.name).join(', ');
@@ -52,7 +51,7 @@ export async function runCheck(options: CheckOptions = {}): Promise<StepReport[]
 /** A step that throws counts as failed. */
 async function runStep(step: CheckStep, root: string, cache: boolean): Promise<StepReport> {
   try {
-    const { ok, output } = await (cache && step.cached ? runCached(root, step.cached) : step.run(root));
+    const { ok, output } = await step.run(root, cache);
     return { name: step.name, ok, output };
   } catch (error) {
     return { name: step.name, ok: false, output: error instanceof Error ? error.message : String(error) };

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import type { Reporter, SerializedError, TestModule, TestRunEndReason } from 'vitest/node';
-import { countLine, type Counts, countsFileVariable, durationsFileVariable } from './counts.ts';
+import { type Counts, durationsFileVariable, vitestLine } from './counts.ts';
 
 /**
  * Counts vitest's own results. A file that fails to load or whose hook fails has no failed test: it counts as one
@@ -16,10 +16,7 @@ export default class CountReporter implements Reporter {
     if (durationsFile !== undefined)
       writeFileSync(durationsFile, `${JSON.stringify(durationsOf(modules), null, 2)}\n`);
     const counts = countResults(modules, errors.length, reason);
-    const file = process.env[countsFileVariable];
-    if (file !== undefined) writeFileSync(file, JSON.stringify(counts));
-    // vitest prints its own summary in the same hook: print after it
-    else process.on('exit', () => process.stdout.write(`\n${countLine(counts)}\n`));
+    process.stdout.write(`${vitestLine(counts)}\n`);
   }
 }
 

@@ -1,3 +1,4 @@
+export { apiReport } from './api-report/api-report.ts';
 export { type CheckOptions, runCheck, type StepReport } from './check.ts';
 export { chartsFile, machineCharts } from './charts.ts';
 export { countLine, type Counts } from './counts.ts';
@@ -17,5 +18,5 @@ export { classExamples } from './reference/class-pages.ts';
 export { reference } from './reference/reference.ts';
 export { checkSteps } from './steps.ts';
 export { runTests, type TestOptions } from './tests.ts';
-export { canUseCache, runCached } from './turbo-cache.ts';
+export { runTurbo } from './turbo.ts';
 export { sourceFiles, workspaceRoot } from './workspace.ts';

@@ -2,7 +2,7 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** Many seeds, and whole clusters of processes. The demo has a fixed request rate, so it runs later, beside lighter tests. */
-const long = /-seeds\.test|tools\/(nemesis|bench)\/test\/.*\.node\.test|guides\.node\.test|lab\/test\/page/;
+const long = /-seeds\.system|tools\/(nemesis|bench)\/test\/.*\.system|guides\.system|lab\/test\/page/;
 const takesLong = ({ moduleId }: TestSpecification): boolean => long.test(moduleId);
 
 export class LongestFirst extends BaseSequencer {

@@ -1,3 +1,4 @@
+import { apiReport } from './api-report/api-report.ts';
 import { chartsFile } from './charts.ts';
 import { diagrams } from './diagrams.ts';
 import { checkErrorCodes } from './error-codes.ts';
@@ -8,15 +9,15 @@ import { checkImports, importRules } from './import-rules.ts';
 import { optionTypes } from './option-types.ts';
 import { reference } from './reference/reference.ts';
 import { runTool, type SubprocessResult } from './subprocess.ts';
+import { runTurbo } from './turbo.ts';
 
 /** One step of `check`. It changes no source file; `fix` says how to fix a failure. */
 export interface CheckStep {
   readonly name: string;
   readonly what: string;
   readonly fix: string;
-  /** The root script that runs this step as a cached turbo task. */
-  readonly cached?: readonly string[];
-  run(root: string): Promise<SubprocessResult>;
+  /** @param cache whether turbo may skip unchanged tasks. */
+  run(root: string, cache: boolean): Promise<SubprocessResult>;
 }
 
 const lines = (found: readonly string[]): SubprocessResult => ({
@@ -32,7 +33,12 @@ const compareAll = async (
   return lines(found.flat().map(({ file, problem }) => `${file} is ${problem}`));
 };
 
-/** In the order they run: the quickest first. */
+const inEachPackage =
+  (task: string): CheckStep['run'] =>
+  (root, cache) =>
+    runTurbo(root, [task, '--output-logs=errors-only'], { cache });
+
+/** In the order they run. */
 export const checkSteps: readonly CheckStep[] = [
   {
     name: 'format',
@@ -70,14 +76,13 @@ export const checkSteps: readonly CheckStep[] = [
     name: 'lint',
     what: 'lint rules, import cycles, and purity of the protocol cores',
     fix: 'pnpm run lint --fix',
-    cached: ['lint', '--format=unix'],
-    run: (root) => runTool(root, 'oxlint', ['--type-aware', '--format=unix']),
+    run: inEachPackage('lint'),
   },
   {
     name: 'types',
     what: 'types of sources, tests and configuration',
     fix: 'pnpm run build',
-    run: (root) => runTool(root, 'tsc', ['-b', '--pretty', 'false']),
+    run: inEachPackage('typecheck'),
   },
   {
     name: 'diagrams',
@@ -90,5 +95,11 @@ export const checkSteps: readonly CheckStep[] = [
     what: `${reference.folder} and the option types are up to date`,
     fix: 'pnpm diagrams',
     run: (root) => compareAll(root, reference, errorTypes, ...optionTypes(root)),
+  },
+  {
+    name: 'api',
+    what: `the public API matches the reports in ${apiReport.folder}/`,
+    fix: 'pnpm diagrams, then review the changed reports: a removed or changed line can break released programs',
+    run: (root) => compareAll(root, apiReport),
   },
 ];

@@ -1,13 +1,15 @@
-import { spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { type CheckOptions, printLine, runCheck } from './check.ts';
-import { addCounts, countLine, type Counts, countsFileVariable, durationsFileVariable } from './counts.ts';
-import { suiteVariable } from './suites.ts';
-import { toolPath } from './subprocess.ts';
+import { addCounts, countLine, type Counts, countsIn, durationsFileVariable, noCounts } from './counts.ts';
+import { runProgram, type SubprocessResult, toolPath } from './subprocess.ts';
+import { runTurbo } from './turbo.ts';
 import { workspaceRoot } from './workspace.ts';
+
+/** The projects of vitest.config.ts that each suite runs. */
+const projects = {
+  regular: ['unit', 'node'],
+  system: ['system'],
+  all: ['unit', 'node', 'system', 'night'],
+} as const;
 
 export interface TestOptions extends Omit<CheckOptions, 'only'> {
   /** Run only test files whose path contains one of these. Default: all. */
@@ -16,8 +18,8 @@ export interface TestOptions extends Omit<CheckOptions, 'only'> {
   readonly name?: string;
   /** Rewrite recorded scripts and snapshots instead of comparing with them. */
   readonly update?: boolean;
-  /** Includes the nightly tests. Default: only when `files` is given. */
-  readonly nightly?: boolean;
+  /** Default: `regular`. */
+  readonly suite?: keyof typeof projects;
   /** Writes the duration of each test file to this JSON file, slowest first. */
   readonly durations?: string;
   /** Default: true. */
@@ -29,55 +31,30 @@ export interface TestOptions extends Omit<CheckOptions, 'only'> {
  * A failing step does not keep the tests from running.
  */
 export async function runTests(options: TestOptions = {}): Promise<Counts> {
-  const { root = workspaceRoot(), print = printLine, cache = false } = options;
-  let counts: Counts = { passed: 0, failed: 0, skipped: 0 };
+  const { root = workspaceRoot(), print = printLine, cache = true } = options;
+  let counts = noCounts;
   if (options.check !== false) {
     for (const { ok } of await runCheck({ root, print, cache }))
-      counts = addCounts(counts, { passed: ok ? 1 : 0, failed: ok ? 0 : 1, skipped: 0 });
+      counts = addCounts(counts, { ...noCounts, [ok ? 'passed' : 'failed']: 1 });
   }
-  counts = addCounts(counts, await runVitest(root, options));
+  const { files = [], name, update = false, durations, suite = 'regular' } = options;
+  const selection = [...files, ...(name === undefined ? [] : ['-t', name]), ...(update ? ['-u'] : [])];
+  const result =
+    suite === 'regular' && selection.length === 0 && durations === undefined
+      ? await runTurbo(root, ['test'], { cache, onLine: print })
+      : await runProgram(
+          toolPath(root, 'vitest'),
+          ['run', ...selection, ...projects[suite].map((project) => `--project=${project}`)],
+          { cwd: root, env: { [durationsFileVariable]: durations }, onLine: print },
+        );
+  counts = addCounts(counts, countsOf(result));
   print('');
   print(countLine(counts));
   return counts;
 }
 
-async function runVitest(root: string, options: TestOptions): Promise<Counts> {
-  const { files = [], name, update = false, durations, nightly = files.length > 0, print } = options;
-  const folder = mkdtempSync(join(tmpdir(), 'cluster-test-'));
-  const countsFile = join(folder, 'counts.json');
-  const suite = nightly ? 'all' : 'regular';
-  const args = ['run', ...files, ...(name === undefined ? [] : ['-t', name]), ...(update ? ['-u'] : [])];
-  try {
-    const child = spawn(toolPath(root, 'vitest'), args, {
-      cwd: root,
-      stdio: print === undefined ? 'inherit' : 'pipe',
-      env: {
-        ...process.env,
-        [countsFileVariable]: countsFile,
-        [durationsFileVariable]: durations,
-        [suiteVariable]: suite,
-      },
-    });
-    for (const stream of [child.stdout, child.stderr])
-      if (stream !== null) createInterface(stream).on('line', (line) => print?.(line));
-    const code = await new Promise<number | null>((resolve) => {
-      child.on('error', () => resolve(null));
-      child.on('close', resolve);
-    });
-    return settle(countsFile, code);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
-}
-
-/** A run that ended badly has at least one failure, counted or not; so has one in which no test ran. */
-function settle(countsFile: string, code: number | null): Counts {
-  let counts: Counts = { passed: 0, failed: 0, skipped: 0 };
-  try {
-    counts = JSON.parse(readFileSync(countsFile, 'utf8')) as Counts;
-  } catch {
-    return { ...counts, failed: 1 };
-  }
-  const failedUnseen = counts.failed === 0 && (code !== 0 || counts.passed === 0);
-  return failedUnseen ? { ...counts, failed: 1 } : counts;
+/** A run that exits with an error has at least one failure, counted or not; so has one in which no test ran. */
+function countsOf({ ok, output }: SubprocessResult): Counts {
+  const counts = countsIn(output);
+  return counts.failed === 0 && (!ok || counts.passed === 0) ? { ...counts, failed: 1 } : counts;
 }

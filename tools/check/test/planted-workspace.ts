@@ -45,6 +45,7 @@ export function plantedWorkspace(): PlantedWorkspace {
   for (const name of members) {
     const folder = join('packages', name);
     plant(join(folder, 'src/index.ts'), `/** Its name. */\nexport const name = '${name}';\n`);
+    plant(join(folder, 'test/testing.ts'), `export const name = '${name}';\n`);
     for (const file of ['package.json', 'turbo.json', 'tsconfig.build.json', 'tsconfig.test.json'])
       copy(join(folder, file));
     linkDependencies(join(here, folder), join(root, folder));

@@ -1,4 +1,4 @@
-/** Checks our machines with xstate's own tools. `xstate.node.test.ts` bundles it once for each version of xstate. */
+/** Checks our machines with xstate's own tools. `xstate.system.test.ts` bundles it once for each version of xstate. */
 import { createHash } from 'node:crypto';
 import { encodeTrace, stateName, type TraceRecord } from '@cluster/core';
 import { xstateInspector } from '@cluster/lab';

@@ -21,6 +21,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { expect } from 'vitest';
 import { scope } from '../src/manifest.ts';
 import { type Release, writeRelease } from '../src/release.ts';
 import { run } from '../src/run.ts';
@@ -91,6 +92,13 @@ export async function installPacked(
       }),
   };
 }
+
+/** A pattern for each `// →` comment, in which `…` stands for any text. */
+export const expectedLines = (code: string): readonly unknown[] =>
+  [...code.matchAll(/\/\/ → (.*)$/gm)].map(([, text = '']): unknown => {
+    const parts = text.split('…').map((part) => part.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&'));
+    return expect.stringMatching(new RegExp(`^${parts.join('.*')}$`));
+  });
 
 async function unpack(tarball: string, name: string, all: readonly string[], modules: string): Promise<void> {
   const target = join(modules, scope, name);

@@ -12,7 +12,9 @@ interface Options {
 
 export const diagramsCommand: MakeCommand = ({ out }, done) =>
   new Command('diagrams')
-    .description('generate the statechart diagrams, the reference and the option types; or export machines')
+    .description(
+      'generate the statechart diagrams, the reference, the option types and the API reports; or export machines',
+    )
     .argument('[machines...]', 'export only these machines, such as raft.role')
     .addOption(
       new Option('--format <format>', 'export the machines, instead of writing the docs').choices([
@@ -41,13 +43,23 @@ export const diagramsCommand: MakeCommand = ({ out }, done) =>
     });
 
 async function writeDocs(): Promise<readonly GeneratedDifference[]> {
-  const { chartsFile, diagrams, errorTypes, optionTypes, reference, workspaceRoot, writeGenerated } =
-    await import('@cluster/check');
+  const {
+    apiReport,
+    chartsFile,
+    diagrams,
+    errorTypes,
+    optionTypes,
+    reference,
+    workspaceRoot,
+    writeGenerated,
+  } = await import('@cluster/check');
   const root = workspaceRoot();
   // The diagrams are drawn from the stored charts.
   const charts = await writeGenerated(root, chartsFile);
   const folders = [diagrams, errorTypes, ...optionTypes(root), reference];
-  return [charts, ...(await Promise.all(folders.map((folder) => writeGenerated(root, folder))))].flat();
+  const written = await Promise.all(folders.map((folder) => writeGenerated(root, folder)));
+  // Last, because it compiles the packages with their generated sources.
+  return [charts, ...written, await writeGenerated(root, apiReport)].flat();
 }
 
 /** @returns the files that were written. */

@@ -18,13 +18,13 @@ export const releaseCommand: MakeCommand = ({ out, err }, done) =>
     .option('--no-check', 'do not check them with publint and attw')
     .option(
       '--try',
-      'install them in an empty project, and run their examples and a SQL cluster on Node 20, 22 and 24',
+      'install them in an empty project, and run their examples and a SQL cluster on Node 20 to 26',
     )
     .option('--no-cache', 'rebuild even if no input has changed')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .option('--unpacked', 'write only release/package, which npm packs for an installation from git')
     .action(async ({ out: folder, check, cache, json, unpacked, try: isTried }: ReleaseFlags) => {
-      const { canUseCache, runCached, workspaceRoot } = await import('@cluster/check');
+      const { runTurbo, workspaceRoot } = await import('@cluster/check');
       const {
         clearRelease,
         tryRelease,
@@ -41,11 +41,13 @@ export const releaseCommand: MakeCommand = ({ out, err }, done) =>
         print('package.json has new entries for installation from git: commit it');
       if (await updateVersions(root)) print('the package versions were set from the changelog: commit them');
       // The turbo task has release/ as its output.
-      if (cache && canUseCache() && !isTried && !json && resolve(folder) === join(root, 'release')) {
+      if (cache && !isTried && !json && resolve(folder) === join(root, 'release')) {
         print('building');
         clearRelease(resolve(folder));
-        const { ok, output } = await runCached(root, [
-          'release',
+        const { ok, output } = await runTurbo(root, [
+          '//#release',
+          '--log-prefix=none',
+          '--',
           '--no-cache',
           ...(check ? [] : ['--no-check']),
         ]);

@@ -6,6 +6,8 @@ interface Options {
   readonly name?: string;
   readonly update?: boolean;
   readonly check: boolean;
+  readonly cache: boolean;
+  readonly system?: boolean;
   readonly all?: boolean;
   readonly durations?: string;
   readonly json?: boolean;
@@ -13,26 +15,33 @@ interface Options {
 
 export const testCommand: MakeCommand = ({ out, err }, done) =>
   new Command('test')
-    .description('run everything that CI runs: the checks and the tests')
+    .description('run the checks, and the tests of every package')
     .argument('[files...]', 'run only test files whose path contains one of these')
     .option('-t, --name <pattern>', 'run only tests whose name matches this regular expression')
     .option('-u, --update', 'update recorded stories and snapshots')
     .option('--no-check', 'run the tests without the checks')
-    .option('--all', 'include the slow tests that `night` runs')
+    .option('--no-cache', 'check and test unchanged packages too')
+    .option(
+      '--system',
+      'run only the system tests: real clusters, browsers, other programs and packed installs',
+    )
+    .option('--all', 'include the system tests, and the slow tests that `night` runs')
     .option('--durations <file>', 'write the duration of each test file as JSON, slowest first')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
-    .action(async (files: string[], { name, update, check, all, durations, json }: Options) => {
-      const { canUseCache, runTests } = await import('@cluster/check');
-      const counts = await runTests({
-        files,
-        check,
-        ...(all ? { nightly: true } : {}),
-        cache: canUseCache(),
-        ...(durations === undefined ? {} : { durations: resolve(durations) }),
-        ...(name === undefined ? {} : { name }),
-        ...(update === undefined ? {} : { update }),
-        ...(json ? { print: (line) => err(`${line}\n`) } : {}),
-      });
-      if (json) out(`${JSON.stringify(counts)}\n`);
-      done(counts.failed === 0 ? 0 : 1);
-    });
+    .action(
+      async (files: string[], { name, update, check, cache, system, all, durations, json }: Options) => {
+        const { runTests } = await import('@cluster/check');
+        const counts = await runTests({
+          files,
+          check: check && !system,
+          suite: system ? 'system' : all || files.length > 0 ? 'all' : 'regular',
+          cache,
+          ...(durations === undefined ? {} : { durations: resolve(durations) }),
+          ...(name === undefined ? {} : { name }),
+          ...(update === undefined ? {} : { update }),
+          ...(json ? { print: (line) => err(`${line}\n`) } : {}),
+        });
+        if (json) out(`${JSON.stringify(counts)}\n`);
+        done(counts.failed === 0 ? 0 : 1);
+      },
+    );

@@ -19,7 +19,7 @@ interface Said {
 const isSaid = (expected: string | Said, report: readonly string[]): boolean =>
   typeof expected === 'string'
     ? report.join('\n').includes(expected)
-    : report.some((line) => line.startsWith(expected.at) && line.includes(expected.words));
+    : report.some((line) => line.includes(expected.at) && line.includes(expected.words));
 
 const inCore = 'packages/swim/src/core/agent.ts';
 
@@ -47,7 +47,10 @@ const violations: Violation[] = [
     step: 'lint',
     what: 'every clock, timer, randomness, console and promise in a pure core',
     files: { [impureFile]: impurities.map(([statement]) => `${statement}\n`).join('') },
-    says: impurities.map(([, words], line) => ({ at: `${impureFile}:${line + 1}:`, words })),
+    says: impurities.map(([, words], line) => ({
+      at: `@cluster/swim:lint: src/core/impure.ts:${line + 1}:`,
+      words,
+    })),
   },
   {
     step: 'format',
@@ -133,6 +136,12 @@ const violations: Violation[] = [
     what: 'a page of a package that is gone',
     files: { 'docs/reference/gone.md': '# Settings\n' },
     says: 'gone.md is orphaned',
+  },
+  {
+    step: 'api',
+    what: 'a package without a report',
+    files: {},
+    says: 'api/swim.txt is missing',
   },
 ];
 

@@ -2,7 +2,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { addCounts, countLine } from '../src/counts.ts';
+import { apiReport } from '../src/api-report/api-report.ts';
+import { addCounts, countLine, countsIn } from '../src/counts.ts';
 import { writeGenerated } from '../src/generated.ts';
 import { reference } from '../src/reference/reference.ts';
 import { checkSteps } from '../src/steps.ts';
@@ -10,21 +11,21 @@ import { runTests, type TestOptions } from '../src/tests.ts';
 import { workspaceRoot } from '../src/workspace.ts';
 import { plantedWorkspace } from './planted-workspace.ts';
 
-const config = `export default {
-  test: {
-    include: ['packages/*/test/**/*.test.ts'],
-    reporters: ['default', '${workspaceRoot()}/tools/check/src/count-reporter.ts'],
-  },
-};\n`;
-
 const imports = `import { expect, it } from 'vitest';\n`;
 const passing = `${imports}it('passes', () => expect(1).toBe(1));\n`;
 
 async function run(files: Readonly<Record<string, string>>, options: TestOptions = { check: false }) {
   const { root, plant } = plantedWorkspace();
-  plant('vitest.config.ts', config);
+  plant('vitest.config.ts', `export { default } from '${workspaceRoot()}/vitest.config.ts';\n`);
   for (const [name, text] of Object.entries(files)) plant(`packages/swim/test/${name}.test.ts`, text);
-  if (options.check !== false) await writeGenerated(root, reference);
+  // Only swim has tests, and a package without any fails.
+  for (const name of ['core', 'sim']) {
+    const manifest = JSON.parse(readFileSync(join(root, `packages/${name}/package.json`), 'utf8'));
+    delete manifest.scripts.test;
+    plant(`packages/${name}/package.json`, `${JSON.stringify(manifest, null, 2)}\n`);
+  }
+  if (options.check !== false)
+    for (const folder of [reference, apiReport]) await writeGenerated(root, folder);
   const printed: string[] = [];
   const counts = await runTests({ ...options, root, print: (line) => printed.push(line) });
   return { counts, last: printed.at(-1), printed: printed.join('\n') };
@@ -75,6 +76,15 @@ describe('test', () => {
     expect(rows.find(({ file }) => file === 'packages/swim/test/slow.test.ts')?.ms).toBeGreaterThan(290);
   });
 
+  it('runs each test file in exactly one suite', async () => {
+    const files = { a: passing, 'b.node': passing, 'c.system': passing, 'd.night': passing };
+    const ran = async (suite: 'regular' | 'system' | 'all') =>
+      (await run(files, { check: false, suite })).printed.match(/(?<=test\/)[a-d](?=\.)/g)?.toSorted();
+    expect(await ran('regular')).toEqual(['a', 'b']);
+    expect(await ran('system')).toEqual(['c']);
+    expect(await ran('all')).toEqual(['a', 'b', 'c', 'd']);
+  });
+
   it('runs only the files asked for', async () => {
     const { last } = await run({ passing, other: passing }, { check: false, files: ['other'] });
     expect(last).toBe('1 passed, 0 failed');
@@ -82,6 +92,12 @@ describe('test', () => {
 });
 
 describe('the count line', () => {
+  it('adds up the vitest processes of all packages', () => {
+    const output =
+      '@cluster/a:test: vitest total 2 passed, 1 failed\nvitest total 3 passed, 0 failed, 4 skipped';
+    expect(countsIn(`9 passed, 9 failed\n${output}`)).toEqual({ passed: 5, failed: 1, skipped: 4 });
+  });
+
   it('names skipped tests only where there are some', () => {
     const counts = addCounts({ passed: 1, failed: 2, skipped: 0 }, { passed: 3, failed: 0, skipped: 0 });
     expect(countLine(counts)).toBe('4 passed, 2 failed');

@@ -6,7 +6,7 @@ import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { run } from '../src/run.ts';
-import { installPacked, packedRelease, packTimeoutMs, type Project, root } from './testing.ts';
+import { expectedLines, installPacked, packedRelease, packTimeoutMs, type Project, root } from './testing.ts';
 
 const examples = join(root, 'docs/examples');
 
@@ -20,13 +20,6 @@ async function installAsTold(text: string): Promise<Project> {
   onTestFinished(() => project.remove());
   return project;
 }
-
-/** A pattern for each `// →` comment, in which `…` stands for any text. */
-const expectedLines = (code: string): readonly unknown[] =>
-  [...code.matchAll(/\/\/ → (.*)$/gm)].map(([, text = '']): unknown => {
-    const parts = text.split('…').map((part) => part.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&'));
-    return expect.stringMatching(new RegExp(`^${parts.join('.*')}$`));
-  });
 
 async function expectToCompileAndPrint(project: Project, file: string, code: string): Promise<void> {
   const options = '--noEmit --strict --skipLibCheck --module nodenext --target esnext --types node';
