@@ -51,6 +51,8 @@ export interface SimulatedOptions extends DatabasesInput {
   readonly stateMachine?: StateMachine;
   /** Maps keys to replicas. */
   readonly replicas?: ReplicaMap;
+  /** Stores what `backup(path)` produces. Without it, that call fails. */
+  readonly writeBackup?: (path: string, chunks: AsyncIterable<Uint8Array>) => Promise<void>;
   /** @deprecated It has no effect: nodes exchange their names on connecting. */
   readonly nodeAt?: (host: string) => string | undefined;
 }
@@ -65,7 +67,7 @@ const smallWal = { segmentBytes: 65_536, growthBytes: 16_384 };
  */
 export function simulatedManager(ports: SimulatedPorts, options: SimulatedOptions): PortableManager {
   const { name: nodeId, host, clock, logger, tracer } = ports;
-  const { config: input = {}, database, participants, replicas, stateMachine } = options;
+  const { config: input = {}, database, participants, replicas, stateMachine, writeBackup } = options;
   const given = parseManagerConfig({
     ...input,
     nodeId,
@@ -82,6 +84,7 @@ export function simulatedManager(ports: SimulatedPorts, options: SimulatedOption
   return new PortableManager({
     ...composeNode({ ...parts, logger, metrics, tracer }, nodePorts(ports)),
     utilization: () => 0,
+    ...(writeBackup && { writeBackup }),
   });
 }
 

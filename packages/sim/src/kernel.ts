@@ -31,6 +31,8 @@ export class Kernel {
   readonly counters = new Counters();
   /** Null unless the world is traced. */
   readonly messages: MessageLog | null;
+  /** The host whose process has handled the latest event; null if that was an event of the world. */
+  active: Host | null = null;
   readonly #schedule = new Schedule();
   readonly #checks: (() => void)[] = [];
   /** By host: events that became due while its process was paused, stalled or blocked. */
@@ -103,6 +105,7 @@ export class Kernel {
    * @param message the number of the message in the trace; 0: it has none.
    */
   receive(host: Host, bytes: number, message: number, run: () => void): void {
+    this.active = host;
     if (!host.isHeld && !host.blocked && host.slowMs === 0) return run();
     if (this.#wait(host, host.received, bytes, run)) return;
     this.messages?.ended(message, host.name, 'refused', 'receive buffer full');
@@ -198,6 +201,7 @@ export class Kernel {
     this.#steps++;
     this.#digest = Math.imul(this.#digest ^ (event.atMs * 4096), 0x01000193) ^ (event.host?.id ?? -1);
     event.run = null;
+    this.active = event.host;
     try {
       if (this.#sameInstant > eventsAtOneInstantMax) {
         throw new InvariantBroken('time moves on', `${eventsAtOneInstantMax} events at ${this.#nowMs} ms`);

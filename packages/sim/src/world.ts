@@ -130,6 +130,11 @@ export class World {
     return [...this.#nodes.keys()];
   }
 
+  /** The node that handles the current event, and the promises that it resolves; null for an event of the world. */
+  get activeNode(): string | null {
+    return this.#kernel.active?.name ?? null;
+  }
+
   isUp(name: string): boolean {
     return this.#node(name).host.up;
   }

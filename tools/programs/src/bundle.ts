@@ -14,6 +14,9 @@ export interface BundleOptions<Name extends string> {
   readonly outside?: Readonly<Record<string, string>>;
   /** The programs import the packages `@cluster/*` of another checkout, in place of those of their own. */
   readonly packagesOf?: OtherCheckout | undefined;
+  /** Modules whose exports replace the globals of the same names. */
+  readonly inject?: readonly string[];
+  readonly plugins?: readonly Plugin[];
 }
 
 export interface OtherCheckout {
@@ -28,6 +31,8 @@ export async function bundle<Name extends string>({
   outdir,
   outside = {},
   packagesOf,
+  inject = [],
+  plugins = [],
 }: BundleOptions<Name>): Promise<Readonly<Record<Name, string>>> {
   await build({
     entryPoints: programs,
@@ -47,7 +52,8 @@ export async function bundle<Name extends string>({
     logLevel: 'error',
     external: Object.values(outside),
     alias: outside,
-    plugins: packagesOf === undefined ? [] : [importPackagesOf(packagesOf)],
+    inject: [...inject],
+    plugins: [...plugins, ...(packagesOf === undefined ? [] : [importPackagesOf(packagesOf)])],
     // Bundled CommonJS may still call require for Node's own modules, and ask where it is.
     banner: {
       js:

@@ -53,8 +53,8 @@ export class Names {
   }
 
   /** Replaces or removes a file at once, also on the medium. */
-  force(path: string, inode: Inode | null): void {
-    for (const table of [this.#current, this.#durable]) applyTo(table, [{ path, entry: inode }]);
+  force(path: string, entry: Entry | null): void {
+    for (const table of [this.#current, this.#durable]) applyTo(table, [{ path, entry }]);
     for (const operation of this.#pending)
       operation.changes = operation.changes.filter((change) => change.path !== path);
   }

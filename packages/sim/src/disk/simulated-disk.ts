@@ -9,7 +9,7 @@ import type { Host } from '../host.ts';
 import type { Kernel } from '../kernel.ts';
 import { damageBytes, type FileDamage } from './damage.ts';
 import { Inode, type WriteChange } from './inode.ts';
-import { Names } from './names.ts';
+import { Names, parentOf } from './names.ts';
 
 /** How fast a simulated disk is, and how it fails. */
 export interface DiskOptions {
@@ -96,6 +96,23 @@ export class SimulatedDisk {
     if (inode === undefined) return;
     inode.rot(this.prng);
     this.kernel.counters.add('bitFlips');
+  }
+
+  /** The contents of all files, by path. */
+  readFiles(): Map<string, Uint8Array> {
+    return new Map(
+      this.names.files().map((path) => {
+        const { current } = this.names.get(path) as Inode;
+        return [path, current.read(0, current.length)];
+      }),
+    );
+  }
+
+  /** Durably writes a file and creates its directories. No process may run on the host. */
+  writeFile(path: string, bytes: Uint8Array): void {
+    for (let parent = parentOf(path); parent !== ''; parent = parentOf(parent))
+      this.names.force(parent, 'directory');
+    this.names.force(path, Inode.of(bytes));
   }
 
   /** Damages one file. No process may run on the host. `rollBack` takes the file from {@link backup}, or deletes it if it is newer. */
