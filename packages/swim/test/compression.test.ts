@@ -1,4 +1,4 @@
-/** What we send compressed: read by ourselves here, and by Serf in `serf.node.test.ts`, whose preset compresses. */
+/** What we send compressed: read by ourselves here, and by Serf in `serf.system.test.ts`, whose preset compresses. */
 import { Prng } from '@cluster/core';
 import { parseSwimConfig } from '@cluster/swim';
 import { describe, expect, it } from 'vitest';
