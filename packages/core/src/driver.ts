@@ -3,6 +3,7 @@
  *
  * Production and the simulator use the same driver; only the clock and `execute` differ.
  */
+import type { AnyStateMachine } from 'xstate';
 import type { ProtocolCore, Sink, TimerEffect, TimerInput, Typed } from './core.ts';
 import type { Clock, TimerHandle } from './ports.ts';
 import type { MachineStep } from './stepper.ts';
@@ -57,6 +58,8 @@ export class Driver<I extends Typed, E extends Typed> {
   // Used only while a step is being recorded.
   #effects: (E | TimerEffect)[] = [];
   #machines: MachineStep[] = [];
+  /** The machines that the tracer knows of. */
+  readonly #defined = new WeakSet<AnyStateMachine>();
   #busy = false;
   #stopped = false;
   #lastMs = -Infinity;
@@ -68,7 +71,7 @@ export class Driver<I extends Typed, E extends Typed> {
     const { tracer, view, saved, node, name } = options;
     this.#view = tracer && view ? new ViewDifference() : null;
     this.#sink = {
-      observer: tracer ? { onMachineStep: (step) => void this.#machines.push(step) } : null,
+      observer: tracer ? { onMachineStep: (step, machine) => this.#observe(step, machine) } : null,
       emit: (effect) => {
         if (tracer === undefined) return this.#execute(effect);
         this.#effects.push(effect);
@@ -136,6 +139,13 @@ export class Driver<I extends Typed, E extends Typed> {
     this.#stopped = true;
     this.#options.tracer?.cores.delete(this);
     this.#cancelTimers();
+  }
+
+  #observe(step: MachineStep, machine: AnyStateMachine | undefined): void {
+    this.#machines.push(step);
+    if (machine === undefined || this.#defined.has(machine)) return;
+    this.#defined.add(machine);
+    this.#options.tracer?.define(this.#options.node, machine);
   }
 
   #cancelTimers(): void {

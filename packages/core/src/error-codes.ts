@@ -2,6 +2,7 @@
 export const coreErrors = {
   CORE_ARGUMENT_INVALID: 'An argument is invalid. Nothing has changed.',
   CORE_ASSERTION_FAILED: 'An internal invariant was violated. This is a bug.',
+  CORE_MACHINE_UNSUPPORTED: 'A machine in a core uses an xstate feature that needs actors, such as `invoke`.',
   CORE_TASK_FAILED: 'A task threw an unexpected error. This is a bug.',
   CORE_UNREACHABLE: 'Unreachable code was reached. This is a bug.',
   TRACE_DISABLED: '`dumpTrace()` was called on a node that was started without `trace`.',

@@ -21,6 +21,7 @@ export type { ClusterErrorCode } from './generated/error-codes.ts';
 export { type Coalescing, EventHub, type EventHubOptions, type EventsOverflow } from './events.ts';
 export { type InstanceCheckpoint, MachineInstance, type Perform } from './machine.ts';
 export { MachineCore, type MachineEffect } from './machine-core.ts';
+export type { MachineDefinition, StateDefinition, TransitionDefinition } from './machine-definition.ts';
 export { MachineTable, type PerformFor, type StateColumn, type TableCheckpoint } from './machine-table.ts';
 export type { PendingTimer } from './machine-timers.ts';
 export { memoryDisk, normalizePath } from './memory-disk.ts';

@@ -33,7 +33,7 @@ export function perform<M extends AnyStateMachine, E extends Typed>(
 
 export function report<M extends AnyStateMachine>(
   out: Sink<never>,
-  machine: string,
+  machine: M,
   instance: string,
   event: unknown,
   before: AnyMachineSnapshot | null,
@@ -43,8 +43,8 @@ export function report<M extends AnyStateMachine>(
   if (observer === null) return;
   const after = step.snapshot as AnyMachineSnapshot;
   // A live node records every step, so what says nothing is not made anew. The stepper does not reuse a list that has something in it.
-  observer.onMachineStep({
-    machine,
+  const record = {
+    machine: machine.id,
     instance,
     event,
     from: before === null ? '' : stateName(before.value),
@@ -52,7 +52,8 @@ export function report<M extends AnyStateMachine>(
     taken: step.taken.length === 0 ? nothing : step.taken,
     context: contextChange(before?.context ?? unchanged, after.context),
     actions: step.actions.length === 0 ? nothing : step.actions.map(actionOf),
-  });
+  };
+  observer.onMachineStep(record, machine);
 }
 
 const nothing: readonly never[] = Object.freeze([]);

@@ -92,7 +92,7 @@ export class MachineTable<M extends AnyStateMachine, E extends Typed> {
   add(entity: string, nowMs: number, out: Sink<E>): void {
     if (this.has(entity)) assert(false, `${this.id} ${entity} is not in the table yet`);
     const step = this.#stepper.start(undefined as InputFrom<M>);
-    report(out, this.#stepper.machine.id, entity, { type: 'xstate.init' }, null, step);
+    report(out, this.#stepper.machine, entity, { type: 'xstate.init' }, null, step);
     this.#settle(entity, step, nowMs, out);
     if (!this.#busy) this.#drain(nowMs, out);
   }
@@ -110,18 +110,12 @@ export class MachineTable<M extends AnyStateMachine, E extends Typed> {
   remove(entity: string, out: Sink<E>): void {
     const from = this.state(entity);
     if (from === undefined) return;
-    const { id: machine } = this.#stepper.machine;
+    const { machine } = this.#stepper;
     const event = { type: 'xstate.stop' };
-    out.observer?.onMachineStep({
+    out.observer?.onMachineStep(
+      { machine: machine.id, instance: entity, event, from, to: '', taken: [], context: {}, actions: [] },
       machine,
-      instance: entity,
-      event,
-      from,
-      to: '',
-      taken: [],
-      context: {},
-      actions: [],
-    });
+    );
     this.#codes.delete(entity);
     for (let i = this.#queued.length - 1; i >= 0; i--)
       if (this.#queued[i]?.entity === entity) this.#queued.splice(i, 1);
@@ -203,7 +197,7 @@ export class MachineTable<M extends AnyStateMachine, E extends Typed> {
       const before = this.#snapshots[this.#codes.get(entity) as number] as SnapshotFrom<M>;
       if (!isActive(before)) continue;
       const step = this.#stepper.next(before, event, out.observer !== null);
-      report(out, this.#stepper.machine.id, entity, event, before as AnyMachineSnapshot, step);
+      report(out, this.#stepper.machine, entity, event, before as AnyMachineSnapshot, step);
       this.#settle(entity, step, nowMs, out);
     }
   }

@@ -49,7 +49,7 @@ export class MachineInstance<M extends AnyStateMachine, E extends Typed> {
   start(input: InputFrom<M>, nowMs: number, out: Sink<E>): void {
     this.stop(out);
     const step = this.#stepper.start(input);
-    report(out, this.#stepper.machine.id, this.id, { type: 'xstate.init' }, null, step);
+    report(out, this.#stepper.machine, this.id, { type: 'xstate.init' }, null, step);
     this.#settle(step, nowMs, out);
     this.#drain(nowMs, out);
   }
@@ -118,7 +118,7 @@ export class MachineInstance<M extends AnyStateMachine, E extends Typed> {
       const before = this.snapshot;
       if (!isActive(before)) continue;
       const step = this.#stepper.next(before, event, out.observer !== null);
-      report(out, this.#stepper.machine.id, this.id, event, before as AnyMachineSnapshot, step);
+      report(out, this.#stepper.machine, this.id, event, before as AnyMachineSnapshot, step);
       this.#settle(step, nowMs, out);
     }
   }

@@ -32,6 +32,8 @@ export { Fifo } from './fifo.ts';
 export { checkInput } from './input-problems.ts';
 export { decodeJson, encodeJson } from './json-wire.ts';
 export { guardedLogger, rateLimitedLogger } from './loggers.ts';
+export { definitionOf } from './machine-definition.ts';
+export { actionNames, eventName, guardName } from './machine-names.ts';
 export { decodeMsgpack } from './msgpack-decode.ts';
 export { scanMsgpack } from './msgpack-scan.ts';
 export { NumberedTable } from './numbered-table.ts';

@@ -1,4 +1,5 @@
 /** Recorders of traces: one keeps the latest records in bounded memory, the other keeps everything. */
+import type { MachineDefinition } from './machine-definition.ts';
 import type {
   PackedStep,
   PackStep,
@@ -28,6 +29,8 @@ export class RingRecorder implements TraceSink {
   readonly #packed: (PackedStep | null)[] = [];
   /** By core: the checkpoint that has left the ring, and which later steps in the ring still need. */
   readonly #evictedCheckpoints = new Map<string, TraceCheckpoint>();
+  /** The machine definitions of all steps so far, each with the number of its record. They outlive the ring. */
+  readonly #definitions: (readonly [number: number, MachineDefinition])[] = [];
   readonly #pages = new Pages();
   readonly #keep = (bytes: Uint8Array): Uint8Array => this.#pages.keep(bytes, this.#count);
   #count = 0;
@@ -65,6 +68,13 @@ export class RingRecorder implements TraceSink {
     return records;
   }
 
+  /** A step with the machine definitions that the records from `from` up to `to` (exclusive) carried: for a reader that has skipped these. */
+  withDefinitions(step: TraceStep, from: number, to: number): TraceStep {
+    const skipped = this.#definitions.filter(([number]) => number >= from && number < to);
+    if (skipped.length === 0) return step;
+    return { ...step, definitions: [...skipped.map(([, one]) => one), ...(step.definitions ?? [])] };
+  }
+
   record(record: TraceEvent): void {
     if (record.kind !== 'step') return this.#add(record, null, 0);
     const { input, effects } = record;
@@ -85,6 +95,8 @@ export class RingRecorder implements TraceSink {
   #add(record: TraceEvent, packed: PackedStep | null, bytes: number): void {
     if (this.#count - this.#dropped === this.#capacity) this.#dropOldest();
     while (this.#dropped < this.#count && this.#bytes + bytes > this.#bytesMax) this.#dropOldest();
+    if (record.kind === 'step' && record.definitions !== undefined)
+      for (const definition of record.definitions) this.#definitions.push([this.#count, definition]);
     const at = this.#count++ % this.#capacity;
     this.#ring[at] = record;
     this.#packed[at] = packed;
@@ -113,7 +125,10 @@ export class RingRecorder implements TraceSink {
   *dump(header: TraceHeader): Generator<TraceRecord> {
     yield header;
     yield* this.#evictedCheckpoints.values();
-    yield* this.from(0);
+    const records = this.from(0);
+    const first = records.find((record) => record.kind === 'step');
+    const defining = first && this.withDefinitions(first, 0, this.#dropped);
+    for (const record of records) yield record === first ? (defining as TraceStep) : record;
   }
 }
 

@@ -20,6 +20,7 @@ import type {
 } from 'xstate';
 import { PlannedSteps, type StepSink } from './planned-steps.ts';
 import { type NamedTransition, transitionName } from './transition-name.ts';
+import { childActorError, unsupported } from './unsupported-features.ts';
 
 /** The union of a machine's named actions, each with its own params: `setup({ actions: { ping: effect<{ seq: number }>() } })`. */
 export type ActionOf<M> =
@@ -54,7 +55,8 @@ export interface Step<M extends AnyStateMachine> {
 
 /** Is notified of each machine step of a core while it handles an input. */
 export interface MachineObserver {
-  onMachineStep(record: MachineStep): void;
+  /** @param machine the machine that took the step, so that a trace can record its definition. */
+  onMachineStep(record: MachineStep, machine?: AnyStateMachine): void;
 }
 
 /** What one event did to a machine, for a trace. */
@@ -112,6 +114,7 @@ export class Stepper<M extends AnyStateMachine> {
   #actions: StepAction<M>[] = [];
   #taken: string[] = [];
   #describe = false;
+  #hasCreatedActor = false;
 
   constructor(machine: M) {
     this.machine = machine;
@@ -123,8 +126,27 @@ export class Stepper<M extends AnyStateMachine> {
       },
       _clock: { setTimeout: () => 0, clearTimeout: () => undefined },
       _logger: () => undefined,
+      // A child actor is created but never started: the snapshot then shows which feature created it.
+      _bookId: () => {
+        this.#hasCreatedActor = true;
+        return 'child';
+      },
+      _set: () => undefined,
+      get: () => {
+        throw unsupported(machine, 'system.get');
+      },
     };
-    const self = { id: machine.id, sessionId: machine.id, system, _parent: undefined, send: () => undefined };
+    const getSnapshot = (): never => {
+      throw unsupported(machine, 'self.getSnapshot');
+    };
+    const self = {
+      id: machine.id,
+      sessionId: machine.id,
+      system,
+      _parent: undefined,
+      send: () => undefined,
+      getSnapshot,
+    };
     this.#scope = {
       self,
       id: machine.id,
@@ -155,19 +177,35 @@ export class Stepper<M extends AnyStateMachine> {
     this.#reset(true);
     const snapshot: AnyMachineSnapshot = this.machine.getInitialSnapshot(this.#scope, input);
     // xstate keeps the error for its actor to report.
-    if (snapshot.status === 'error') throw snapshot.error;
+    if (snapshot.status === 'error') throw this.#explained(snapshot.error);
+    if (this.#hasCreatedActor) throw childActorError(this.machine, snapshot);
     return { snapshot: snapshot as SnapshotFrom<M>, actions: this.#actions, taken: this.#taken };
   }
 
-  /** A throwing guard or `assign` propagates: in a protocol machine that is an assertion. */
+  /**
+   * A throwing guard or `assign` propagates: in a protocol machine that is an assertion.
+   * @throws ClusterError `CORE_MACHINE_UNSUPPORTED` if the step needs actors, as `invoke`, `spawn` and `sendTo` do.
+   */
   next(snapshot: SnapshotFrom<M>, event: EventFromLogic<M>, describe = false): Step<M> {
     this.#reset(describe);
     const planned = this.#planned.next(snapshot as AnyMachineSnapshot, event, this.#sink);
     if (planned !== null)
       return { snapshot: planned as SnapshotFrom<M>, actions: this.#actions, taken: this.#taken };
     this.#reset(describe);
-    const next = this.machine.transition(snapshot, event, this.#scope) as SnapshotFrom<M>;
-    return { snapshot: next, actions: this.#actions, taken: this.#taken };
+    let next: AnyMachineSnapshot;
+    try {
+      next = this.machine.transition(snapshot, event, this.#scope);
+    } catch (error) {
+      throw this.#explained(error);
+    }
+    if (this.#hasCreatedActor) throw childActorError(this.machine, next);
+    return { snapshot: next as SnapshotFrom<M>, actions: this.#actions, taken: this.#taken };
+  }
+
+  /** xstate looks for the receiver of `sendTo` before the action reaches `#collect`. */
+  #explained(error: unknown): unknown {
+    const hasNoReceiver = error instanceof Error && error.message.startsWith('Unable to send event to actor');
+    return hasNoReceiver ? unsupported(this.machine, 'sendTo') : error;
   }
 
   /** What `load` needs to make a snapshot that behaves the same. */
@@ -200,6 +238,7 @@ export class Stepper<M extends AnyStateMachine> {
 
   #reset(describe: boolean): void {
     this.#describe = describe;
+    this.#hasCreatedActor = false;
     // Not cleared, but replaced where the last step has used them: its actions may still be performed while another
     // machine steps.
     if (this.#actions.length > 0) this.#actions = [];
@@ -223,6 +262,10 @@ export class Stepper<M extends AnyStateMachine> {
       case 'xstate.cancel':
         this.#actions.push({ kind: 'cancelTimer', id: (params as { sendId: string }).sendId });
         return;
+      case 'xstate.sendTo':
+        // The child actor that receives it is the better explanation.
+        if (this.#hasCreatedActor) return;
+        throw unsupported(this.machine, 'sendTo');
       default:
         this.#actions.push({ kind: 'act', action: { type, params } as ActionOf<M> });
     }

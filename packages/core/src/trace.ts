@@ -8,6 +8,7 @@
  */
 import * as z from 'zod';
 import { ClusterError, describeError } from './errors.ts';
+import type { MachineDefinition } from './machine-definition.ts';
 import type { MachineStep } from './stepper.ts';
 import { parsePlain, stringifyPlain } from './plain.ts';
 
@@ -79,6 +80,11 @@ export interface TraceStep {
   readonly effects: readonly { readonly type: string }[];
   /** What this step changed in the core's view. */
   readonly view?: TraceView;
+  /**
+   * Definitions of machines, each recorded once, with or before the machine's first step. A definition applies to this node from here
+   * on. The first one with an ID also applies to nodes that have none of their own. Traces of 0.3 and earlier have no definitions.
+   */
+  readonly definitions?: readonly MachineDefinition[];
 }
 
 /**
@@ -260,6 +266,26 @@ const machineStep = z.object({
   actions: z.array(z.unknown()),
 });
 
+const names = z.array(z.string());
+const stateDefinition: z.ZodType = z.object({
+  key: z.string(),
+  type: z.enum(['atomic', 'compound', 'parallel', 'final', 'history']),
+  description: z.string(),
+  initial: z.string().optional(),
+  entry: names,
+  exit: names,
+  transitions: z.array(
+    z.object({
+      name: z.string(),
+      event: z.string(),
+      guard: z.string().optional(),
+      targets: names,
+      actions: names,
+    }),
+  ),
+  states: z.array(z.lazy(() => stateDefinition)),
+});
+
 const record = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('step'),
@@ -271,6 +297,7 @@ const record = z.discriminatedUnion('kind', [
     machines: z.array(machineStep),
     effects: z.array(typed),
     view,
+    definitions: z.array(z.object({ id: z.string(), root: stateDefinition })).optional(),
   }),
   z.object({
     kind: z.literal('checkpoint'),
@@ -339,6 +366,7 @@ function isSound(value: unknown): boolean {
     case 'step':
       return (
         isCaused &&
+        value['definitions'] === undefined &&
         (value['at'] === undefined || Number.isFinite(value['at'])) &&
         (value['message'] === undefined || isCount(value['message'])) &&
         isTyped(value['input']) &&

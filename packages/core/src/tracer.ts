@@ -2,7 +2,10 @@
  * Numbers the steps of one process (or of a whole simulated world), keeps track of which step is the cause of the
  * current one, and decides when to write a checkpoint.
  */
+import type { AnyStateMachine } from 'xstate';
 import type { ProtocolCore, Typed } from './core.ts';
+import { definitionOf, type MachineDefinition } from './machine-definition.ts';
+import { plainEqual } from './plain.ts';
 import type {
   CoreState,
   PackStep,
@@ -39,12 +42,20 @@ export interface WatchedCore {
 // A core with a large state is checkpointed less often, so that checkpoints cost at most this many bytes per step.
 const checkpointBytesPerStep = 64;
 
+// A program may create machines with ever new IDs.
+const definitionsMax = 1000;
+
 /** Records the steps of cores, with periodic checkpoints. */
 export class Tracer {
   readonly #sink: TraceSink;
   readonly #every: number;
   readonly #bytesMax: number;
   readonly #sharedMs: (() => number) | null;
+  /** By machine ID: its recorded definitions, each with the node that ran it. */
+  readonly #definitions = new Map<string, readonly (readonly [node: string, MachineDefinition])[]>();
+  #definitionCount = 0;
+  /** The definitions that wait for the next step of their node. */
+  readonly #unrecorded = new Map<string, readonly MachineDefinition[]>();
   #seq = 0;
   #cause: number | null = null;
   #message: number | null = null;
@@ -98,6 +109,18 @@ export class Tracer {
     return ++this.#seq;
   }
 
+  /** Has the node's next step carry the definition of a machine, unless the trace already implies it: see `TraceStep.definitions`. */
+  define(node: string, machine: AnyStateMachine): void {
+    if (this.#definitionCount === definitionsMax) return;
+    const definition = definitionOf(machine);
+    const known = this.#definitions.get(machine.id) ?? [];
+    const [, implied] = known.findLast(([owner]) => owner === node) ?? known[0] ?? [];
+    if (implied === definition || plainEqual(implied, definition)) return;
+    this.#definitionCount++;
+    this.#definitions.set(machine.id, [...known, [node, definition]]);
+    this.#unrecorded.set(node, [...(this.#unrecorded.get(node) ?? []), definition]);
+  }
+
   /** Records a step. `at`, `message` and `view` are added only where they say something. */
   step(
     record: Omit<TraceStep, 'at' | 'message' | 'view'>,
@@ -109,6 +132,11 @@ export class Tracer {
     if (at !== record.t) whole.at = at;
     if (message !== null) whole.message = message;
     if (view !== null) whole.view = view;
+    const definitions = this.#unrecorded.size === 0 ? undefined : this.#unrecorded.get(record.node);
+    if (definitions !== undefined) {
+      whole.definitions = definitions;
+      this.#unrecorded.delete(record.node);
+    }
     if (pack === undefined || this.#sink.recordPacked === undefined) this.#sink.record(whole);
     else this.#sink.recordPacked(whole, pack);
   }

@@ -275,7 +275,8 @@ describe('the ring recorder', () => {
     record({ record: (one) => [ring, list].forEach((sink) => sink.record(one)) });
     const [head, ...kept] = ring.dump(header);
     expect(head).toBe(header);
-    expect(kept.slice(-50)).toEqual(list.records.slice(-50));
+    // The first step also carries the machine definitions of the dropped ones.
+    expect(kept.slice(-50)).toMatchObject(list.records.slice(-50));
     expect(kept.length).toBeLessThanOrEqual(52);
     expect(ring.dropped).toBe(list.records.length - 50);
   });

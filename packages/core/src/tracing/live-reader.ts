@@ -28,6 +28,8 @@ export class LiveReader {
   readonly #nowMs: () => number;
   /** Number of the next record to read. */
   #number = 0;
+  /** Number of the record after the last step that was read. */
+  #sent = 0;
   #hasBegun = false;
   #missed = 0;
   /** Changes of the views by skipped steps, by core. The next step of the core includes them. */
@@ -77,7 +79,9 @@ export class LiveReader {
         this.#keepView(record);
         continue;
       }
-      text += this.#lineOfMissed(record) + encodeTraceRecord(liveStep(this.#withView(record)));
+      const step = this.#ring.withDefinitions(this.#withView(record), this.#sent, this.#number - 1);
+      this.#sent = this.#number;
+      text += this.#lineOfMissed(record) + encodeTraceRecord(liveStep(step));
       if (text.length > charactersPerReadMax || this.#nowMs() >= endMs) break;
     }
     return text;
