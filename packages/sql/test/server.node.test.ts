@@ -300,10 +300,13 @@ it('stops executing a request whose results exceed the limit of a response, and 
   expect((await manager.query('SELECT * FROM t WHERE id = 777')).rows).toEqual([]);
 });
 
-it('answers with an error when a response is longer than the longest string', async () => {
+it('streams a response that is longer than the longest string', async () => {
   // JSON writes six characters for each of these.
   const escaped = execute("SELECT printf('%.*c', 8000000, char(1))");
-  const [status, text] = await post('v3/pipeline', { requests: Array(12).fill(escaped) });
-  expect([status, JSON.parse(text)]).toMatchObject([500, { code: 'RESPONSE_TOO_LARGE' }]);
+  const body = JSON.stringify({ requests: Array(12).fill(escaped) });
+  const answer = await fetch(`${server.url}/v3/pipeline`, { method: 'POST', body });
+  let bytes = 0;
+  for await (const chunk of answer.body as AsyncIterable<Uint8Array>) bytes += chunk.length;
+  expect([answer.status, Math.floor(bytes / 1e6)]).toEqual([200, 576]);
   expect((await pipeline([execute('SELECT 1')])).results[0]?.type).toBe('ok');
 });

@@ -14,6 +14,7 @@ import { encodeTraceRecord, traceHeader } from '../trace.ts';
 import type { Tracer } from '../tracer.ts';
 import { LiveReader } from '../tracing/live-reader.ts';
 import { liveState } from '../tracing/live-state.ts';
+import { HttpConnections } from './http-connections.ts';
 
 export interface InspectServerOptions {
   readonly ring: RingRecorder;
@@ -27,7 +28,8 @@ export interface InspectServerOptions {
 }
 
 const readersMax = 4;
-const connectionsMax = 16;
+/** Connections that have not sent the token yet. */
+const anonymousMax = 16;
 const everyMs = 100;
 /** CPU time per 100 ms for all readers together, however busy the node is. */
 const budgetMs = 4;
@@ -61,10 +63,16 @@ export class InspectServer {
   }
 
   async open(): Promise<void> {
-    const server = createServer({ headersTimeout: 5000, requestTimeout: 5000 }, (request, response) =>
-      this.#answer(request, response),
-    );
-    server.maxConnections = connectionsMax;
+    const server = createServer({
+      headersTimeout: 5000,
+      requestTimeout: 5000,
+      connectionsCheckingInterval: 1000,
+    });
+    const connections = new HttpConnections(server, () => anonymousMax);
+    server.on('request', (request: IncomingMessage, response: ServerResponse) => {
+      if (connections.admit(request, response) && this.#answer(request, response))
+        connections.trust(request.socket);
+    });
     await new Promise<void>((resolve, reject) => {
       // The listener stays: later, the process may have no file descriptor left for a reader, which must not end the node.
       server.on('error', reject).listen({ port: 0, host: '127.0.0.1', exclusive: true }, resolve);
@@ -92,7 +100,8 @@ export class InspectServer {
     timer.cancel();
   }
 
-  #answer(request: IncomingMessage, response: ServerResponse): void {
+  /** @returns whether the client is now a reader. */
+  #answer(request: IncomingMessage, response: ServerResponse): boolean {
     const { origin } = request.headers;
     // The origin of a page that was opened from a file.
     if (origin === 'null') response.setHeader('access-control-allow-origin', 'null');
@@ -103,19 +112,21 @@ export class InspectServer {
       const [status, why] = refusal;
       response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8', connection: 'close' });
       response.end(`${why}\n`);
-      return;
+      return false;
     }
     const { ring, tracer, nodeId, versions, clock } = this.#options;
     const steps = new LiveReader({ ring, tracer, nowMs: () => clock.nowMs() });
     const reader: Reader = { steps, response, stalledSinceMs: null };
     this.#readers.add(reader);
-    response.on('close', () => this.#readers.delete(reader));
+    // A pipelined response emits no `close` of its own.
+    request.socket.once('close', () => this.#readers.delete(reader));
     response.writeHead(200, { 'content-type': 'application/x-ndjson', connection: 'close' });
     // No settings: they hold keys and passwords.
     response.write(encodeTraceRecord(traceHeader({ versions, note: `live node ${nodeId}` })));
-    if (this.#readers.size > 1) return;
+    if (this.#readers.size > 1) return true;
     this.#serveLater();
     this.#sendStateLater(1000);
+    return true;
   }
 
   #refusalOf({ method, url = '', headers }: IncomingMessage): readonly [number, string] | null {

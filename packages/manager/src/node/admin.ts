@@ -16,6 +16,7 @@ import {
   formatAddress,
   type MetricsRegistry,
 } from '@cluster/core';
+import { HttpConnections } from '@cluster/core/node';
 import { isLoopback } from '../config.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { PortableManager } from '../manager.ts';
@@ -161,6 +162,7 @@ export class AdminServer {
       // A command may take as long as a rolling restart.
       { headersTimeout: 5000, requestTimeout: 0, connectionsCheckingInterval: 1000 },
       (request, response) => {
+        if (connections?.admit(request, response) === false) return;
         const refusal = refusalOf(request);
         const [path = ''] = (request.url ?? '').split('?');
         const command =
@@ -178,9 +180,12 @@ export class AdminServer {
         else void answer(response, () => (pages[path] as Page)(options.manager(), options));
       },
     );
-    server.maxConnections = connectionsMax;
+    const isPort = Object.keys(commands).length === 0;
+    // Idle connections must not lock out a liveness probe.
+    const connections = isPort ? new HttpConnections(server, () => connectionsMax) : null;
     // A command says nothing while it works.
-    if (Object.keys(commands).length === 0) server.setTimeout(silentMsMax);
+    if (isPort) server.setTimeout(silentMsMax);
+    else server.maxConnections = connectionsMax;
     server.unref();
     return server;
   }

@@ -1,10 +1,8 @@
 /**
- * libSQL's protocol Hrana in its JSON encoding: its requests and responses, and what they do on a connection.
+ * libSQL's protocol Hrana in its JSON encoding: what its requests do on a connection, and their responses.
  * https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
  */
-import type { Shares } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
-import * as z from 'zod';
 import { noRows, type SqlSuccess } from '../../results.ts';
 import { parseStatements } from '../../statements.ts';
 import {
@@ -15,71 +13,11 @@ import {
 } from '../sqlite/control-statements.ts';
 import { type BoundStatement, type GivenValue, numbered, parameterNames, WholeReal } from './bind.ts';
 import type { Connection } from './connection.ts';
-import { ResponseLimit } from './response-limit.ts';
+import type { Batch, Condition, HranaRequest, HranaStatement, HranaValue } from './hrana-requests.ts';
+import { LazyList } from './json-output.ts';
+import { isQuery, type ResponseLimit, valueOverheadBytes } from './response-limit.ts';
 import { SqliteError } from './sqlite-error.ts';
-
-const value = z.discriminatedUnion('type', [
-  z.object({ type: z.literal('null') }),
-  z.object({ type: z.literal('integer'), value: z.string().regex(/^-?\d{1,19}$/) }),
-  z.object({ type: z.literal('float'), value: z.number() }),
-  z.object({ type: z.literal('text'), value: z.string() }),
-  z.object({ type: z.literal('blob'), base64: z.string() }),
-]);
-/** Some clients send null for what they leave out. */
-const optional = <T extends z.ZodType>(schema: T) =>
-  schema.nullish().transform((given) => given ?? undefined);
-const text = { sql: optional(z.string()), sql_id: optional(z.int()) };
-const statement = z.object({
-  ...text,
-  args: optional(z.array(value)),
-  named_args: optional(z.array(z.object({ name: z.string(), value }))),
-  want_rows: optional(z.boolean()),
-});
-
-type Condition =
-  | { readonly type: 'ok' | 'error'; readonly step: number }
-  | { readonly type: 'not'; readonly cond: Condition }
-  | { readonly type: 'and' | 'or'; readonly conds: readonly Condition[] }
-  | { readonly type: 'is_autocommit' };
-const condition: z.ZodType<Condition> = z.lazy(() =>
-  z.discriminatedUnion('type', [
-    z.object({ type: z.enum(['ok', 'error']), step: z.int().nonnegative() }),
-    z.object({ type: z.literal('not'), cond: condition }),
-    z.object({ type: z.enum(['and', 'or']), conds: z.array(condition) }),
-    z.object({ type: z.literal('is_autocommit') }),
-  ]),
-);
-const batch = z.object({
-  steps: z.array(z.object({ condition: optional(condition), stmt: statement })),
-});
-export const executeRequest = z.object({ stmt: statement });
-export const batchRequest = z.object({ batch });
-/** The requests that all transports have. */
-export const streamRequest = z.discriminatedUnion('type', [
-  executeRequest.extend({ type: z.literal('execute') }),
-  batchRequest.extend({ type: z.literal('batch') }),
-  z.object({ type: z.literal('sequence'), ...text }),
-  z.object({ type: z.literal('describe'), ...text }),
-  z.object({ type: z.literal('get_autocommit') }),
-]);
-const request = z.discriminatedUnion('type', [
-  ...streamRequest.options,
-  z.object({ type: z.literal('close') }),
-  z.object({ type: z.literal('store_sql'), sql_id: z.int(), sql: z.string() }),
-  z.object({ type: z.literal('close_sql'), sql_id: z.int() }),
-]);
-const baton = optional(z.string());
-
-export const pipelineRequest = z.object({ baton, requests: z.array(request) });
-export const cursorRequest = z.object({ baton, batch });
-
-type Text = { readonly [Key in keyof typeof text]: z.output<(typeof text)[Key]> };
-type Batch = z.output<typeof batch>;
-type HranaRequest = z.output<typeof request>;
-type HranaValue = z.output<typeof value>;
-
-type HranaStatement = z.output<typeof statement>;
-type StreamRequest = z.output<typeof streamRequest>;
+import type { StoredSql } from './stored-sql.ts';
 
 type Answer =
   | { readonly type: 'ok'; readonly response: { readonly type: string; readonly result?: unknown } }
@@ -91,74 +29,16 @@ interface BatchResult {
   readonly step_errors: (ReturnType<typeof errorOf> | null)[];
 }
 
-/** The cost of storing a SQL string, in addition to its characters. */
-const storedOverhead = 100;
-
-/** The SQL strings that a client has stored under ids. */
-export class StoredSql {
-  readonly #client: string;
-  readonly #shares: Shares;
-  readonly #strings = new Map<number, string>();
-
-  /** @param shares the stored characters of all clients. */
-  constructor(client: string, shares: Shares) {
-    this.#client = client;
-    this.#shares = shares;
-  }
-
-  get size(): number {
-    return this.#strings.size;
-  }
-
-  /** @param sql undefined: removes the id. @throws SqliteError */
-  set(id: number, sql: string | undefined): void {
-    const old = this.#strings.get(id);
-    if (old !== undefined) this.#shares.remove(this.#client, old.length + storedOverhead);
-    this.#strings.delete(id);
-    if (sql === undefined) return;
-    if (!this.#shares.fits(this.#client, sql.length + storedOverhead))
-      throw new SqliteError(
-        'SQLITE_ERROR',
-        'the client has reached its limit of stored SQL: close some statements',
-      );
-    this.#shares.add(this.#client, sql.length + storedOverhead);
-    this.#strings.set(id, sql);
-  }
-
-  clear(): void {
-    for (const id of this.#strings.keys()) this.set(id, undefined);
-  }
-
-  /** The request with the SQL that its ids stand for now. */
-  resolved(given: StreamRequest): StreamRequest {
-    if (given.type === 'execute') return { ...given, stmt: this.#resolved(given.stmt) };
-    if (given.type === 'batch') return { ...given, batch: this.resolvedBatch(given.batch) };
-    return given.type === 'get_autocommit' ? given : this.#resolved(given);
-  }
-
-  resolvedBatch({ steps }: Batch): Batch {
-    return { steps: steps.map((step) => ({ ...step, stmt: this.#resolved(step.stmt) })) };
-  }
-
-  /** @throws SqliteError */
-  sqlOf(given: Text): string {
-    const { sql } = this.#resolved(given);
-    if (sql === undefined)
-      throw new SqliteError('SQLITE_ERROR', 'the request has neither SQL nor a stored sql_id');
-    return sql;
-  }
-
-  #resolved<T extends Text>(given: T): T {
-    return given.sql !== undefined || given.sql_id === undefined
-      ? given
-      : { ...given, sql: this.#strings.get(given.sql_id) };
-  }
-}
+/** A transaction is sent as one script up to so many characters of SQL. Stored SQL can make that far more than its request has. */
+const scriptLengthMax = 64 * 1024 * 1024;
+/** Once a response has reached its limit, longer error messages are left out. */
+const messageLengthMax = 1024;
 
 /** One stream: a connection, and the SQL that its client has stored. */
 export class HranaStream {
   readonly connection: Connection;
   readonly store: StoredSql;
+  #isClosed = false;
 
   constructor(connection: Connection, store: StoredSql) {
     this.connection = connection;
@@ -166,16 +46,19 @@ export class HranaStream {
   }
 
   /** Executes a request. An error is a response, too. @param limit shared by the requests of a pipeline. */
-  async answer(given: HranaRequest, limit?: ResponseLimit): Promise<Answer> {
+  async answer(given: HranaRequest, limit: ResponseLimit): Promise<Answer> {
     try {
       return { type: 'ok', response: { type: given.type, ...(await this.execute(given, limit)) } };
     } catch (error) {
-      return { type: 'error', error: errorOf(error) };
+      return { type: 'error', error: countedError(error, limit) };
     }
   }
 
   /** @returns the fields of the response. @throws SqliteError */
-  async execute(given: HranaRequest, limit: ResponseLimit = new ResponseLimit()): Promise<object> {
+  async execute(given: HranaRequest, limit: ResponseLimit): Promise<object> {
+    if (this.#isClosed && given.type !== 'close')
+      throw new SqliteError('TRANSACTION_CLOSED', 'the stream is closed');
+    limit.lease.isInTransaction = () => !this.connection.isAutocommit;
     switch (given.type) {
       case 'execute':
         return { result: await this.#run(given.stmt, limit) };
@@ -185,7 +68,7 @@ export class HranaStream {
         await this.connection.executeAll(this.store.sqlOf(given));
         return {};
       case 'describe':
-        return { result: await this.#describe(this.store.sqlOf(given)) };
+        return { result: await this.#describe(this.store.sqlOf(given), limit) };
       case 'store_sql':
         this.store.set(given.sql_id, given.sql);
         return {};
@@ -195,14 +78,16 @@ export class HranaStream {
       case 'get_autocommit':
         return { is_autocommit: this.connection.isAutocommit };
       case 'close':
+        this.#isClosed = true;
         await this.connection.close();
         return {};
     }
   }
 
   /** Runs a batch, and returns its results as cursor entries. If the last step is a query that exceeds the result limit, its rows are streamed. */
-  async cursor(given: Batch): Promise<AsyncIterable<object>> {
-    const results = await this.#runBatch(given, new ResponseLimit());
+  async cursor(given: Batch, limit: ResponseLimit): Promise<AsyncIterable<object>> {
+    limit.lease.isInTransaction = () => !this.connection.isAutocommit;
+    const results = await this.#runBatch(given, limit);
     const last = given.steps.at(-1);
     const isLarge = last !== undefined && results.step_errors.at(-1)?.code === 'SQL_RESULT_TOO_LARGE';
     return entriesOf(
@@ -229,7 +114,7 @@ export class HranaStream {
       try {
         results.step_results[at] = await this.#run(stmt, limit);
       } catch (error) {
-        results.step_errors[at] = errorOf(error);
+        results.step_errors[at] = countedError(error, limit);
       }
     }
     return results;
@@ -246,7 +131,8 @@ export class HranaStream {
       const first = controlAt(begin);
       if (first?.kind !== 'begin' || !this.connection.isAutocommit) return null;
       const statements: BoundStatement[] = [];
-      for (let at = begin + 1; needsPrevious(steps[at]?.condition, at); at++) {
+      let length = 0;
+      for (let at = begin + 1; needsPrevious(steps[at]?.condition, at) && length <= scriptLengthMax; at++) {
         const kind = controlAt(at)?.kind;
         const next = steps[at + 1]?.condition;
         if (
@@ -257,7 +143,9 @@ export class HranaStream {
         )
           return { mode: first.mode, statements };
         if (kind === 'commit' || kind === 'abort') return null;
-        statements.push(this.#bound(steps[at]?.stmt as HranaStatement));
+        const statement = this.#bound(steps[at]?.stmt as HranaStatement);
+        statements.push(statement);
+        length += statement.sql.length;
       }
     } catch {
       // The invalid step reports its error when it runs.
@@ -273,21 +161,29 @@ export class HranaStream {
     into: BatchResult,
     limit: ResponseLimit,
   ): Promise<number> {
-    const { results, failure } = await this.connection.batch(statements, mode, limit);
+    const { results, failure } = await limit
+      .admit(
+        () => statements.every(({ sql }) => isQuery(sql)),
+        () => this.connection.batch(statements, mode, limit),
+      )
+      .catch((error: unknown) => ({ results: [], failure: { at: -1, error } }));
     const commit = begin + 1 + statements.length;
     if (failure?.at !== -1) into.step_results[begin] = resultOf(noRows);
     for (const [at, result] of results.entries())
       into.step_results[begin + 1 + at] = resultOf(result, steps[begin + 1 + at]?.stmt.want_rows);
-    if (failure !== undefined) into.step_errors[begin + 1 + failure.at] = errorOf(failure.error);
+    if (failure !== undefined) into.step_errors[begin + 1 + failure.at] = countedError(failure.error, limit);
     into.step_results[failure === undefined ? commit : commit + 1] = resultOf(noRows);
     return commit + 1;
   }
 
-  async #describe(sql: string): Promise<object> {
+  async #describe(sql: string, limit: ResponseLimit): Promise<object> {
+    limit.check();
     const columns = await this.connection.describe(sql);
     const statements = beginsWithControl(sql) ? null : parseStatements(sql);
+    const params = parameterNames(sql).map((name) => ({ name }));
+    for (const { name } of [...params, ...columns]) limit.add((name?.length ?? 0) + valueOverheadBytes);
     return {
-      params: parameterNames(sql).map((name) => ({ name })),
+      params,
       cols: columns.map(({ name, type }) => ({ name, decltype: type })),
       is_explain: statements?.[0]?.verb === 'explain',
       is_readonly:
@@ -363,7 +259,7 @@ async function* entriesOf(
         cols: streamed.columns.map(({ name, type }) => ({ name, decltype: type })),
       };
       try {
-        for await (const row of streamed.rows) yield { type: 'row', row: row.map(hranaValue) };
+        for await (const row of streamed.rows) yield { type: 'row', row: hranaRow(row) };
         yield { type: 'step_end', affected_row_count: 0, last_insert_rowid: null };
       } catch (cause) {
         yield { type: 'step_error', step, error: errorOf(cause) };
@@ -386,6 +282,15 @@ export function errorOf(
   return { message: reason, code, constraint };
 }
 
+/** A message can quote SQL of any length. */
+function countedError(cause: unknown, limit: ResponseLimit): ReturnType<typeof errorOf> {
+  const error = errorOf(cause);
+  if (limit.isReached && error.message.length > messageLengthMax)
+    return { ...error, message: 'the error message exceeds the limit of the response' };
+  limit.add(error.message.length);
+  return error;
+}
+
 function valueOf(given: HranaValue): GivenValue {
   switch (given.type) {
     case 'null':
@@ -404,18 +309,22 @@ function valueOf(given: HranaValue): GivenValue {
 function resultOf({ columns, types = [], rows, rowsAffected, lastInsertRowid }: SqlSuccess, wantRows = true) {
   return {
     cols: columns.map((name, at) => ({ name, decltype: types[at] ?? null })),
-    rows: wantRows ? rows.map((row) => row.map(hranaValue)) : [],
+    rows: new LazyList(wantRows ? rows : [], hranaRow),
     affected_row_count: rowsAffected,
     last_insert_rowid: lastInsertRowid === null ? null : String(lastInsertRowid),
     replication_index: null,
   };
 }
 
+const hranaRow = (row: readonly SqlValue[]): HranaValue[] => row.map(hranaValue);
+
 function hranaValue(given: SqlValue): HranaValue {
   if (given === null) return { type: 'null' };
   // Without padding, as libSQL writes it: its Go client reads padded base64 as NULL.
-  if (given instanceof Uint8Array)
-    return { type: 'blob', base64: Buffer.from(given).toString('base64').replaceAll('=', '') };
+  if (given instanceof Uint8Array) {
+    const padded = Buffer.from(given.buffer, given.byteOffset, given.length).toString('base64');
+    return { type: 'blob', base64: padded.slice(0, Math.ceil((given.length * 4) / 3)) };
+  }
   if (typeof given === 'string') return { type: 'text', value: given };
   if (typeof given !== 'number') return { type: 'integer', value: String(BigInt(given)) };
   // JSON has no infinite numbers.

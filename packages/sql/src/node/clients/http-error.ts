@@ -9,3 +9,5 @@ export class HttpError extends Error {
     this.code = code;
   }
 }
+
+export const invalidRequest = (problem: string): HttpError => new HttpError(400, 'REQUEST_INVALID', problem);

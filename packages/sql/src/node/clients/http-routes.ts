@@ -2,9 +2,13 @@
 import { ClusterError } from '@cluster/core';
 import * as z from 'zod';
 import type { SqlCluster } from './cluster.ts';
-import { batchRequest, cursorRequest, errorOf, executeRequest, pipelineRequest } from './hrana.ts';
-import { HttpError } from './http-error.ts';
-import { jsonOf, ResponseLimit, responseBytesMax, responseTooLarge } from './response-limit.ts';
+import { errorOf } from './hrana.ts';
+import { batchRequest, cursorRequest, executeRequest, pipelineRequest } from './hrana-requests.ts';
+import { HttpError, invalidRequest } from './http-error.ts';
+import { parsed } from './json-input.ts';
+import { chunksOf } from './json-output.ts';
+import type { MemoryBudget } from './memory-budget.ts';
+import { ResponseLimit, responseTooLarge } from './response-limit.ts';
 import { expired, ownerOf, type Streams } from './streams.ts';
 
 /** A request of an authenticated client. */
@@ -20,6 +24,10 @@ export interface Response {
 const routes = /^POST \/(?:v1\/(?:execute|batch)|v[23]\/pipeline|v3\/cursor)$/;
 /** A migration may take hours. A forwarded request fails earlier if its node does. */
 const forwardTimeoutMs = 24 * 3_600_000;
+/** No node accepts a larger message. */
+const forwardedBytesMax = 64 * 1024 * 1024;
+/** Stands for the connections to other nodes, whose flow control is that of the transport. */
+const otherNodes = { destroyed: false, destroy: (): void => undefined };
 /** The servers of each manager. */
 const servers = new WeakMap<SqlCluster, Set<Routes>>();
 
@@ -38,27 +46,31 @@ export class Routes {
   readonly #cluster: SqlCluster;
   readonly #streams: Streams;
 
-  constructor(cluster: SqlCluster, streams: Streams) {
+  /** @param responses the budget for the results of forwarded requests. */
+  constructor(cluster: SqlCluster, streams: Streams, responses: MemoryBudget) {
     this.#cluster = cluster;
     this.#streams = streams;
     const all = servers.get(cluster) ?? new Set();
     servers.set(cluster, all.add(this));
     cluster.sqlStreams?.serve(async (bytes) => {
       const forwarded = request.parse(JSON.parse(Buffer.from(bytes).toString()));
-      return this.#atOwner(forwarded)
+      const limit = new ResponseLimit(responses.lease(otherNodes, forwarded.client));
+      return this.#atOwner(forwarded, limit)
         .then(encoded)
-        .catch((error: unknown) => encoded(failure(error)));
+        .catch((error: unknown) => encoded(failure(error)))
+        .finally(() => limit.lease.release());
     });
   }
 
   /** @throws HttpError */
-  async answer(given: Request): Promise<Response> {
+  async answer(given: Request, limit: ResponseLimit): Promise<Response> {
     const owner = ownerOf(batonIn(given));
-    if (owner === null) return this.#answer(given);
+    if (owner === null) return this.#answer(given, limit);
     const { nodeId, sqlStreams } = this.#cluster;
-    if (sqlStreams === undefined || owner === nodeId) return this.#atOwner(given);
+    if (sqlStreams === undefined || owner === nodeId) return this.#atOwner(given, limit);
     try {
       const answer = await sqlStreams.forward(owner, Buffer.from(JSON.stringify(given)), forwardTimeoutMs);
+      limit.add(2 * answer.length);
       return JSON.parse(Buffer.from(answer).toString()) as Response;
     } catch (error) {
       if (!ClusterError.is(error) || error.retry === 'safe') throw expired();
@@ -68,38 +80,38 @@ export class Routes {
   }
 
   /** Rolls back the transaction of a client that has disconnected before this response, and so lacks its baton. */
-  async abandon({ client }: Request, { lines }: Response): Promise<void> {
+  async abandon({ client }: Request, { lines }: Response, limit: ResponseLimit): Promise<void> {
     const baton = Array.isArray(lines) ? batonIn({ body: lines[0] }) : undefined;
     if (ownerOf(baton) === null) return;
     const body = { baton, requests: [{ type: 'close' }] };
     // After a failure, the stream expires.
-    await this.answer({ route: 'POST /v2/pipeline', client, body }).catch(() => undefined);
+    await this.answer({ route: 'POST /v2/pipeline', client, body }, limit).catch(() => undefined);
   }
 
   close(): void {
     servers.get(this.#cluster)?.delete(this);
   }
 
-  async #atOwner(given: Request): Promise<Response> {
+  async #atOwner(given: Request, limit: ResponseLimit): Promise<Response> {
     const baton = batonIn(given) ?? '';
     for (const server of servers.get(this.#cluster) ?? [])
-      if (server.#streams.has(baton)) return server.#answer(given);
+      if (server.#streams.has(baton)) return server.#answer(given, limit);
     throw expired();
   }
 
-  #answer(given: Request): Promise<Response> {
+  #answer(given: Request, limit: ResponseLimit): Promise<Response> {
     return this.#streams.serve(given.client, async () => ({
       status: 200,
-      lines: await this.#linesOf(given),
+      lines: await this.#linesOf(given, limit),
     }));
   }
 
-  async #linesOf({ route, client, body }: Request): Promise<Response['lines']> {
+  async #linesOf({ route, client, body }: Request, limit: ResponseLimit): Promise<Response['lines']> {
     const streams = this.#streams;
     if (route.endsWith('/cursor')) {
       const { baton, batch } = parsed(cursorRequest, body);
       const stream = streams.take(baton, client);
-      const entries = await stream.cursor(batch);
+      const entries = await stream.cursor(batch, limit);
       const head = { baton: streams.keep(stream), base_url: null };
       return (async function* () {
         yield head;
@@ -109,8 +121,14 @@ export class Routes {
     if (route.endsWith('/pipeline')) {
       const { baton, requests } = parsed(pipelineRequest, body);
       const stream = streams.take(baton, client);
+      const reused = stream.store.reusedId(requests);
+      if (reused !== null) {
+        await streams.end(stream);
+        throw invalidRequest(
+          `SQL ID ${reused} is already in use. Nothing was executed, and the stream is closed.`,
+        );
+      }
       const results: object[] = [];
-      const limit = new ResponseLimit();
       for (const one of requests) results.push(await stream.answer(one, limit));
       const isOver = requests.some(({ type }) => type === 'close');
       if (isOver) await streams.end(stream);
@@ -118,9 +136,10 @@ export class Routes {
     }
     // Version 1 has a connection for each request.
     const one = route.endsWith('/execute') ? parsed(executeRequest, body) : parsed(batchRequest, body);
-    const stream = streams.open(client);
+    const stream = streams.take(undefined, client);
     const answer = await stream.answer(
       'stmt' in one ? { type: 'execute', ...one } : { type: 'batch', ...one },
+      limit,
     );
     await streams.end(stream);
     if (answer.type === 'error') throw new HttpError(400, answer.error.code, answer.error.message);
@@ -130,29 +149,17 @@ export class Routes {
 
 /** The response to a forwarded request, which is one message. @throws HttpError */
 async function encoded({ status, lines }: Response): Promise<Uint8Array> {
-  let body = '';
-  for await (const line of lines) {
-    const json = jsonOf(line);
+  const chunks = [Buffer.from(`{"status":${status},"lines":[`)];
+  let bytes = 0;
+  for await (const chunk of chunksOf(lines, ',')) {
     // A cursor may have any number of rows.
-    if (body.length + json.length > responseBytesMax) throw responseTooLarge();
-    body += body === '' ? json : `,${json}`;
+    if ((bytes += chunk.length) > forwardedBytesMax) throw responseTooLarge(forwardedBytesMax);
+    chunks.push(Buffer.from(chunk));
   }
-  return Buffer.from(`{"status":${status},"lines":[${body}]}`);
+  return Buffer.concat([...chunks, Buffer.from(']}')]);
 }
 
 function batonIn({ body }: Pick<Request, 'body'>): string | undefined {
   const baton = (body as { readonly baton?: unknown } | null)?.baton;
   return typeof baton === 'string' ? baton : undefined;
-}
-
-/** @throws HttpError */
-export function parsed<Schema extends z.ZodType>(schema: Schema, body: unknown): z.output<Schema> {
-  const { success, data, error } = schema.safeParse(body);
-  if (success) return data;
-  const [issue] = error.issues;
-  throw new HttpError(
-    400,
-    'REQUEST_INVALID',
-    `${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'invalid'}`,
-  );
 }

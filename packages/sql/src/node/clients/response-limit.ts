@@ -1,52 +1,105 @@
-/** Limits the results in one Hrana response. A server holds all of them in memory, and a request may have any number of statements. */
+/**
+ * Limits the results in one Hrana response, and charges them to the server's memory budget. A request may have any number of statements.
+ *
+ * The size of a result is known only once it is in memory. To reserve the maximum for each statement would let only a few run at a time. So a query
+ * whose result does not fit drops it, waits for that much memory, and runs again.
+ */
 import type { SqlSuccess } from '../../results.ts';
+import { parseStatements } from '../../statements.ts';
 import { beginsWithControl } from '../sqlite/control-statements.ts';
 import { bytesOf } from '../sqlite/rows.ts';
 import { HttpError } from './http-error.ts';
+import type { Lease } from './memory-budget.ts';
 import { SqliteError } from './sqlite-error.ts';
 
 export const responseBytesMax = 256 * 1024 * 1024;
 /** The memory of a value in a response, in addition to its data. */
-const valueOverheadBytes = 64;
+export const valueOverheadBytes = 64;
 const limitText = `the limit of ${responseBytesMax / 2 ** 20} MiB`;
 
+export function isQuery(sql: string): boolean {
+  try {
+    return parseStatements(sql).every(({ readOnly }) => readOnly);
+  } catch {
+    // A control statement.
+    return false;
+  }
+}
+
 export class ResponseLimit {
-  #leftBytes = responseBytesMax;
+  readonly lease: Lease;
+  #bytes = 0;
+
+  /** @param lease its owner releases it when the response is sent. */
+  constructor(lease: Lease) {
+    this.lease = lease;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
 
   get isReached(): boolean {
-    return this.#leftBytes <= 0;
+    return this.#bytes >= responseBytesMax;
   }
 
+  /** Counts a result within {@link admit}. */
   count({ columns, rows }: SqlSuccess): void {
-    this.#leftBytes -= bytesOf(columns);
-    for (const row of rows) this.#leftBytes -= bytesOf(row) + row.length * valueOverheadBytes;
+    this.#bytes += bytesOf(columns) + (columns.length + 1) * valueOverheadBytes;
+    for (const row of rows) this.#bytes += bytesOf(row) + row.length * valueOverheadBytes;
   }
 
-  /** Executes a statement and counts its result. @throws SqliteError instead if the limit is reached, unless the statement may end a transaction */
-  async run(sql: string, execute: () => Promise<SqlSuccess>): Promise<SqlSuccess> {
-    if (this.isReached && !beginsWithControl(sql))
+  /** Counts and charges anything else in the response. */
+  add(bytes: number): void {
+    this.lease.forceResize((this.#bytes += bytes));
+  }
+
+  /** @throws SqliteError if the limit is reached */
+  check(): void {
+    if (this.isReached)
       throw new SqliteError(
         'SQL_RESULT_TOO_LARGE',
         `the statement was not executed, because the earlier results of the request exceed ${limitText}`,
       );
-    const result = await execute();
-    this.count(result);
+  }
+
+  /** Executes a statement and counts its result. @throws SqliteError instead if the limit is reached, unless the statement may end a transaction */
+  async run(sql: string, execute: () => Promise<SqlSuccess>): Promise<SqlSuccess> {
+    if (this.isReached && !beginsWithControl(sql)) this.check();
+    return this.admit(
+      () => isQuery(sql),
+      async () => {
+        const result = await execute();
+        this.count(result);
+        return result;
+      },
+    );
+  }
+
+  /** Runs work that counts its results, and charges them. @throws SqliteError `SQLITE_BUSY` if repeatable work has waited too long for memory */
+  async admit<T>(isRepeatable: () => boolean, work: () => Promise<T>): Promise<T> {
+    const { lease } = this;
+    const before = this.#bytes;
+    // The result must not be reachable from this function while it waits.
+    const first = await work().then((result) =>
+      lease.tryResize(this.#bytes) || !isRepeatable() ? { result } : null,
+    );
+    if (first === null) {
+      const needed = this.#bytes;
+      this.#bytes = before;
+      await lease.resize(needed).catch((error: HttpError) => {
+        throw new SqliteError('SQLITE_BUSY', error.message);
+      });
+    }
+    const result = first === null ? await work() : first.result;
+    lease.forceResize(this.#bytes);
     return result;
   }
 }
 
-export const responseTooLarge = (): HttpError =>
+export const responseTooLarge = (bytesMax: number): HttpError =>
   new HttpError(
     500,
     'RESPONSE_TOO_LARGE',
-    `The request was executed, but its response exceeds ${limitText}.`,
+    `The request was executed, but its response exceeds the limit of ${bytesMax / 2 ** 20} MiB for a forwarded request.`,
   );
-
-/** Escapes and error messages can make a response longer than the longest string. @throws HttpError */
-export function jsonOf(response: object): string {
-  try {
-    return JSON.stringify(response);
-  } catch (error) {
-    throw error instanceof RangeError ? responseTooLarge() : error;
-  }
-}

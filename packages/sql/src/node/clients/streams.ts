@@ -13,9 +13,10 @@ import {
   type ConnectionState,
   newConnectionState,
 } from './connection.ts';
-import { HranaStream, StoredSql } from './hrana.ts';
+import { HranaStream } from './hrana.ts';
 import { HttpError } from './http-error.ts';
 import type { Flag } from './pragmas.ts';
+import { StoredSql } from './stored-sql.ts';
 
 /** How long a stream may wait for its next request. */
 const idleMaxMs = { transaction: 10_000, other: 600_000 };
@@ -55,6 +56,13 @@ export const expired = (): HttpError =>
     `The stream has expired: it was closed, its node is down, or it was idle for more than ${idleMaxMs.transaction / 1000} s. An open transaction was rolled back.`,
   );
 
+export const shuttingDown = (): HttpError =>
+  new HttpError(
+    503,
+    'SERVER_DRAINING',
+    'The node is shutting down, and has not executed the request. Retry it at another node.',
+  );
+
 /** The streams of one server. */
 export class Streams {
   readonly #cluster: SqlCluster;
@@ -63,6 +71,8 @@ export class Streams {
   readonly #shares = new Shares(streamsMax);
   readonly #stored = new Shares(storedMax);
   readonly #idle = new Map<string, { readonly stream: HranaStream; readonly timer: NodeJS.Timeout }>();
+  readonly #open = new Set<HranaStream>();
+  #isDraining = false;
   #isClosed = false;
 
   constructor(cluster: SqlCluster, options: ConnectionOptions) {
@@ -73,6 +83,35 @@ export class Streams {
   /** Runs work that counts against the client's fair share. */
   serve<T>(client: string | null, work: () => Promise<T>): Promise<T> {
     return (client === null ? undefined : this.#cluster.forClient?.(client, work)) ?? work();
+  }
+
+  /** From now on, only open transactions continue. */
+  drain(): void {
+    this.#isDraining = true;
+  }
+
+  /** Also true once the node has left the cluster or failed. */
+  get isDraining(): boolean {
+    const { state } = this.#cluster as { readonly state?: unknown };
+    return (
+      this.#isDraining ||
+      state === 'left' ||
+      state === 'stopping' ||
+      state === 'stopped' ||
+      state === 'failed'
+    );
+  }
+
+  get hasTransactions(): boolean {
+    for (const { connection } of this.#open) if (!connection.isAutocommit) return true;
+    return false;
+  }
+
+  /** Whether the baton continues a transaction, as far as this node can tell. */
+  mayBeInTransaction(baton: string): boolean {
+    const idle = this.#idle.get(baton);
+    if (idle !== undefined) return !idle.stream.connection.isAutocommit;
+    return (ownerOf(baton) ?? this.#cluster.nodeId) !== this.#cluster.nodeId;
   }
 
   has(baton: string): boolean {
@@ -99,14 +138,17 @@ export class Streams {
       );
     }
     this.#shares.add(client ?? '');
-    return new HranaStream(new Connection(this.#cluster, this.#options, client, state), store);
+    const stream = new HranaStream(new Connection(this.#cluster, this.#options, client, state), store);
+    this.#open.add(stream);
+    return stream;
   }
 
   /** Continues a stream, as {@link open}. @throws HttpError */
   take(baton: string | undefined, client: string | null): HranaStream {
     const state = stateOf(baton ?? fresh);
-    if (state !== null) return this.open(client, state);
     const found = this.#idle.get(baton ?? '');
+    if (this.isDraining && found?.stream.connection.isAutocommit !== false) throw shuttingDown();
+    if (state !== null) return this.open(client, state);
     if (found?.stream.connection.client !== client) throw expired();
     clearTimeout(found.timer);
     this.#idle.delete(baton ?? '');
@@ -140,8 +182,9 @@ export class Streams {
   }
 
   /** Rolls back an open transaction. @param keepsStore whether other streams share its stored SQL. */
-  end({ connection, store }: HranaStream, keepsStore = false): Promise<void> {
-    this.#shares.remove(connection.client ?? '');
+  end(stream: HranaStream, keepsStore = false): Promise<void> {
+    const { connection, store } = stream;
+    if (this.#open.delete(stream)) this.#shares.remove(connection.client ?? '');
     if (!keepsStore) store.clear();
     return connection.close();
   }

@@ -1,78 +1,85 @@
-/**
- * Hrana over WebSocket, in JSON. One socket carries many streams, and they end with it.
- *
- * The requests that a socket executes concurrently are limited, but it keeps reading beyond that limit. They may all wait for the write lock, whose
- * holder sends its COMMIT through the same socket.
- */
+/** Hrana over WebSocket, in JSON. One socket carries many streams, and they end with it. */
 import type { IncomingMessage } from 'node:http';
-import type { Duplex } from 'node:stream';
 import { Fifo } from '@cluster/core';
-import type { RawData, WebSocket, WebSocketServer } from 'ws';
+import type { WebSocket, WebSocketServer } from 'ws';
 import * as z from 'zod';
-import { cursorRequest, errorOf, type HranaStream, type StoredSql, streamRequest } from './hrana.ts';
-import { HttpError } from './http-error.ts';
-import { parsed } from './http-routes.ts';
-import { jsonOf } from './response-limit.ts';
-import type { Streams } from './streams.ts';
+import { errorOf, type HranaStream } from './hrana.ts';
+import { cursorRequest, storeRequest, streamRequest } from './hrana-requests.ts';
+import { HttpError, invalidRequest } from './http-error.ts';
+import { parsed, parseJson } from './json-input.ts';
+import { chunkLength } from './json-output.ts';
+import { ResponseLimit } from './response-limit.ts';
+import { requestBytesMax, type ServerLimits } from './server-limits.ts';
+import { SqliteError } from './sqlite-error.ts';
+import type { StoredSql } from './stored-sql.ts';
+import { shuttingDown, type Streams } from './streams.ts';
+import type { Tokens } from './tokens.ts';
+import { WebSocketChannel } from './websocket-channel.ts';
 
 /** Newest first. */
 const protocols = ['hrana3', 'hrana2', 'hrana1'];
 /** Requests outside a transaction that are executed, or whose response is not sent yet. Further ones wait. */
 const executingMax = 128;
-/** A socket whose unanswered requests take more memory is not read from. */
-const unansweredBytesMax = 64 * 1024 * 1024;
-/** The memory of a request, in addition to its message. */
-const requestOverheadBytes = 2048;
 const cursorsMax = 128;
 /** A response has this many entries of a cursor at most, and ends after the one that exceeds the length. */
 const fetchedMax = 1000;
 const fetchedLengthMax = 1024 * 1024;
-const helloMaxMs = 10_000;
-const protocolError = 1002;
+/** RFC 6455, 7.4.1. */
+const closeCodes = { goingAway: 1001, protocolError: 1002, unsupportedData: 1003 };
 
 const id = z.int();
+const typed = z.object({ type: z.string() });
 const message = z.discriminatedUnion('type', [
   z.object({ type: z.literal('hello'), jwt: z.string().nullish() }),
-  z.object({ type: z.literal('request'), request_id: id, request: z.looseObject({ type: z.string() }) }),
+  z.object({
+    type: z.literal('request'),
+    request_id: id,
+    // Not copied: it may have any number of unknown fields.
+    request: z.custom<z.output<typeof typed>>((given) => typed.safeParse(given).success),
+  }),
 ]);
 const ofStream = z.object({ stream_id: id });
 const ofCursor = z.object({ cursor_id: id, max_count: z.int().nonnegative().optional() });
-const ofSql = z.object({ sql_id: id, sql: z.string().optional() });
 
-/** The client with this token; null: it has all permissions. @throws HttpError */
-export type Authenticate = (token: string | undefined) => string | null;
+export interface WebSocketsOptions {
+  readonly streams: Streams;
+  readonly limits: ServerLimits;
+  readonly tokens: Tokens;
+}
 
 export class WebSockets {
-  readonly #streams: Streams;
-  readonly #messageBytesMax: number;
+  readonly #options: WebSocketsOptions;
+  readonly #sessions = new Set<Session>();
   #server: Promise<WebSocketServer> | null = null;
 
-  constructor(streams: Streams, messageBytesMax: number) {
-    this.#streams = streams;
-    this.#messageBytesMax = messageBytesMax;
+  constructor(options: WebSocketsOptions) {
+    this.#options = options;
   }
 
-  async upgrade(
-    request: IncomingMessage,
-    socket: Duplex,
-    head: Buffer,
-    authenticate: Authenticate,
-  ): Promise<void> {
+  async upgrade(request: IncomingMessage, head: Buffer): Promise<void> {
+    if (this.#options.streams.isDraining)
+      return void request.socket.end('HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n\r\n', () =>
+        request.socket.destroy(),
+      );
     // Loaded on demand: most servers never see a WebSocket.
     this.#server ??= import('ws').then(
       ({ WebSocketServer: Server }) =>
         new Server({
           noServer: true,
-          maxPayload: this.#messageBytesMax,
+          maxPayload: requestBytesMax,
           handleProtocols: (offered) => protocols.find((one) => offered.has(one)) ?? false,
         }),
     );
-    (await this.#server).handleUpgrade(
-      request,
-      socket,
-      head,
-      (opened) => new Session(opened, this.#streams, authenticate),
-    );
+    (await this.#server).handleUpgrade(request, request.socket, head, (opened) => {
+      const session = new Session(opened, request, this.#options);
+      this.#sessions.add(session);
+      opened.on('close', () => this.#sessions.delete(session));
+    });
+  }
+
+  /** Closes the sockets without requests, cursors and transactions. @returns whether others are left. */
+  closeIdle(): boolean {
+    return [...this.#sessions].filter((session) => !session.closeIfIdle()).length > 0;
   }
 
   async close(): Promise<void> {
@@ -93,97 +100,113 @@ interface OpenStream {
   last: Promise<void>;
 }
 
-/** Runs the work of a request after the earlier requests of its stream. */
-type InOrder = <T>(open: OpenStream, work: () => Promise<T>) => Promise<T>;
+interface Cursor {
+  readonly open: OpenStream;
+  readonly entries: Promise<AsyncIterator<object>>;
+  /** Of its results, which stay in memory until it is closed. */
+  readonly limit: ResponseLimit;
+}
+
+/** One request. */
+interface Exchange extends Login {
+  readonly limit: ResponseLimit;
+  /** Resolves when its response is sent. */
+  readonly sent: Promise<void>;
+}
 
 /** One socket. */
 class Session {
-  readonly #socket: WebSocket;
-  readonly #streams: Streams;
-  readonly #authenticate: Authenticate;
+  readonly #channel: WebSocketChannel;
+  readonly #request: IncomingMessage;
+  readonly #options: WebSocketsOptions;
   readonly #open = new Map<number, OpenStream>();
-  readonly #cursors = new Map<
-    number,
-    { readonly open: OpenStream; readonly entries: Promise<AsyncIterator<object>> }
-  >();
-  readonly #helloTimer: NodeJS.Timeout;
+  readonly #cursors = new Map<number, Cursor>();
   #login: Login | null = null;
-  #unansweredBytes = 0;
   #executing = 0;
   readonly #waiting = new Fifo<() => void>();
 
-  constructor(socket: WebSocket, streams: Streams, authenticate: Authenticate) {
-    this.#socket = socket;
-    this.#streams = streams;
-    this.#authenticate = authenticate;
-    this.#helloTimer = setTimeout(() => socket.terminate(), helloMaxMs).unref();
-    socket.on('message', (data) => this.#receive(data));
-    socket.on('error', () => socket.terminate());
+  constructor(socket: WebSocket, request: IncomingMessage, options: WebSocketsOptions) {
+    this.#request = request;
+    this.#options = options;
+    this.#channel = new WebSocketChannel(socket, request.socket, options.limits, {
+      onMessage: (data, isBinary) => this.#receive(data, isBinary),
+      hasCursors: () => this.#cursors.size > 0,
+      isInTransaction: () => this.#isInTransaction,
+    });
     socket.on('close', () => this.#close());
   }
 
-  #receive(data: RawData): void {
-    const socket = this.#socket;
-    if (socket.readyState !== socket.OPEN) return;
+  closeIfIdle(): boolean {
+    const isIdle = this.#channel.isIdle && this.#cursors.size === 0 && !this.#isInTransaction;
+    if (isIdle) this.#channel.close(closeCodes.goingAway, 'the node is shutting down');
+    return isIdle;
+  }
+
+  get #isInTransaction(): boolean {
+    for (const { stream } of this.#open.values()) if (!stream.connection.isAutocommit) return true;
+    return false;
+  }
+
+  #receive(data: Buffer, isBinary: boolean): void {
+    const channel = this.#channel;
+    if (isBinary) return channel.close(closeCodes.unsupportedData, 'JSON must be sent in text frames');
     try {
-      const given = message.parse(JSON.parse((data as Buffer).toString()));
-      if (given.type === 'hello') return this.#hello(given.jwt ?? undefined);
-      if (this.#login === null) return socket.close(protocolError, 'the first message must be hello');
-      const bytes = (data as Buffer).length + requestOverheadBytes;
-      void this.#respond(given.request_id, given.request, this.#login, bytes);
-    } catch {
-      socket.close(protocolError, 'the message is not valid Hrana in JSON');
+      const given = message.parse(parseJson(data));
+      if (given.type === 'hello') return this.#hello(given.jwt ?? '');
+      if (this.#login === null) throw invalidRequest('The first message must be hello.');
+      const stored =
+        given.request.type === 'store_sql' ? storeRequest.safeParse(given.request).data : undefined;
+      // Requests that follow would run the old SQL.
+      if (stored !== undefined && this.#login.store.reusedId([stored]) !== null)
+        throw invalidRequest(`SQL ID ${stored.sql_id} is already in use.`);
+      void this.#respond(given.request_id, given.request, this.#login).then(channel.hold(data.length));
+    } catch (error) {
+      const reason = error instanceof HttpError ? error.message : 'The message is not valid Hrana.';
+      channel.close(closeCodes.protocolError, reason);
     }
   }
 
-  #hello(token: string | undefined): void {
+  #hello(token: string): void {
+    const { streams, tokens } = this.#options;
     try {
-      const client = this.#authenticate(token);
+      const client = tokens.clientOf(this.#request, `Bearer ${token}`);
       if (this.#login !== null && this.#login.client !== client)
         throw new HttpError(401, 'TOKEN_WRONG', 'The token belongs to another client.');
-      this.#login ??= { client, store: this.#streams.newStore(client) };
-      clearTimeout(this.#helloTimer);
-      this.#socket.send(JSON.stringify({ type: 'hello_ok' }));
+      this.#channel.authenticate(client);
+      this.#login ??= { client, store: streams.newStore(client) };
+      void this.#channel.send({ type: 'hello_ok' }).then(this.#channel.hold(0));
     } catch (error) {
-      this.#socket.send(JSON.stringify({ type: 'hello_error', error: protocolErrorOf(error) }));
-      this.#socket.close();
+      void this.#channel.send({ type: 'hello_error', error: protocolErrorOf(error) });
+      this.#channel.close();
     }
   }
 
-  async #respond(
-    requestId: number,
-    request: { readonly type: string },
-    login: Login,
-    bytes: number,
-  ): Promise<void> {
-    const socket = this.#socket;
-    if ((this.#unansweredBytes += bytes) > unansweredBytesMax) socket.pause();
+  async #respond(requestId: number, request: { readonly type: string }, login: Login): Promise<void> {
     let onSent = (): void => undefined;
     const sent = new Promise<void>((resolve) => (onSent = resolve));
-    const inOrder: InOrder = (open, work) => this.#inOrder(open, work, sent);
-    let response: string;
+    const limit = this.#newLimit(login);
+    let response: object;
     try {
-      const fields = await this.#streams.serve(login.client, () => this.#execute(request, login, inOrder));
-      response = jsonOf({
-        type: 'response_ok',
-        request_id: requestId,
-        response: { type: request.type, ...fields },
-      });
-    } catch (error) {
-      response = JSON.stringify({
-        type: 'response_error',
-        request_id: requestId,
-        error: protocolErrorOf(error),
-      });
+      const fields = await this.#options.streams.serve(login.client, () =>
+        this.#execute(request, { ...login, limit, sent }),
+      );
+      response = { type: 'response_ok', request_id: requestId, response: { type: request.type, ...fields } };
+    } catch (cause) {
+      const error = protocolErrorOf(cause);
+      limit.add(error.message.length);
+      response = { type: 'response_error', request_id: requestId, error };
     }
-    socket.send(response, () => {
-      onSent();
-      if ((this.#unansweredBytes -= bytes) <= unansweredBytesMax && socket.isPaused) socket.resume();
-    });
+    await this.#channel.send(response, limit.bytes < chunkLength);
+    limit.lease.release();
+    onSent();
   }
 
-  /** @param sent resolves when the response to this request is sent. */
-  async #inOrder<T>(open: OpenStream, work: () => Promise<T>, sent: Promise<void>): Promise<T> {
+  #newLimit({ client }: Login): ResponseLimit {
+    return new ResponseLimit(this.#options.limits.responses.lease(this.#channel.socket, client));
+  }
+
+  /** Runs the work of a request after the earlier requests of its stream. */
+  async #inOrder<T>(open: OpenStream, { sent }: Exchange, work: () => Promise<T>): Promise<T> {
     const { last } = open;
     open.last = sent;
     await last;
@@ -195,91 +218,118 @@ class Session {
     return work();
   }
 
+  /** As {@link #inOrder}, for work that executes SQL. While the server drains, only open transactions may. */
+  #runSql<T>(open: OpenStream, exchange: Exchange, work: () => Promise<T>): Promise<T> {
+    return this.#inOrder(open, exchange, () => {
+      if (this.#options.streams.isDraining && open.stream.connection.isAutocommit)
+        throw new SqliteError('SQLITE_BUSY', shuttingDown().message);
+      return work();
+    });
+  }
+
   /** Everything up to the first `await` runs in the order of the messages. */
-  async #execute(
-    request: { readonly type: string },
-    { client, store }: Login,
-    inOrder: InOrder,
-  ): Promise<object> {
+  async #execute(request: { readonly type: string }, exchange: Exchange): Promise<object> {
+    const { streams } = this.#options;
+    const { client, store, limit } = exchange;
     switch (request.type) {
       case 'open_stream': {
         const { stream_id: streamId } = parsed(ofStream, request);
-        if (this.#open.has(streamId)) throw invalid(`Stream ${streamId} is already open.`);
-        this.#open.set(streamId, {
-          stream: this.#streams.open(client, undefined, store),
-          last: Promise.resolve(),
-        });
+        if (this.#open.has(streamId)) throw invalidRequest(`Stream ${streamId} is already open.`);
+        this.#open.set(streamId, { stream: streams.open(client, undefined, store), last: Promise.resolve() });
         return {};
       }
       case 'close_stream': {
-        const open = this.#streamOf(request);
-        this.#open.delete(parsed(ofStream, request).stream_id);
-        await inOrder(open, () => this.#streams.end(open.stream, true));
+        const { stream_id: streamId } = parsed(ofStream, request);
+        const open = this.#open.get(streamId);
+        // Clients also close a stream that has failed to open.
+        if (open === undefined) return {};
+        this.#open.delete(streamId);
+        const cursors = [...this.#cursors].filter(([, cursor]) => cursor.open === open);
+        for (const [cursorId] of cursors) this.#cursors.delete(cursorId);
+        await this.#inOrder(open, exchange, async () => {
+          await Promise.all(cursors.map(([, cursor]) => closeCursor(cursor)));
+          await streams.end(open.stream, true);
+        });
         return {};
       }
       case 'store_sql':
       case 'close_sql': {
-        const { sql_id: sqlId, sql } = parsed(ofSql, request);
-        store.set(sqlId, request.type === 'store_sql' ? sql : undefined);
+        const given = parsed(storeRequest, request);
+        store.set(given.sql_id, given.type === 'store_sql' ? given.sql : undefined);
         return {};
       }
-      case 'open_cursor': {
-        const [open, { cursor_id: cursorId }] = [this.#streamOf(request), parsed(ofCursor, request)];
-        if (this.#cursors.has(cursorId) || this.#cursors.size >= cursorsMax)
-          throw invalid(`Cursor ${cursorId} is already open, or exceeds the limit of ${cursorsMax} cursors.`);
-        const batch = store.resolvedBatch(parsed(cursorRequest, request).batch);
-        const entries = inOrder(open, async () => (await open.stream.cursor(batch))[Symbol.asyncIterator]());
-        this.#cursors.set(cursorId, { open, entries });
-        await entries;
+      case 'open_cursor':
+        await this.#openCursor(request, exchange);
         return {};
-      }
-      case 'fetch_cursor':
-      case 'close_cursor': {
+      case 'fetch_cursor': {
         const { cursor_id: cursorId, max_count: count = fetchedMax } = parsed(ofCursor, request);
         const cursor = this.#cursors.get(cursorId);
-        if (cursor === undefined) throw invalid(`Cursor ${cursorId} is not open.`);
-        if (request.type === 'fetch_cursor')
-          return inOrder(cursor.open, async () => fetched(await cursor.entries, Math.min(count, fetchedMax)));
+        if (cursor === undefined) throw invalidRequest(`Cursor ${cursorId} is not open.`);
+        return this.#inOrder(cursor.open, exchange, async () =>
+          fetched(await cursor.entries, Math.min(count, fetchedMax), limit),
+        );
+      }
+      case 'close_cursor': {
+        const { cursor_id: cursorId } = parsed(ofCursor, request);
+        const cursor = this.#cursors.get(cursorId);
         this.#cursors.delete(cursorId);
-        await inOrder(cursor.open, async () => (await cursor.entries).return?.());
+        if (cursor !== undefined) await this.#inOrder(cursor.open, exchange, () => closeCursor(cursor));
         return {};
       }
       default: {
         // A later message may close stored SQL that this request uses.
         const [open, one] = [this.#streamOf(request), store.resolved(parsed(streamRequest, request))];
-        return inOrder(open, () => open.stream.execute(one));
+        return this.#runSql(open, exchange, () => open.stream.execute(one, limit));
       }
     }
+  }
+
+  async #openCursor(request: object, exchange: Exchange): Promise<void> {
+    const [open, { cursor_id: cursorId }] = [this.#streamOf(request), parsed(ofCursor, request)];
+    if (this.#cursors.has(cursorId) || this.#cursors.size >= cursorsMax)
+      throw invalidRequest(
+        `Cursor ${cursorId} is already open, or exceeds the limit of ${cursorsMax} cursors.`,
+      );
+    const batch = exchange.store.resolvedBatch(parsed(cursorRequest, request).batch);
+    const limit = this.#newLimit(exchange);
+    const entries = this.#runSql(open, exchange, async () =>
+      (await open.stream.cursor(batch, limit))[Symbol.asyncIterator](),
+    );
+    this.#cursors.set(cursorId, { open, entries, limit });
+    await entries;
   }
 
   #streamOf(request: object): OpenStream {
     const { stream_id: streamId } = parsed(ofStream, request);
     const open = this.#open.get(streamId);
-    if (open === undefined) throw invalid(`Stream ${streamId} is not open.`);
+    if (open === undefined) throw invalidRequest(`Stream ${streamId} is not open.`);
     return open;
   }
 
   #close(): void {
-    clearTimeout(this.#helloTimer);
-    for (const { entries } of this.#cursors.values())
-      entries.then((open) => open.return?.()).catch(() => undefined);
-    for (const { stream } of this.#open.values()) void this.#streams.end(stream, true);
+    for (const cursor of this.#cursors.values()) void closeCursor(cursor);
+    for (const { stream } of this.#open.values()) void this.#options.streams.end(stream, true);
     this.#open.clear();
     this.#login?.store.clear();
   }
 }
 
-async function fetched(cursor: AsyncIterator<object>, count: number): Promise<object> {
+/** Also succeeds for a cursor that has failed to open. */
+async function closeCursor({ entries, limit }: Cursor): Promise<void> {
+  await entries.then((open) => open.return?.()).catch(() => undefined);
+  limit.lease.release();
+}
+
+async function fetched(cursor: AsyncIterator<object>, count: number, limit: ResponseLimit): Promise<object> {
   const entries: object[] = [];
-  for (let length = 0; entries.length < count && length < fetchedLengthMax;) {
+  while (entries.length < count && limit.bytes < fetchedLengthMax) {
     const next = await cursor.next();
     if (next.done === true) return { entries, done: true };
-    length += jsonOf(next.value).length;
+    limit.add(JSON.stringify(next.value).length);
     entries.push(next.value);
   }
   return { entries, done: false };
 }
 
-const invalid = (problem: string): HttpError => new HttpError(400, 'REQUEST_INVALID', problem);
-const protocolErrorOf = (error: unknown): object =>
+const protocolErrorOf = (error: unknown): { readonly message: string; readonly code: string } =>
   error instanceof HttpError ? { message: error.message, code: error.code } : errorOf(error);

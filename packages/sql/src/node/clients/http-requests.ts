@@ -1,0 +1,204 @@
+/** Reads the HTTP requests of a SQL server and writes their responses, within its memory budget. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { HttpError, invalidRequest } from './http-error.ts';
+import { checkRoute, failure, type Response, type Routes } from './http-routes.ts';
+import { parseJson } from './json-input.ts';
+import { chunkLength, chunksOf } from './json-output.ts';
+import type { Lease } from './memory-budget.ts';
+import { ResponseLimit } from './response-limit.ts';
+import {
+  requestBytesMax,
+  requestOverheadBytes,
+  type ServerLimits,
+  stalledMaxMs,
+  stallMs,
+} from './server-limits.ts';
+import { shuttingDown, type Streams } from './streams.ts';
+import type { Tokens } from './tokens.ts';
+
+export interface HttpRequestsOptions {
+  readonly routes: Routes;
+  readonly streams: Streams;
+  readonly limits: ServerLimits;
+  readonly tokens: Tokens;
+}
+
+/** A connection with requests in flight. */
+interface Activity {
+  requests: number;
+  /** Requests that wait for the client to send their body. */
+  reading: number;
+  /** How long it has transferred nothing, and how much before. */
+  stall: { readonly ms: number; readonly bytes: number };
+}
+
+/** Clients write the baton first, so it is in the first bytes of a body. */
+const batonPattern = /"baton"\s*:\s*"([^"]+)"/;
+const batonSearchBytes = 512;
+
+export class HttpRequests {
+  readonly #options: HttpRequestsOptions;
+  readonly #active = new Map<Socket, Activity>();
+
+  constructor(options: HttpRequestsOptions) {
+    this.#options = options;
+  }
+
+  get isBusy(): boolean {
+    return this.#active.size > 0;
+  }
+
+  take(request: IncomingMessage, response: ServerResponse): void {
+    const { socket } = request;
+    if (!this.#options.limits.connections.admit(request, response)) return;
+    const activity = this.#active.get(socket) ?? { requests: 0, reading: 0, stall: { ms: 0, bytes: 0 } };
+    this.#active.set(socket, activity);
+    activity.requests++;
+    this.#answer(request, response, activity)
+      .catch(() => socket.destroy())
+      .finally(() => --activity.requests === 0 && this.#active.delete(socket));
+  }
+
+  /** The connection has transferred nothing for a while. It is closed if it is idle, or holds memory that others wait for. */
+  stalled(socket: Socket): void {
+    const { requests, responses } = this.#options.limits;
+    const activity = this.#active.get(socket);
+    if (activity === undefined) return void socket.destroy();
+    const [isReading, isWriting] = [activity.reading > 0, socket.writableLength > 0];
+    const bytes = socket.bytesRead + socket.bytesWritten;
+    const ms =
+      isReading || isWriting ? stallMs + (bytes === activity.stall.bytes ? activity.stall.ms : 0) : 0;
+    activity.stall = { ms, bytes };
+    const blocksOthers =
+      (isReading && requests.hasWaiterBesides(socket)) || (isWriting && responses.hasWaiterBesides(socket));
+    if (blocksOthers || ms >= stalledMaxMs) socket.destroy();
+    else socket.setTimeout(stallMs);
+  }
+
+  async #answer(request: IncomingMessage, response: ServerResponse, activity: Activity): Promise<void> {
+    const { limits, streams, tokens } = this.#options;
+    const { socket } = request;
+    const route = `${request.method} ${request.url?.replace(/(?<![/?])[/?]*$/, '')}`;
+    let limit: ResponseLimit | undefined;
+    let answer: Response;
+    try {
+      // A client asks whether the server supports a version, and so may a load balancer.
+      if (/^GET \/v[123]$/.test(route)) {
+        if (streams.isDraining) throw shuttingDown();
+        answer = { status: 200, lines: [{}] };
+      } else {
+        const client = tokens.clientOf(request, request.headers.authorization ?? '');
+        checkRoute(route);
+        limits.authenticate(socket, client);
+        limit = new ResponseLimit(limits.responses.lease(socket, client));
+        answer = await this.#execute(request, { route, client }, limit, activity);
+      }
+    } catch (error) {
+      answer = failure(error);
+    }
+    try {
+      // The rest of a rejected body is not read.
+      if (answer.status === 503 || (answer.status !== 200 && !request.complete))
+        response.setHeader('connection', 'close');
+      await write(answer, (limit?.bytes ?? 0) < chunkLength, response, socket);
+    } finally {
+      limit?.lease.release();
+    }
+  }
+
+  /** @throws HttpError */
+  async #execute(
+    request: IncomingMessage,
+    caller: { readonly route: string; readonly client: string | null },
+    limit: ResponseLimit,
+    activity: Activity,
+  ): Promise<Response> {
+    const { limits, routes } = this.#options;
+    const lease = limits.requests.lease(request.socket, caller.client);
+    try {
+      const given = { ...caller, body: await this.#read(request, lease, activity).then(parseJson) };
+      const response = await routes.answer(given, limit);
+      // A client that timed out while it waited for the write lock would otherwise hold that lock now.
+      if (!request.socket.writable) await routes.abandon(given, response, limit);
+      return response;
+    } finally {
+      lease.release();
+    }
+  }
+
+  /** The body, in one buffer: many tiny chunks would each cost far more than their bytes. @throws HttpError */
+  async #read(request: IncomingMessage, lease: Lease, activity: Activity): Promise<Buffer> {
+    const declared = Number(request.headers['content-length'] ?? 0);
+    let [body, length]: [Buffer, number] = [Buffer.alloc(0), 0];
+    activity.reading++;
+    try {
+      for await (const chunk of request as AsyncIterable<Buffer>) {
+        if (length + chunk.length > requestBytesMax) throw tooLarge();
+        if (length === 0) lease.isInTransaction = () => this.#mayBeInTransaction(chunk);
+        // An oversized body is read up to the limit. Many clients see no response while they are still sending.
+        if (declared <= requestBytesMax && length + chunk.length > body.length) {
+          const size = Math.min(Math.max(declared, 2 * length, length + chunk.length), requestBytesMax);
+          if (!lease.tryResize(size + requestOverheadBytes)) {
+            activity.reading--;
+            await lease.resize(size + requestOverheadBytes).finally(() => activity.reading++);
+          }
+          const larger = Buffer.allocUnsafe(size);
+          body.copy(larger, 0, 0, length);
+          body = larger;
+        }
+        if (declared <= requestBytesMax) chunk.copy(body, length);
+        length += chunk.length;
+      }
+    } catch (error) {
+      throw error instanceof HttpError ? error : invalidRequest('The request body is incomplete.');
+    } finally {
+      activity.reading--;
+    }
+    return body.subarray(0, length);
+  }
+
+  #mayBeInTransaction(start: Buffer): boolean {
+    const baton = batonPattern.exec(start.toString('latin1', 0, batonSearchBytes))?.[1];
+    return baton !== undefined && this.#options.streams.mayBeInTransaction(baton);
+  }
+}
+
+const tooLarge = (): HttpError =>
+  new HttpError(
+    413,
+    'REQUEST_TOO_LARGE',
+    `The request exceeds the limit of ${requestBytesMax / 2 ** 20} MiB.`,
+  );
+
+/** Resolves when the system has taken the whole response, or the connection has closed. */
+async function write(
+  { status, lines }: Response,
+  isSmall: boolean,
+  response: ServerResponse,
+  socket: Socket,
+): Promise<void> {
+  /** A pipelined response emits no event when its connection closes. */
+  const until = (event: 'drain' | 'finish'): Promise<void> =>
+    new Promise((resolve) => {
+      if (socket.destroyed) return resolve();
+      const done = (): void => {
+        response.off(event, done);
+        socket.off('close', done);
+        resolve();
+      };
+      response.on(event, done);
+      socket.setMaxListeners(0).on('close', done);
+    });
+  response.writeHead(status, { 'content-type': 'application/json' });
+  if (isSmall && Array.isArray(lines) && lines.length === 1) response.end(JSON.stringify(lines[0]));
+  else {
+    for await (const chunk of chunksOf(lines)) {
+      // Leaving the loop also ends the query of a cursor.
+      if (socket.destroyed) return;
+      if (!response.write(chunk)) await until('drain');
+    }
+    response.end();
+  }
+  await until('finish');
+}

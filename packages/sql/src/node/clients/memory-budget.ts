@@ -1,0 +1,170 @@
+/**
+ * Bounds the memory of a server's requests, or of its responses, with backpressure.
+ *
+ * A request takes its bytes from the first of three sources that has enough:
+ *
+ * 1. The small allowance of its connection, so that small requests never wait.
+ * 2. Its client's share of the common pool; see `Shares`.
+ * 3. The overdraft, which has no bound here, and which one request holds at a time. So a request that exceeds the share is served, and requests that
+ *    each hold a part of the pool cannot deadlock. Open transactions have an overdraft of their own, since the other requests may be waiting for them.
+ */
+import { Shares } from '@cluster/core';
+import { HttpError } from './http-error.ts';
+
+const allowanceBytes = 16 * 1024;
+const waitMaxMs = 60_000;
+/** A waiting connection may have closed, or begun a transaction. */
+const pollMs = 500;
+
+/** The connection of a request. */
+export interface Holder {
+  readonly destroyed: boolean;
+  destroy(): void;
+}
+
+interface Waiter {
+  readonly lease: Lease;
+  readonly bytes: number;
+  readonly dueMs: number;
+  readonly done: (isGranted: boolean) => void;
+}
+
+/** The memory of one request. */
+export class Lease {
+  readonly holder: Holder;
+  readonly client: string;
+  /** Whether the request belongs to an open transaction. */
+  isInTransaction: () => boolean = () => false;
+  /** The bytes from each source. Only the budget changes them. */
+  readonly held = { allowance: 0, pool: 0, overdraft: 0 };
+  readonly #budget: MemoryBudget;
+
+  constructor(budget: MemoryBudget, holder: Holder, client: string) {
+    this.#budget = budget;
+    this.holder = holder;
+    this.client = client;
+  }
+
+  get bytes(): number {
+    return this.held.allowance + this.held.pool + this.held.overdraft;
+  }
+
+  /** Grows or shrinks to this size. @returns false, and changes nothing, if it would have to wait. */
+  tryResize(bytes: number): boolean {
+    if (bytes > this.bytes) return this.#budget.tryTake(this, bytes - this.bytes);
+    this.#budget.giveBack(this, this.bytes - bytes);
+    return true;
+  }
+
+  /** Waits until it has this size. @throws HttpError `SERVER_OVERLOADED` after a minute, or when the connection has closed */
+  async resize(bytes: number, timeoutMs: number = waitMaxMs): Promise<void> {
+    if (this.tryResize(bytes) || (await this.#budget.wait(this, bytes - this.bytes, timeoutMs))) return;
+    const message = `The request waited ${timeoutMs / 1000} s for ${bytes} bytes of memory, which other requests are using.`;
+    throw new HttpError(503, 'SERVER_OVERLOADED', message);
+  }
+
+  /** Accounts for memory that is already in use. If the pool is then at twice its size, the connection is closed. */
+  forceResize(bytes: number): void {
+    if (!this.tryResize(bytes)) this.#budget.force(this, bytes - this.bytes);
+  }
+
+  release(): void {
+    this.#budget.giveBack(this, this.bytes);
+  }
+}
+
+export class MemoryBudget {
+  readonly #poolBytes: number;
+  readonly #pool: Shares;
+  readonly #allowances = new WeakMap<Holder, { bytes: number }>();
+  /** By whether it is that of open transactions. */
+  readonly #overdrafts = new Map<boolean, Lease>();
+  readonly #waiters = new Set<Waiter>();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(poolBytes: number) {
+    this.#poolBytes = poolBytes;
+    this.#pool = new Shares(poolBytes);
+  }
+
+  lease(holder: Holder, client: string | null): Lease {
+    return new Lease(this, holder, client ?? '');
+  }
+
+  /** Whether a request of another connection is waiting. */
+  hasWaiterBesides(holder: Holder): boolean {
+    for (const { lease } of this.#waiters) if (lease.holder !== holder) return true;
+    return false;
+  }
+
+  tryTake(lease: Lease, bytes: number): boolean {
+    const { client, held } = lease;
+    const allowance = this.#allowanceOf(lease);
+    if (allowance.bytes + bytes <= allowanceBytes) {
+      allowance.bytes += bytes;
+      held.allowance += bytes;
+    } else if (held.overdraft === 0 && this.#pool.fits(client, bytes)) {
+      this.#pool.add(client, bytes);
+      held.pool += bytes;
+    } else {
+      if (held.overdraft === 0) {
+        const kind = lease.isInTransaction();
+        if (this.#overdrafts.has(kind)) return false;
+        this.#overdrafts.set(kind, lease);
+      }
+      held.overdraft += bytes;
+    }
+    return true;
+  }
+
+  force(lease: Lease, bytes: number): void {
+    this.#pool.add(lease.client, bytes);
+    lease.held.pool += bytes;
+    if (this.#pool.total > 2 * this.#poolBytes) lease.holder.destroy();
+  }
+
+  /** @returns whether the bytes were taken. */
+  wait(lease: Lease, bytes: number, timeoutMs: number): Promise<boolean> {
+    if (lease.holder.destroyed) return Promise.resolve(false);
+    this.#timer ??= setInterval(() => this.#wake(), pollMs).unref();
+    return new Promise((done) =>
+      this.#waiters.add({ lease, bytes, dueMs: performance.now() + timeoutMs, done }),
+    );
+  }
+
+  giveBack(lease: Lease, bytes: number): void {
+    const { client, held } = lease;
+    const ofOverdraft = Math.min(bytes, held.overdraft);
+    const ofPool = Math.min(bytes - ofOverdraft, held.pool);
+    const ofAllowance = bytes - ofOverdraft - ofPool;
+    held.overdraft -= ofOverdraft;
+    held.pool -= ofPool;
+    held.allowance -= ofAllowance;
+    this.#allowanceOf(lease).bytes -= ofAllowance;
+    if (ofOverdraft + ofPool === 0) return;
+    this.#pool.remove(client, ofPool);
+    for (const [kind, owner] of this.#overdrafts)
+      if (owner.held.overdraft === 0) this.#overdrafts.delete(kind);
+    this.#wake();
+  }
+
+  #allowanceOf({ holder }: Lease): { bytes: number } {
+    let allowance = this.#allowances.get(holder);
+    if (allowance === undefined) this.#allowances.set(holder, (allowance = { bytes: 0 }));
+    return allowance;
+  }
+
+  /** The oldest waiter gets a free overdraft, so none starves. */
+  #wake(): void {
+    const nowMs = performance.now();
+    for (const waiter of this.#waiters) {
+      const isOver = waiter.lease.holder.destroyed || nowMs >= waiter.dueMs;
+      if (!isOver && !this.tryTake(waiter.lease, waiter.bytes)) continue;
+      this.#waiters.delete(waiter);
+      waiter.done(!isOver);
+    }
+    if (this.#waiters.size > 0) return;
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+  }
+}

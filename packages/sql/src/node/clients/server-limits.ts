@@ -1,0 +1,88 @@
+/** The connections and the memory of one SQL server, and their division among its clients. */
+import { readFileSync } from 'node:fs';
+import type { Server } from 'node:http';
+import type { Socket } from 'node:net';
+import { Shares } from '@cluster/core';
+import { HttpConnections } from '@cluster/core/node';
+import { HttpError } from './http-error.ts';
+import { MemoryBudget } from './memory-budget.ts';
+
+const mebibyte = 1024 * 1024;
+export const requestBytesMax = 64 * mebibyte;
+/** The memory of a request, in addition to its bytes. */
+export const requestOverheadBytes = 2048;
+/** A connection that transfers nothing for this time is stalled. */
+export const stallMs = 10_000;
+/** A stalled connection is closed after this time, and earlier if others wait for its memory. */
+export const stalledMaxMs = 300_000;
+const connectionsDefault = 4096;
+const anonymousMax = 1024;
+/** File descriptors that are left for the Raft log, the database and the other nodes: a quarter, and at least so many. */
+const reservedDescriptors = 256;
+const connectionsMin = 16;
+
+/** The limit of this process; Infinity where the system does not tell. Null: it cannot be read now. */
+function descriptorLimit(): number | null {
+  try {
+    return Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity);
+  } catch {
+    return null;
+  }
+}
+
+export class ServerLimits {
+  /** Requests, from their first byte until they are executed. Parsing takes several times as much. */
+  readonly requests = new MemoryBudget(32 * mebibyte);
+  /** Results, until they are sent. */
+  readonly responses = new MemoryBudget(128 * mebibyte);
+  readonly connections: HttpConnections;
+  readonly #given: number | undefined;
+  readonly #authenticated = new Set<Socket>();
+  /** Only its counts are used, since the maximum can change. */
+  readonly #byClient = new Shares(Infinity);
+  #descriptors = { limit: Infinity, readMs: -Infinity };
+
+  constructor(server: Server, connectionsMax: number | undefined) {
+    this.#given = connectionsMax;
+    this.connections = new HttpConnections(server, () => {
+      const max = this.#connectionsMax;
+      return Math.min(anonymousMax, Math.ceil(max / 2), max - this.#authenticated.size);
+    });
+  }
+
+  /**
+   * Counts the connection for the first client that uses it. A named client gets its share, and one with all permissions whatever is free.
+   * @throws HttpError `TOO_MANY_CONNECTIONS`
+   */
+  authenticate(socket: Socket, client: string | null): void {
+    if (this.#authenticated.has(socket) || socket.destroyed) return;
+    const [name, max] = [client ?? '', this.#connectionsMax];
+    // An eighth stays free, so that further clients can be told why they are refused.
+    const free = max - Math.ceil(max / 8) - this.#authenticated.size;
+    const held = this.#byClient.of(name);
+    if (free <= (client === null ? 0 : held))
+      throw new HttpError(
+        503,
+        'TOO_MANY_CONNECTIONS',
+        `The client has reached its limit of ${held} connections.`,
+      );
+    this.connections.trust(socket);
+    this.#authenticated.add(socket);
+    this.#byClient.add(name);
+    socket.once('close', () => {
+      this.#authenticated.delete(socket);
+      this.#byClient.remove(name);
+    });
+  }
+
+  /** An operator can change the limit of a running process. */
+  get #connectionsMax(): number {
+    if (this.#given !== undefined) return this.#given;
+    const nowMs = performance.now();
+    if (nowMs > this.#descriptors.readMs + 100)
+      this.#descriptors = { limit: descriptorLimit() ?? this.#descriptors.limit, readMs: nowMs };
+    const { limit } = this.#descriptors;
+    const usable = Math.min(limit - reservedDescriptors, Math.floor(limit * 0.75));
+    return Math.max(connectionsMin, Math.min(connectionsDefault, usable));
+  }
+}

@@ -1,0 +1,43 @@
+/** Authenticates the clients of a SQL server. */
+import { createHash } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import { argumentError } from '@cluster/core';
+import { HttpError } from './http-error.ts';
+
+const hashOf = (text: string): string => createHash('sha256').update(text).digest('hex');
+
+export class Tokens {
+  /** Client names by the hash of their Authorization header, so that the lookup time reveals nothing. Null: all permissions. */
+  readonly #clients: ReadonlyMap<string, string | null>;
+
+  /** @throws ClusterError `SQL_ARGUMENT_INVALID` */
+  constructor({
+    token,
+    tokens = {},
+  }: {
+    readonly token?: string;
+    readonly tokens?: Readonly<Record<string, string>>;
+  }) {
+    const named: [string, string | null][] = Object.entries(tokens).map(([name, secret]) => [secret, name]);
+    if (token !== undefined) named.push([token, null]);
+    this.#clients = new Map(named.map(([secret, name]) => [hashOf(`Bearer ${secret}`), name]));
+    if (this.#clients.size < named.length)
+      throw argumentError('SQL_ARGUMENT_INVALID', 'two clients of serveSql() have the same token', undefined);
+  }
+
+  get areRequired(): boolean {
+    return this.#clients.size > 0;
+  }
+
+  /** The name of the client; null: it has all permissions. @throws HttpError */
+  clientOf({ headers }: IncomingMessage, authorization: string): string | null {
+    if (!this.areRequired) {
+      // Otherwise any web page in a browser on this machine could send requests.
+      if (headers.origin === undefined) return null;
+      throw new HttpError(403, 'TOKEN_REQUIRED', 'Requests from a browser need a server with a token.');
+    }
+    const client = this.#clients.get(hashOf(authorization));
+    if (client !== undefined) return client;
+    throw new HttpError(401, 'TOKEN_WRONG', 'The token is missing or invalid: pass it as `authToken`.');
+  }
+}
