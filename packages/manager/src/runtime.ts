@@ -25,7 +25,6 @@ import { MessageCodec } from './messaging/codec.ts';
 import { Dispatcher } from './messaging/dispatcher.ts';
 import { InFlightCalls } from './messaging/in-flight-calls.ts';
 import { ClientGuard } from './queries/client-permissions.ts';
-import { askLeader } from './queries/known-leader.ts';
 import { NodeQueries } from './queries/node-queries.ts';
 import { OwnWrites } from './queries/own-writes.ts';
 import { GatewayChannel, SqlStreamChannel } from './queries/sql-streams.ts';
@@ -126,7 +125,13 @@ export class Runtime {
       () => this.disableQuiescence(),
       {
         term: () => (this.lifecycle.isOpen ? (this.node?.replicas.openLog?.status().term ?? 0) : 0),
-        askVoters: config.autopilot && (() => this.#askForLeader()),
+        askVoters: () => {
+          const locator = this.node?.replicas.locate(0);
+          // With automatic voters, the cluster may not exist yet.
+          const mayFind =
+            locator !== undefined && (config.autopilot !== undefined || locator.peers().length > 0);
+          return mayFind ? () => locator.findLeader() : null;
+        },
       },
     );
     this.events = new NodeEvents(environment, this.metrics, this.leadership);
@@ -193,13 +198,6 @@ export class Runtime {
     return this.lifecycle.isOpen ? (this.node?.replicas.logOf(0) ?? null) : null;
   }
 
-  /** The leader according to a connected voter. */
-  async #askForLeader(): Promise<string | null> {
-    const { components, replicas } = this.#started();
-    const voter = replicas.hosts().find((id) => components.messenger.isConnected(id));
-    return voter === undefined ? null : askLeader(components.messenger, voter).catch(() => null);
-  }
-
   #started(): RunningNode {
     if (this.node === null) throw managerError('MANAGER_NOT_RUNNING', 'The manager has not started.');
     return this.node;
@@ -264,6 +262,7 @@ export class Runtime {
         onBug,
       }),
     );
+    components.coordination?.locateWith?.((parts) => replicas.addLocator(parts));
     const bootstrap = this.#own(
       new NodeBootstrap({
         ...shared,
@@ -288,9 +287,7 @@ export class Runtime {
     );
     const changes = this.#own(new NodeChanges({ ...shared, own, replicas, isOpen }));
     this.sqlStreams.attach(messenger);
-    this.gatewayChannel.open(messenger, context.clock, () =>
-      replicas.hosts().filter((id) => id !== context.nodeId),
-    );
+    this.gatewayChannel.open(messenger, () => replicas.locate(0).candidates());
     const queries = this.#own(
       new NodeQueries({
         ...shared,
@@ -367,8 +364,7 @@ export class Runtime {
     this.#own(startDivergenceVotes({ ...context, messenger, replicas, onBug }));
     const { prefer } = config.leadership ?? {};
     const logs = (): (LogComponent | null)[] => [
-      replicas.logOf(0),
-      ...replicas.shards.logs,
+      ...replicas.all.map(({ log }) => log),
       coordination?.log?.() ?? null,
     ];
     if (prefer !== undefined) this.#own(new PreferredLeader({ ...components, ...context, prefer, logs }));
@@ -389,7 +385,6 @@ export class Runtime {
     components.log?.onEvent((change) => {
       // Bootstrap may have replaced the Raft log.
       if (this.#isQuiescenceDisabled) this.disableQuiescence();
-      replicas.logChanged(change);
       bootstrap.reconsider();
       autopilot?.observe();
       // When nodes hold leases, expired leases are counted as failovers instead.

@@ -191,7 +191,7 @@ describe('three nodes on loopback', () => {
       leader.id,
     );
     expect(leader.database.values.size).toBe(applied);
-    await expect(leader.manager.read('GET after')).rejects.toMatchObject({ code: 'MANAGER_NOT_VOTER' });
+    expect((await leader.manager.read('GET after')).rows).toEqual([[1]]);
     expect(other.events).toContainEqual(expect.objectContaining({ type: 'RosterChanged', voters: five }));
     // As a gateway, it can ask to be added again.
     await leader.manager.addNode({ id: leader.id });
@@ -379,9 +379,8 @@ describe('a node that does not vote', () => {
     expect((await gateway.manager.query('ADD x 5')).rows).toEqual([[5]]);
     expect((await gateway.manager.query('GET x')).nodeId).toBe('n1');
     expect(await gateway.manager.openSession()).toBeGreaterThan(0);
-    await expect(gateway.manager.propose(Uint8Array.of(1))).rejects.toMatchObject({
-      code: 'MANAGER_NOT_VOTER',
-    });
+    await gateway.manager.propose(new TextEncoder().encode('ADD x 2'));
+    expect((await gateway.manager.read('GET x')).rows).toEqual([[7]]);
   });
 });
 

@@ -275,6 +275,15 @@ export class Calls {
     }
   }
 
+  /** Abandons all proposals and reads. Their callers get this error. */
+  failAll(error: ClusterError): void {
+    for (const [ref, waiting] of this.#waiting.entries()) {
+      if (this.#waiting.get(ref) === undefined) continue;
+      this.#waiting.set(ref, { ...waiting, done: () => waiting.done({ ok: false, error }) });
+      this.#abandon(ref);
+    }
+  }
+
   #abandon(ref: number): void {
     const waiting = this.#waiting.get(ref);
     if (waiting === undefined) return;

@@ -267,6 +267,11 @@ export class RaftReplica {
     if (this.core.role !== 'leader') this.#throttle?.awaited();
   }
 
+  /** Completes the proposals and reads that are waiting with this error. A proposal may still be committed. */
+  failCalls(error: ClusterError): void {
+    if (this.#phase === 'running') this.#calls.failAll(error);
+  }
+
   /** Ends a rest, and keeps the group from resting while this replica runs. For programs that act by who leads. */
   stayAwake(): void {
     if (this.#phase === 'running' && this.core.restMs > 0) this.#dispatch({ type: 'STAY_AWAKE' });

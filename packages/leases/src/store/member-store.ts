@@ -166,7 +166,11 @@ export class MemberStore implements ControlStore {
           candidates.unshift(...value.members);
           return askNext(last);
         }
-        if (value.is === 'failure') return done({ ok: false, error: failureOf(value) });
+        if (value.is === 'failure') {
+          // Its replica may have lost the leader.
+          if (this.#preferred === to) this.#preferred = null;
+          return done({ ok: false, error: failureOf(value) });
+        }
         this.#preferred = to;
         this.#leader = value.leader;
         done(readAnswer(question.type, value.value) as Outcome<AnswerTo<T['type']>>);

@@ -79,6 +79,7 @@ export class ReplaceableLog {
       position: () => asMember(this.#current?.position() ?? noStatus),
       applyAtOnce: () => this.#current?.applyAtOnce(),
       onProgress: (listener) => this.#current?.onProgress(listener) ?? null,
+      failCalls: (error) => this.#current?.failCalls(error),
       stayAwake: () => this.#current?.stayAwake(),
       restMs: () => this.#current?.restMs() ?? 0,
       applied: (fromIndex) => current().applied(fromIndex),

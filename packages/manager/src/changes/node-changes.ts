@@ -22,7 +22,7 @@ export class NodeChanges {
     this.#options = options;
     const { context, dispatcher, replicas } = options;
     const source = new ChangeSource(context.clock, (group) =>
-      this.#isStopped ? null : replicas.logOf(group),
+      this.#isStopped ? null : (replicas.serving(group)?.log ?? null),
     );
     dispatcher.setBuiltIn('ReplicationLog', (request, _from, { signal }) => source.answer(request, signal));
   }
@@ -42,8 +42,9 @@ export class NodeChanges {
         own,
         // The local replica comes first: reading it needs no network.
         sources: (group) => {
-          const others = replicas.voters().filter((id) => id !== nodeId);
-          return replicas.logOf(group) === null ? others : [nodeId, ...others];
+          const isKnown = replicas.databases.some((shard) => shard.group === group);
+          const others = replicas.locate(isKnown ? group : 0).peers();
+          return replicas.serving(group) === null ? others : [nodeId, ...others];
         },
         ask: (to, { group, fromIndex }, signal) =>
           dispatcher.send(

@@ -18,7 +18,8 @@ import { controlTypeIds } from '../messaging/control-messages.ts';
 import { messageTypeIds } from '../messaging/messages.ts';
 import { decodeWriterAnswer } from '../messaging/writer-wire.ts';
 import { joinIdempotencyKey } from '../queries/idempotency-key.ts';
-import { askLeader } from '../queries/known-leader.ts';
+import { ClientTargets } from './client-targets.ts';
+import { Failover } from '../replication/failover.ts';
 import { OwnWrites } from '../queries/own-writes.ts';
 import type { QueryOptions } from '../queries/query-service.ts';
 import { type RemotePort, RemoteQueries } from '../queries/remote.ts';
@@ -72,7 +73,9 @@ export class PortableClient implements AsyncDisposable {
       routing = { settings: {}, seed: 0 },
     } = parts;
     const port = remotePort(parts);
-    this.#remote = new RemoteQueries({ clock, attemptTimeoutMs, port });
+    const targets = new ClientTargets(clock, messenger, () => parts.nodes);
+    const failover = new Failover({ clock, attemptTimeoutMs, targets });
+    this.#remote = new RemoteQueries({ clock, port, failover, staysAtNode: true });
     this.#reads = new ClientReads({
       ...routing,
       clock,
@@ -301,7 +304,6 @@ function remotePort(parts: ClusterClientParts): RemotePort {
   const { messenger } = parts;
   const codec = new MessageCodec();
   return {
-    targets: () => parts.nodes,
     query: async (to, message, call) => {
       const bytes = codec.pack(message);
       const answer = await messenger.request(to, messageTypeIds.Query, bytes, { failFast: true, ...call });
@@ -320,6 +322,5 @@ function remotePort(parts: ClusterClientParts): RemotePort {
           failFast: true,
         }),
       ),
-    leader: (to) => askLeader(messenger, to),
   };
 }

@@ -26,6 +26,8 @@ export interface ControlStoreGroupOptions {
   readonly expectedVoters?: number | undefined;
   /** Called when the group has another leader, or none. */
   readonly onLeaderChanged: () => void;
+  /** Called when the log has opened, and after each of its events. */
+  readonly onChange: () => void;
 }
 
 const groupId = 2;
@@ -135,6 +137,7 @@ export class ControlStoreGroup {
     log.onEvent((change) => {
       if (change.type === 'Failed') this.#failed(change.error);
       if (change.type === 'LeaderChanged') this.#options.onLeaderChanged();
+      this.#options.onChange();
     });
     const store = new LogStore(
       {
@@ -150,6 +153,7 @@ export class ControlStoreGroup {
     );
     this.#isBroken = false;
     this.#opened = { store, log, following: followMembers(data, log, clock, this.#options.expectedVoters) };
+    this.#options.onChange();
     return this.#opened;
   }
 }

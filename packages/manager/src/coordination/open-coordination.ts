@@ -21,6 +21,7 @@ import { managerError } from '../errors.ts';
 import { agreedMembers } from '../replication/committed-members.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
+import type { GroupLocator } from '../replication/group-locator.ts';
 import type { Logs } from '../replication/raft-groups.ts';
 import { ControlStoreGroup, controlStoreSettings } from './control-store-group.ts';
 
@@ -70,6 +71,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     const options = { timeoutMs, priority: 'High', failFast: true } as const;
     void complete(() => request(to, controlTypeIds.coordination, question, options), done);
   };
+  let locator: GroupLocator | null = null;
   const newGroup = (): ControlStoreGroup | null =>
     etcd !== undefined || data === null
       ? null
@@ -80,15 +82,19 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
           logger,
           expectedVoters: config.autopilot?.expect,
           onLeaderChanged: () => coordination.leaderChanged(),
+          onChange: () => locator?.check(),
           channel: input.logs.channelOf(controlStoreSettings.groupId),
           open: (ports) => input.logs.openBeside(data, 'records', controlStoreSettings, ports),
         });
   let group = newGroup();
   const members = (): string[] => {
-    const known = [...(group?.members ?? []), ...(config.voters ?? []), ...alive()];
-    return [...new Set(known)].filter((id) => id !== nodeId);
+    const known = [...(locator?.candidates() ?? []), ...(group?.members ?? []), ...(config.voters ?? [])];
+    const others = [...new Set(known)].filter((id) => id !== nodeId);
+    // Any node can name the members. In a large cluster most have no replica, so they are asked only as a last resort.
+    return others.some((id) => stateOf(id) === 'Alive') ? others : [...new Set([...others, ...alive()])];
   };
-  const replica = (): LogStore | null => (isIsolated() ? null : (group?.store() ?? null));
+  const replica = (): LogStore | null =>
+    isIsolated() || locator?.isDetached === true ? null : (group?.store() ?? null);
   const etcdStore = etcd === undefined ? null : await input.openEtcd(etcd, timings);
   const coordination: Coordination = new Coordination({
     nodeId,
@@ -140,6 +146,19 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     problem: () => etcdStore?.problem ?? null,
     log: () => group?.log ?? null,
     logStatus: () => group?.status,
+    locateWith: (create) => {
+      if (etcd !== undefined) return;
+      const log = (): LogComponent | null => group?.log ?? null;
+      const detached = managerError('MANAGER_REPLICA_BEHIND', 'This replica cannot reach the leader.', {
+        retry: 'unsafe',
+      });
+      locator = create({
+        group: controlStoreSettings.groupId,
+        log,
+        onDetached: () => log()?.failCalls?.(detached),
+      });
+      locator.check();
+    },
     leaveGroup: async () => {
       if (group === null) return;
       await closeGroup();

@@ -1,6 +1,7 @@
 /** The ports of the control store and of certificate revocation. */
 import type { Coordination } from '@cluster/leases';
 import type { Deadline } from '../deadline.ts';
+import type { GroupLocator, GroupLocatorOptions } from '../replication/group-locator.ts';
 import type { LogComponent, LogStatus } from '../replication/ports.ts';
 
 /** The control store, the node lease, and the lease controller if this node is elected to it. */
@@ -12,6 +13,10 @@ export interface CoordinationComponent {
   log?(): LogComponent | null;
   /** The state of that log, also where this node is no member: null while it opens, undefined where there is none. */
   logStatus?(): LogStatus | null | undefined;
+  /** Lets the control store find its members and its leader like every other Raft group. */
+  locateWith?(
+    create: (parts: Pick<GroupLocatorOptions, 'group' | 'log' | 'onDetached'>) => GroupLocator,
+  ): void;
   /** Discards the local control store replica along with the data log. The node then uses the replicas of other nodes. */
   leaveGroup(): Promise<void>;
   /** Rejoins the control store group after the data log was reopened. */

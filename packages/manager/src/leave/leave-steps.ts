@@ -57,9 +57,7 @@ export function leaveSteps(node: LeavingNode): LeaveSteps {
     leftMs: () => deadline.leftMs,
     drainSessions: step(() => drainSessions(node, deadline)),
     transferLeadership: step(async () => {
-      await Promise.all(
-        [replicas.logOf(0), ...replicas.shards.logs].map((log) => transferLeadership(node, log)),
-      );
+      await Promise.all(replicas.all.map(({ log }) => transferLeadership(node, log)));
     }),
     finishCalls: step(() => finishCalls(node, deadline)),
     releaseLease: step(() => releaseLease(node)),
@@ -85,12 +83,9 @@ async function drainSessions(
   if (lost.length > 0) lifecycle.leaveCutShort(error);
 }
 
-async function transferLeadership(
-  { context, messenger }: LeavingNode,
-  log: LogComponent | null,
-): Promise<void> {
+async function transferLeadership({ context, messenger }: LeavingNode, log: LogComponent): Promise<void> {
   const { config, logger, nodeId } = context;
-  if (log?.transferLeadership === undefined || log.status().role !== 'leader') return;
+  if (log.transferLeadership === undefined || log.status().role !== 'leader') return;
   const { followers = [], voters } = log.status();
   // Writes wait during a transfer, so it must not go to a voter that is frozen or lagging.
   const matchIndex = (id: string): number => followers.find((one) => one.nodeId === id)?.matchIndex ?? 0;

@@ -7,8 +7,10 @@
  * handle that (`isUnknownType`). An ID is never reused, and a released body never changes.
  */
 import * as z from 'zod';
-import { type ControlMessage, empty, json, raw } from './control.ts';
+import { type ControlMessage, empty, json, optionalName, raw, result, withPayload } from './control.ts';
 import * as schemas from './control-schemas.ts';
+import { extended } from './extended-types.ts';
+import { sessionSchema } from './messages.ts';
 
 const nodes = ['node'] as const;
 const clients = ['client'] as const;
@@ -16,6 +18,9 @@ const all = ['node', 'client'] as const;
 
 const kibi = 1024;
 const index = z.int().min(0);
+const identity = z.string().min(1).max(160);
+const ofGroup = z.object({ group: index });
+const groupCall = ofGroup.extend({ timeoutMs: z.number().min(0) });
 const binary = { request: raw, response: raw };
 const outcome = json('response to a membership change', schemas.outcomeSchema, 32 * kibi);
 const heartbeat = json('heartbeat', schemas.heartbeatSchema, 128 * kibi);
@@ -64,7 +69,7 @@ export const controlMessages = {
   commandRules: {
     id: 45,
     from: nodes,
-    request: json('command version request', z.object({ group: index })),
+    request: json('command version request', ofGroup),
     response: json('command version response', z.object({ rules: index, appliedIndex: index })),
   },
   /** Session calls that releases before 0.3 cannot decode. */
@@ -85,8 +90,8 @@ export const controlMessages = {
     request: empty,
     response: json('response to a leave request', z.object({ obstacle: z.string().nullable() }), 4 * kibi),
   },
-  /** The leader of the sender's database as UTF-8; empty if unknown. */
-  leader: { id: 50, from: all, request: empty, response: raw },
+  /** The leader of the sender's database. */
+  leader: { id: 50, from: all, request: empty, response: optionalName },
   /** One page of a streamed result: `queries/row-streams.ts`. */
   rows: { id: 51, from: all, ...binary },
   /** For `status()`: `health/node-activity.ts`. */
@@ -122,6 +127,40 @@ export const controlMessages = {
   sqlStream: { id: 62, from: nodes, ...binary },
   /** Exchanges progress during a long write. */
   replicaProgress: { id: 63, from: nodes, request: progress, response: progress },
+  /** The leader of a Raft group. */
+  groupLeader: {
+    id: extended(0),
+    from: nodes,
+    request: json('leader request', ofGroup),
+    response: json('leader response', schemas.groupLeaderSchema),
+  },
+  /** Opens a client session in a Raft group, for a node without a usable replica. */
+  groupSession: {
+    id: extended(1),
+    from: nodes,
+    request: json('client session request', groupCall.extend({ owner: identity })),
+    response: result(json('client ID', index)),
+  },
+  /** Proposes a command for such a node. The payloads are the command and its result. */
+  groupProposal: {
+    id: extended(2),
+    from: nodes,
+    request: withPayload(
+      json('proposal', groupCall.extend({ session: sessionSchema, owner: identity.nullable() })),
+    ),
+    response: result(
+      withPayload(json('proposal result', z.object({ index, term: index, isHeld: z.boolean() }))),
+    ),
+  },
+  /** Runs `read()` for such a node. The payload is a `Query`, and the result a `QueryResult`. */
+  groupRead: {
+    id: extended(3),
+    from: nodes,
+    request: withPayload(
+      json('read', ofGroup.extend({ consistency: z.enum(['linearizable', 'lease', 'stale']) })),
+    ),
+    response: result(raw),
+  },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

@@ -12,6 +12,17 @@ const amount = z.number().min(0);
 /** The response to a request without a result. Null: it succeeded. */
 export const outcomeSchema = z.strictObject({ failure: failureSchema.nullable() });
 
+/** The result of a forwarded call, or its error. */
+export type Settled<Value> = { readonly value: Value } | { readonly failure: z.output<typeof failureSchema> };
+
+export const groupLeaderSchema = z.object({
+  /** Null: the node has no replica, knows no leader, or cannot reach it. */
+  leaderId: name.nullable(),
+  /** The log ID of its replica. */
+  log: z.string().max(64).nullable(),
+});
+export type GroupLeader = z.output<typeof groupLeaderSchema>;
+
 /** A Raft configuration change, forwarded to the leader. */
 export const rosterRequestSchema = z.strictObject({
   /** The Raft group: the data group, or the quorum coordinator, whose voters are the roster. */

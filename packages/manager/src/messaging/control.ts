@@ -1,8 +1,8 @@
 /** Sends and handles the control messages that `control-messages.ts` declares. */
-import { ClusterError, decodeJson, encodeJson, failureOf } from '@cluster/core';
+import { ClusterError, decodeJson, encodeJson, failureOf, failureSchema } from '@cluster/core';
 import type * as z from 'zod';
-import { asClusterError } from '../errors.ts';
-import type { outcomeSchema } from './control-schemas.ts';
+import { asClusterError, askAnother } from '../errors.ts';
+import type { outcomeSchema, Settled } from './control-schemas.ts';
 import type { ByteResponder, MessengerComponent, PeerContext, SendOptions } from './ports.ts';
 
 /** The encoding of a request or response. */
@@ -37,6 +37,47 @@ export const json = <Schema extends z.ZodType>(
   decode: (bytes) => decodeJson(schema, bytes, { expected, bytesMax }),
 });
 
+/** A name as UTF-8; null is empty. */
+export const optionalName: Body<string | null> = {
+  encode: (name) => new TextEncoder().encode(name ?? ''),
+  decode: (bytes) => new TextDecoder().decode(bytes) || null,
+};
+
+function joined(head: Uint8Array, separator: number, tail: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(head.length + 1 + tail.length);
+  bytes.set(head);
+  bytes[head.length] = separator;
+  bytes.set(tail, head.length + 1);
+  return bytes;
+}
+
+const prefixed = (first: number, bytes: Uint8Array): Uint8Array => joined(new Uint8Array(0), first, bytes);
+
+/** JSON fields, a zero byte, and the bytes of `payload`. JSON contains no zero byte. */
+export const withPayload = <Fields extends object>(
+  fields: Body<Fields>,
+): Body<Fields & { readonly payload: Uint8Array }> => ({
+  encode: ({ payload, ...rest }) => joined(fields.encode(rest as Fields), 0, payload),
+  decode: (bytes) => {
+    const end = Math.max(0, bytes.indexOf(0));
+    return { ...fields.decode(bytes.subarray(0, end)), payload: new Uint8Array(bytes.subarray(end + 1)) };
+  },
+});
+
+const failureBody = json('error response', failureSchema, 1024 * 1024);
+
+/** The response of a handler that uses {@link settled}: 0 and the value, or 1 and the error. */
+export const result = <Value>(body: Body<Value>): Body<Settled<Value>> => ({
+  encode: (outcome) =>
+    'failure' in outcome
+      ? prefixed(1, failureBody.encode(outcome.failure))
+      : prefixed(0, body.encode(outcome.value)),
+  decode: (bytes) =>
+    bytes[0] === 0
+      ? { value: body.decode(bytes.subarray(1)) }
+      : { failure: failureBody.decode(bytes.subarray(1)) },
+});
+
 /** Registers the handler of a control message. @param options as for `MessengerComponent.handle`. */
 export function handleControl<Request, Response>(
   messenger: Pick<MessengerComponent, 'handle'>,
@@ -66,6 +107,28 @@ export async function requestControl<Request, Response>(
 }
 
 /** Returns the error of `work` in a response, which preserves its fault and retry advice. The transport carries only code and message. */
+export async function settled<Value>(nodeId: string, work: () => Promise<Value>): Promise<Settled<Value>> {
+  try {
+    return { value: await work() };
+  } catch (error) {
+    return { failure: failureOf(errorForSender(nodeId, asClusterError(error))) };
+  }
+}
+
+/** The errors of calls that this node cannot finish because it stops. */
+const stopCodes: ReadonlySet<string> = new Set(['MANAGER_STOPPED', 'RAFT_STOPPED', 'TRANSPORT_CLOSED']);
+
+/** The error as the sender of a call should see it: if this node stops, another one may still serve the call. */
+export const errorForSender = (nodeId: string, error: ClusterError): ClusterError =>
+  stopCodes.has(error.code) ? askAnother(nodeId, error.retry === 'unsafe' ? 'unsafe' : 'safe') : error;
+
+/** @throws ClusterError the one that the response carries. */
+export function unwrap<Value>(response: Settled<Value>): Value {
+  if ('failure' in response) throw new ClusterError(response.failure);
+  return response.value;
+}
+
+/** As `settled`, in the released form of membership changes. */
 export async function orFailure(work: () => Promise<void>): Promise<z.output<typeof outcomeSchema>> {
   try {
     await work();

@@ -1,7 +1,9 @@
 /** `manager.propose()`: commands that the application appends to a Raft log. */
 import type { Done } from '@cluster/core';
 import { type NodeContext, queryDeadline } from '../context.ts';
+import { logMissing } from '../errors.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
+import type { RemoteLog } from '../replication/remote-log.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { ProposeOptions, ProposeResult } from './options.ts';
 import type { OwnWrites } from './own-writes.ts';
@@ -26,7 +28,7 @@ export class LogWrites {
   /** A plain command for a state machine takes a fast path with a single promise. */
   propose(command: Uint8Array, options: ProposeOptions): Promise<ProposeResult> {
     const { bootstrap, context, inFlight, own, replicas } = this.#options;
-    const proposer = replicas.data?.proposer ?? null;
+    const proposer = replicas.serving(0)?.proposer ?? null;
     const { group = 0, session, signal, timeoutMs = context.config.queryTimeoutMs } = options;
     const isUsual = group === 0 && session === undefined && signal === undefined && timeoutMs > 0;
     if (!isUsual || proposer === null || context.database !== null || !bootstrap.isDecided)
@@ -59,18 +61,13 @@ export class LogWrites {
     const ended = inFlight.begin();
     try {
       const given = bootstrap.isDecided ? options : await afterBootstrap(options, 'propose');
-      const { main, self } = replicas;
       const { group = 0, session } = given;
       const deadline = queryDeadline(context, given);
-      const mark = session === undefined ? undefined : { session, actor: self };
-      if (group !== 0) return await replicas.shards.propose(group, command, deadline, mark);
-      const { proposer } = replicas.requireData('propose');
-      if (mark !== undefined) await proposer.authorize(mark.session, mark.actor, deadline);
+      const replica = replicas.serving(group);
+      if (session !== undefined) await replica?.proposer.authorize(session, replicas.self, deadline);
       const before = own.index;
-      const committed = await (main?.propose({ proposer }, command, deadline, session) ??
-        (session === undefined
-          ? proposer.propose(command, deadline)
-          : proposer.proposeAs(command, session, deadline)));
+      const committed = await (replica ?? this.#remote(group)).propose(command, deadline, session);
+      if (group !== 0) return committed;
       own.written(committed, before);
       if (context.database === null && !this.#isApplied(committed.index))
         await this.#applied(deadline.dueMs, deadline.signal);
@@ -80,9 +77,18 @@ export class LogWrites {
     }
   }
 
+  /** Programs use `MANAGER_NOT_VOTER` to tell that a node with `voters: []` has yet to be added. */
+  #remote(group: number): RemoteLog {
+    const { context, replicas } = this.#options;
+    const awaitsAddNode =
+      context.config.voters?.length === 0 && replicas.openLog?.status().voters.length === 0;
+    if (awaitsAddNode) throw logMissing('propose', null);
+    return replicas.requireRemote(group, 'propose');
+  }
+
   #isApplied(index: number): boolean {
-    const log = this.#options.replicas.logOf(0);
-    return log === null || (log.position?.() ?? log.status()).appliedIndex >= index;
+    const log = this.#options.replicas.serving(0)?.log;
+    return log === undefined || (log.position?.() ?? log.status()).appliedIndex >= index;
   }
 
   /** A follower mostly gets a result just before it applies the command, so it seldom has to ask its leader. */

@@ -13,7 +13,6 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import type { PeerContext } from '../messaging/ports.ts';
 import { decodeWriterRequest, encodeWriterAnswer, identityOf } from '../messaging/writer-wire.ts';
-import type { ShardReplica } from '../replication/shard-logs.ts';
 import type { ClientGuard } from './client-permissions.ts';
 import { LogWrites } from './log-writes.ts';
 import type { RouteOptions } from './options.ts';
@@ -50,7 +49,8 @@ export class NodeQueries {
     const { perSecond, burst, clientsMax } = context.config.sessionOpens;
     this.#writerOpens = new TokenBuckets({ perSecond, burst }, clientsMax);
     this.routing = new QueryRouting(options);
-    replicas.onChange(() => {
+    replicas.onChange((group) => {
+      if (group !== 0) return;
       this.routing.stop();
       this.routing = new QueryRouting(options);
     });
@@ -61,7 +61,12 @@ export class NodeQueries {
     });
     this.#rowStreams = new RowStreams(context.clock, context.nodeId, (sql, params, reader) => {
       options.assertOpen('rows');
-      return this.reads.rowsFor(sql, params, reader, this.#replicaFor(reader));
+      const group = this.#groupOf(reader);
+      if (group !== undefined) return this.reads.rows(sql, params, {}, group, reader);
+      throw managerError(
+        'MANAGER_NO_ENDPOINT',
+        'This node has no replica of the database that the client uses.',
+      );
     });
     this.#handleMessages();
   }
@@ -83,14 +88,19 @@ export class NodeQueries {
       readOnly: readOnly ?? database?.classify(sql, []).readOnly ?? true,
       sessionId,
       ownerId: this.#ownerOf(sessionId),
-      shard: group === 0 ? undefined : replicas.shards.take(group).log.status(),
+      shard: group === 0 ? undefined : replicas.locate(group).view(),
     };
   }
 
   /** Opens a client session for writes that the application numbers itself. Resolves to its client id. */
-  openSession(group: number, deadline: Deadline): Promise<number> {
-    const { self, shards } = this.#options.replicas;
-    return (group === 0 ? this.routing : shards.take(group).proposer).openWriter(self, deadline);
+  async openSession(group: number, deadline: Deadline): Promise<number> {
+    const { bootstrap, replicas } = this.#options;
+    if (!bootstrap.isDecided) await bootstrap.decided(deadline);
+    const { self } = replicas;
+    const proposer = replicas.serving(group)?.proposer;
+    // Older voters know only the request without a group.
+    if (proposer === undefined && group === 0) return this.routing.openRemoteWriter(self, deadline);
+    return (proposer ?? replicas.requireRemote(group, 'openSession')).openWriter(self, deadline);
   }
 
   /** Redirects further queries to other nodes, because this one is leaving. */
@@ -170,8 +180,7 @@ export class NodeQueries {
     );
     handleControl(messenger, controlMessages.openSession, (bytes, peer) => this.#openWriter(bytes, peer));
     handleControl(messenger, controlMessages.leader, (_request, { role, from }) => {
-      const replica = this.#replicaFor(identityOf(role, from)) ?? replicas.data;
-      return new TextEncoder().encode(replica?.log.status().leaderId ?? '');
+      return replicas.locate(this.#groupOf(identityOf(role, from)) ?? 0).report().leaderId;
     });
     handleControl(messenger, controlMessages.topology, () => {
       const hosts = this.#hasDatabase && !dispatcher.hasHandler('Query') ? replicas.hosts() : [];
@@ -194,19 +203,22 @@ export class NodeQueries {
     });
   }
 
-  /** The local replica of the shard that a sender uses. Null: it uses the main database. Undefined: this node has no such replica. */
-  #replicaFor(identity: string): ShardReplica | null | undefined {
-    const name = this.#options.guard.databaseOf(identity);
-    return name === mainParticipant ? null : this.#options.replicas.shards.named(name);
+  /** The Raft group of the database that a sender uses; undefined if this node does not have that shard. */
+  #groupOf(identity: string): number | undefined {
+    const { guard, replicas } = this.#options;
+    const name = guard.databaseOf(identity);
+    return name === mainParticipant ? 0 : replicas.databases.find((shard) => shard.name === name)?.group;
   }
 
   async #serve(message: MessageOf<'Query'>, peer: PeerContext): Promise<ClusterMessageInput> {
     const sender = identityOf(peer.role, peer.from);
     const actor = peer.role === 'node' ? (message.actor ?? sender) : sender;
-    const replica = this.#replicaFor(actor);
-    if (replica === null) return this.routing.main.serve(message, peer);
-    if (replica === undefined)
-      return this.routing.forward({ ...message, actor }, peer, this.#options.guard.databaseOf(actor));
+    const { guard, replicas } = this.#options;
+    const group = this.#groupOf(actor);
+    if (group === 0) return this.routing.main.serve(message, peer);
+    const replica = group === undefined ? null : replicas.serving(group);
+    if (replica === null)
+      return this.routing.forward({ ...message, actor }, peer, guard.databaseOf(actor), group ?? 0);
     return this.routing.ofShard(replica).serve({ ...message, routed: true }, peer);
   }
 
@@ -225,12 +237,18 @@ export class NodeQueries {
     }
     // A node may open a client session on behalf of a client that it serves; a client only for itself.
     const owner = role === 'node' ? (decodeWriterRequest(bytes) ?? sender) : sender;
-    const replica = this.#replicaFor(owner);
-    const writer = replica?.proposer ?? this.routing;
-    const { longWrites } = replica?.shard ?? this.#options.replicas.main ?? {};
-    await longWrites?.writable(new Deadline(clock, config.attemptTimeoutMs, signal), 0.5);
+    const { replicas } = this.#options;
+    const group = this.#groupOf(owner);
+    const replica = group === undefined ? null : replicas.serving(group);
+    if (replica === null && role === 'node')
+      throw managerError(
+        'MANAGER_NO_ENDPOINT',
+        `This node has no usable replica of the database of ${owner}.`,
+      );
+    await replica?.longWrites?.writable(new Deadline(clock, config.attemptTimeoutMs, signal), 0.5);
+    const deadline = new Deadline(clock, config.queryTimeoutMs, signal);
     return encodeWriterAnswer(
-      await writer.openWriter(owner, new Deadline(clock, config.queryTimeoutMs, signal)),
+      await (replica?.proposer.openWriter(owner, deadline) ?? this.routing.openRemoteWriter(owner, deadline)),
     );
   }
 }

@@ -9,11 +9,9 @@ import { controlTypeIds } from '../messaging/control-messages.ts';
 import type { ClusterMessage, ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
 import { decodeWriterAnswer, encodeWriterRequest } from '../messaging/writer-wire.ts';
-import type { Proposer } from '../replication/proposer.ts';
 import type { Replicas } from '../replication/replicas.ts';
-import type { ShardReplica } from '../replication/shard-logs.ts';
+import type { Replica } from '../replication/replica.ts';
 import { Heartbeats } from './heartbeats.ts';
-import { askLeader } from './known-leader.ts';
 import { LoadMeter } from './load.ts';
 import type { OwnWrites } from './own-writes.ts';
 import type { BalancerComponent } from './ports.ts';
@@ -41,37 +39,32 @@ export class QueryRouting {
   readonly #options: QueryRoutingOptions;
   readonly #serviceOptions: QueryServiceOptions;
   /** Created when a client first queries the shard. */
-  readonly #ofShards = new Map<ShardReplica, QueryService>();
+  readonly #ofShards = new Map<number, { readonly replica: Replica; readonly queries: QueryService }>();
   readonly #remote: RemoteQueries;
-  readonly #writer: Proposer | RemoteQueries;
   readonly #sentQueries: SentQueries;
 
   constructor(options: QueryRoutingOptions) {
     this.#options = options;
     const { balancer, context, dispatcher, messenger, metrics, own, replicas } = options;
     const { clock, config, database, nodeId } = context;
-    const { data, main } = replicas;
     const send: QueryServiceOptions['send'] = (to, message, call) => this.#send(to, message, call);
     this.#remote = new RemoteQueries({
       clock,
-      attemptTimeoutMs: config.attemptTimeoutMs,
+      failover: replicas.remote(0).failover,
       port: {
-        targets: () => replicas.hosts().filter((id) => messenger.isConnected(id)),
         query: send,
         openWriter: async (to, owner, call) =>
           decodeWriterAnswer(
             await messenger.request(to, controlTypeIds.openSession, encodeWriterRequest(owner), call),
           ),
-        leader: (to) => askLeader(messenger, to),
       },
     });
-    this.#writer = data?.proposer ?? this.#remote;
     this.#sentQueries = new SentQueries({
       own,
       database,
       send: (to, message, call) => dispatcher.send(to, message, call),
       holdsData: (id) => replicas.hosts().includes(id),
-      withMark: (deadline, work) => this.#writer.withMark(deadline, work),
+      withMark: (deadline, work) => (replicas.serving(0)?.proposer ?? this.#remote).withMark(deadline, work),
     });
     this.load = new LoadMeter(
       database,
@@ -82,8 +75,7 @@ export class QueryRouting {
       nodeId,
       clock,
       database,
-      log: data?.log ?? null,
-      proposer: data?.proposer ?? null,
+      replica: replicas.data,
       remote: this.#remote,
       balancer,
       metrics,
@@ -100,10 +92,7 @@ export class QueryRouting {
       noVoters: (what) => this.#noVoters(what),
       onRouted: () => this.heartbeats.routed(),
       replicas: () => replicas.hosts(),
-      isFresh: () => data?.freshness.isFresh ?? false,
-      longWrites: data && main?.longWrites,
-      released: async (deadline) => void (await main?.released(deadline)),
-      decided: (deadline) => main?.decided(deadline),
+      leader: () => replicas.locate(0).view().leaderId,
     };
     this.main = new QueryService(this.#serviceOptions);
     this.heartbeats = new Heartbeats({
@@ -125,21 +114,16 @@ export class QueryRouting {
   }
 
   /** Queries to the local replica of a shard. */
-  ofShard(replica: ShardReplica): QueryService {
-    const { shard, log, proposer, freshness } = replica;
-    const known = this.#ofShards.get(replica);
-    if (known !== undefined) return known;
+  ofShard(replica: Replica): QueryService {
+    const known = this.#ofShards.get(replica.group);
+    if (known?.replica === replica) return known.queries;
+    known?.queries.stop();
     const queries = new QueryService({
       ...this.#serviceOptions,
-      database: shard.database,
-      log,
-      proposer,
-      isFresh: () => freshness.isFresh,
-      longWrites: shard.longWrites,
-      released: async (deadline) => void (await shard.released(deadline)),
-      decided: (deadline) => shard.decided(deadline),
+      database: replica.shard?.database ?? null,
+      replica,
     });
-    this.#ofShards.set(replica, queries);
+    this.#ofShards.set(replica.group, { replica, queries });
     return queries;
   }
 
@@ -148,13 +132,17 @@ export class QueryRouting {
     { timeoutMs, ...message }: MessageOf<'Query'>,
     { signal }: PeerContext,
     database: string,
+    group: number,
   ): Promise<ClusterMessageInput> {
     const {
       context: { nodeId },
       messenger,
       replicas,
     } = this.#options;
-    const to = replicas.hosts().find((id) => id !== nodeId && messenger.isConnected(id));
+    const to = replicas
+      .locate(group)
+      .candidates()
+      .find((id) => messenger.isConnected(id));
     try {
       if (message.routed || to === undefined)
         throw managerError(
@@ -178,16 +166,16 @@ export class QueryRouting {
     return this.#sentQueries.send(to, message, options, deadline);
   }
 
-  /** Opens a client session in the data group. */
-  openWriter(owner: string, deadline: Deadline): Promise<number> {
-    if (this.#writer === this.#remote && this.#options.replicas.hosts().length === 0)
-      throw this.#noVoters('openSession');
-    return this.#writer.openWriter(owner, deadline);
+  /** Opens a client session at another node, in the Raft group of the database that the owner uses. */
+  openRemoteWriter(owner: string, deadline: Deadline): Promise<number> {
+    if (this.#options.replicas.hosts().length === 0) throw this.#noVoters('openSession');
+    return this.#remote.openWriter(owner, deadline);
   }
 
   stop(): void {
     this.heartbeats.stop();
-    for (const queries of [this.main, ...this.#ofShards.values()]) queries.stop();
+    this.main.stop();
+    for (const { queries } of this.#ofShards.values()) queries.stop();
   }
 
   #noVoters(what: string): ClusterError {

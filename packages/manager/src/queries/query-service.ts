@@ -1,38 +1,35 @@
 /**
- * Executes queries: a write through Raft, a read on the replica that the balancer picks, which may be this node.
+ * Executes queries: a write through `write-pipeline.ts`, a read on the replica that the balancer picks, which may be this node.
  *
  * Any node accepts a query and routes it. A query that another node has already routed here is never forwarded again, so
  * it cannot loop. Every response carries the load of the serving node, since load reports by gossip would be a second
  * old.
  */
-import { type CallOptions, type Clock, ClusterError, failureOf, notBegun, Shares } from '@cluster/core';
+import { type CallOptions, failureOf, Shares } from '@cluster/core';
 import type { Database, QueryResult, SessionMark, SqlParams, SqlValue } from '@cluster/transactions';
 import { withNumbers } from '@cluster/transactions/database';
 import type { BalancerComponent, Route } from './ports.ts';
-import type { Committed, LogComponent } from '../replication/ports.ts';
+import type { Replica } from '../replication/replica.ts';
 import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
 import type { RetryBudget } from './retry-budget.ts';
-import { Deadline, renewableDeadline, renewed } from '../deadline.ts';
-import { askAnother, managerError } from '../errors.ts';
+import { Deadline, renewableDeadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
 import type { ReplicaReport } from '../messaging/control-schemas.ts';
-import { joinIdempotencyKey, type KeyedStatement, splitIdempotencyKey } from './idempotency-key.ts';
+import { splitIdempotencyKey } from './idempotency-key.ts';
 import type { LoadMeter } from './load.ts';
-import type { ManagerMetrics } from '../base/metrics.ts';
+import { errorForSender } from '../messaging/control.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import type { Priority } from '../types.ts';
 import { AppliedWatch } from '../replication/applied-watch.ts';
 import type { OwnWrites, ReadNeeds } from './own-writes.ts';
-import type { LongWrites } from '../replication/progress/long-writes.ts';
 import { longMs } from '../replication/progress/replica-progress.ts';
-import { Admissions } from './admissions.ts';
-import type { Proposer } from '../replication/proposer.ts';
 import { RecentMaximum } from './recent-maximum.ts';
 import { databaseError, rowsToSend } from './database-error.ts';
 import { type ReadRequest, ReadRouter } from './read-router.ts';
-import type { RemotePort, RemoteQueries } from './remote.ts';
+import type { RemotePort } from './remote.ts';
 import { ReplicaChoice, type RouteRequest } from './replica-choice.ts';
-import { WriteQueue } from './write-queue.ts';
+import { isClient, WritePipeline, type WritePipelineOptions } from './write-pipeline.ts';
 
 /** The consistency level of a read; see {@link QueryOptions.consistency}. */
 export type Consistency = 'read-your-writes' | 'linearizable' | 'stale';
@@ -70,33 +67,17 @@ export interface QueryOptions extends CallOptions {
   readonly priority?: Priority;
 }
 
-export interface QueryServiceOptions {
-  readonly nodeId: string;
-  readonly clock: Clock;
+export interface QueryServiceOptions extends WritePipelineOptions {
   readonly database: Database | null;
-  readonly log: LogComponent | null;
-  readonly proposer: Proposer | null;
-  readonly remote: RemoteQueries;
   readonly balancer: BalancerComponent;
   readonly budget: RetryBudget;
   readonly load: LoadMeter;
-  readonly metrics: ManagerMetrics;
   readonly queryTimeoutMs: number;
-  readonly attemptTimeoutMs: number;
   readonly maxPending: number;
   /** Called for every query, also when no node could take it. */
   readonly onRouted?: () => void;
-  /** The error for a write when no voters are known. */
-  readonly noVoters: (what: string) => ClusterError;
-  /** Nodes that hold the data. */
-  readonly replicas: () => readonly string[];
-  /** Whether this node's replica may serve stale reads. */
-  readonly isFresh: () => boolean;
-  readonly longWrites?: LongWrites | null | undefined;
-  /** Waits until no transaction holds the data, so that others may write; absent: none ever does. */
-  readonly released?: (deadline: Deadline) => Promise<void>;
-  /** Waits for the outcome of the transaction that is being decided, so that others see it. Undefined: there is none. */
-  readonly decided?: (deadline: Deadline) => Promise<void> | undefined;
+  /** The leader according to other nodes, while this one has no replica. */
+  readonly leader?: () => string | null;
   readonly send: RemotePort['query'];
   readonly ping: MessengerComponent['ping'];
 }
@@ -121,28 +102,11 @@ interface LocalRead extends Pick<ReadRequest, 'sql' | 'params' | 'consistency' |
   readonly isPinned?: boolean;
 }
 
-/** The errors of calls that this node cannot finish because it stops. */
-const stopCodes: ReadonlySet<string> = new Set(['MANAGER_STOPPED', 'RAFT_STOPPED', 'TRANSPORT_CLOSED']);
 const applyPollMs = 2;
 /** The others spread queries over the replicas, whatever that costs. */
 const seekQuickest: ReadonlySet<unknown> = new Set(['adaptive', 'locality-aware']);
-/** @param identity as in a certificate. */
-const isClient = (identity: string): boolean => identity.startsWith('client/');
 
 const overloaded = (why: string): Promise<never> => Promise.reject(managerError('MANAGER_OVERLOADED', why));
-
-function encodeIdempotent(
-  database: Database,
-  sql: string,
-  params: readonly SqlValue[],
-  key: string,
-): Promise<Uint8Array> {
-  if (database.encodeIdempotentWrite !== undefined) return database.encodeIdempotentWrite(sql, params, key);
-  throw managerError(
-    'MANAGER_ARGUMENT_INVALID',
-    'The database does not support idempotencyKey: it has no encodeIdempotentWrite().',
-  );
-}
 
 /** Runs a read with the requirements of its consistency. */
 async function readWithConsistency(
@@ -164,19 +128,18 @@ export class QueryService {
   readonly #self: string;
   /** Queries in flight, by sender. */
   readonly #pending: Shares;
-  /** Null without a log. */
-  readonly #writes: WriteQueue | null;
+  readonly #writes: WritePipeline;
   readonly #applying: AppliedWatch;
-  readonly #admissions: Admissions;
 
   constructor(options: QueryServiceOptions) {
     this.#options = options;
     this.#self = identityOf('node', options.nodeId);
     this.#pending = new Shares(options.maxPending);
-    this.#applying = new AppliedWatch(options.clock, applyPollMs, () => options.log);
-    this.#admissions = new Admissions(options);
-    this.#writes = options.log && new WriteQueue(options.clock, options.log);
-    this.#choice = new ReplicaChoice({ ...options, hasDatabase: options.database !== null });
+    const log = options.replica?.log ?? null;
+    const isFresh = (): boolean => this.#isFresh;
+    this.#applying = new AppliedWatch(options.clock, applyPollMs, () => log);
+    this.#writes = new WritePipeline(options);
+    this.#choice = new ReplicaChoice({ ...options, log, isFresh, hasDatabase: options.database !== null });
     this.#router = new ReadRouter({
       ...options,
       choice: this.#choice,
@@ -194,7 +157,7 @@ export class QueryService {
   }
 
   stop(): void {
-    this.#admissions.stop();
+    this.#writes.stop();
   }
 
   /** Runs a query of this node. */
@@ -225,22 +188,27 @@ export class QueryService {
 
   async #query(text: string, options: QueryOptions, origin: Origin): Promise<QueryResult> {
     const { clock, queryTimeoutMs } = this.#options;
-    const { key, priority, sessionId } = options;
+    const { key, priority, session, sessionId } = options;
     const { own, ownerId, actor: caller = this.#self } = origin;
     const { sql: given, idempotencyKey = options.idempotencyKey } = splitIdempotencyKey(text);
     const { sql, params } = withNumbers(given, options.params, 'query(options.params)');
     const deadline = origin.deadline ?? renewableDeadline(clock, queryTimeoutMs, options);
     const startMs = clock.nowMs();
     try {
-      const { readOnly } = this.#database().classify(sql, params);
+      const database = this.#database();
+      const { readOnly } = database.classify(sql, params);
       deadline.checkFirst('MANAGER_QUERY_TIMEOUT');
       const answer = readOnly ? await this.#readNow(sql, params, options, origin, deadline) : null;
       if (answer !== null) {
         this.#options.metrics.queryTook(clock.nowMs() - startMs);
         return answer;
       }
+      const source = own === undefined ? 'network' : 'application';
       const write = (): Promise<QueryResult> =>
-        this.#write({ sql, idempotencyKey }, params, options, origin, deadline);
+        this.#writes.write(
+          { database, sql, params, idempotencyKey, session, priority, actor: caller, source },
+          deadline,
+        );
       const read = (needs: ReadNeeds): Promise<QueryResult> =>
         origin.isRouted === true
           ? this.#readHere({ sql, params, ...needs, key, caller, isPinned: true }, deadline.ofRead())
@@ -287,15 +255,10 @@ export class QueryService {
         load: load.report(),
       };
     } catch (error) {
-      const failure = databaseError(error);
       return {
         kind: 'QueryResult',
         nodeId,
-        failure: failureOf(
-          stopCodes.has(failure.code)
-            ? askAnother(nodeId, failure.retry === 'unsafe' ? 'unsafe' : 'safe')
-            : failure,
-        ),
+        failure: failureOf(errorForSender(nodeId, databaseError(error))),
         load: load.report(),
       };
     }
@@ -334,15 +297,20 @@ export class QueryService {
 
   /** The progress of this replica, for the other nodes; null: there is no replica here. */
   replicaReport(): ReplicaReport | null {
-    const { clock, log } = this.#options;
-    if (log === null) return null;
-    const { appliedIndex, role } = log.status();
+    const { clock, replica } = this.#options;
+    if (replica === null) return null;
+    const { appliedIndex, role } = replica.log.status();
     return { appliedIndex, isLeader: role === 'leader', waitedMs: this.#waits.read(clock.nowMs()) };
+  }
+
+  /** Whether this node's replica may serve stale reads. */
+  get #isFresh(): boolean {
+    return this.#options.replica?.freshness.isFresh ?? false;
   }
 
   /** Null without a log. */
   #appliedIndex(): number | null {
-    const { log } = this.#options;
+    const log = this.#options.replica?.log;
     return (log?.position?.() ?? log?.status())?.appliedIndex ?? null;
   }
 
@@ -375,7 +343,8 @@ export class QueryService {
   async #executeHere(message: MessageOf<'Query'>, actor: string, deadline: Deadline): Promise<QueryResult> {
     const { params, session } = message;
     const { sql, idempotencyKey } = splitIdempotencyKey(message.sql);
-    if (this.#database().classify(sql, params).readOnly)
+    const database = this.#database();
+    if (database.classify(sql, params).readOnly)
       return this.#readHere(
         { caller: actor, ...message, sql, barrierMs: this.#options.attemptTimeoutMs },
         deadline.ofRead(),
@@ -385,79 +354,10 @@ export class QueryService {
         'MANAGER_SESSION_REQUIRED',
         'A write must carry a client session and a sequence number.',
       );
-    if (this.#options.proposer === null)
-      throw managerError('MANAGER_NOT_VOTER', 'A write was routed to this node, which is not a replica.');
-    return this.#write({ sql, idempotencyKey }, params, { session }, { actor }, deadline);
-  }
-
-  async #write(
-    { sql, idempotencyKey }: KeyedStatement,
-    params: readonly SqlValue[],
-    { session, priority }: QueryOptions,
-    { actor = this.#self, own }: Origin,
-    firstDeadline: Deadline,
-  ): Promise<QueryResult> {
-    const { clock, longWrites, nodeId, proposer, remote, replicas } = this.#options;
-    let deadline = firstDeadline;
-    const database = this.#database();
-    if (proposer === null) {
-      if (replicas().length === 0) throw this.#options.noVoters('a write');
-      const query = {
-        sql: joinIdempotencyKey(sql, idempotencyKey),
-        params,
-        consistency: 'stale',
-        key: null,
-        minIndex: 0,
-        routed: true,
-        // With its own client session, this node acts under its own identity.
-        actor: session === undefined || actor === this.#self ? null : actor,
-      } as const;
-      return remote.write(query, session, priority, deadline);
-    }
-    const obstacle = database.obstacle?.();
-    if (obstacle) throw obstacle;
-    const retriedAs = own === undefined ? session : undefined;
-    // A sender that retries has to get the response before its attempt times out.
-    const writable = (): Promise<void> | undefined =>
-      longWrites?.writable(deadline, retriedAs === undefined ? 1 : 0.5);
-    const blocked = writable();
-    if (blocked !== undefined) {
-      await blocked;
-      deadline = renewed(clock, deadline) ?? deadline;
-    }
-    const admission = this.#admissions.admit(database, { sql, params, actor, retriedAs }, deadline);
-    if (admission !== undefined) {
-      deadline = await admission;
-      await writable();
-    }
-    const command =
-      idempotencyKey === undefined
-        ? database.encodeWrite(sql, params)
-        : await deadline
-            .with(notBegun)
-            .limit(encodeIdempotent(database, sql, params, idempotencyKey), 'MANAGER_QUERY_TIMEOUT');
-    // The application may act for a client, and may also use a writer of its own meanwhile.
-    const actors = own === undefined ? [actor] : [actor, this.#self];
-    if (session !== undefined) await proposer.authorize(session, actors, deadline);
-    this.#options.metrics.add('writes_proposed');
-    const held = (session === undefined ? this.#options.decided : this.#options.released)?.(deadline);
-    if (held !== undefined) await held;
-    const decode = ({ index, result }: Committed): QueryResult =>
-      Object.assign({}, database.decodeResult(result), { nodeId, index });
-    const propose = (): Promise<QueryResult> =>
-      session === undefined
-        ? proposer.proposeFor(command, deadline, decode)
-        : proposer.proposeAs(command, session, deadline).then(decode);
-    try {
-      if (this.#writes === null || !isClient(actor)) return await propose();
-      return await this.#writes.run(actor, deadline, propose);
-    } catch (error) {
-      // The write is in the log, and its caller learns why it has no result yet.
-      if (database.obstacle?.()) deadline.check('MANAGER_QUERY_TIMEOUT', database.obstacle());
-      const blocker = ClusterError.is(error) && error.retry === 'unsafe' ? longWrites?.blocker : null;
-      if (blocker) deadline.check('MANAGER_QUERY_TIMEOUT', blocker);
-      throw error;
-    }
+    return this.#writes.write(
+      { database, sql, params, idempotencyKey, session, actor, source: 'routed' },
+      deadline,
+    );
   }
 
   /**
@@ -471,15 +371,17 @@ export class QueryService {
     origin: Origin,
     deadline: Deadline,
   ): Promise<QueryResult | null> {
-    const { attemptTimeoutMs, balancer, database, log, metrics, nodeId, onRouted } = this.#options;
+    const { attemptTimeoutMs, balancer, database, metrics, nodeId, onRouted, replica } = this.#options;
     if (!this.#mayReadNow(options, origin)) return null;
     const isLinearizable = options.consistency === 'linearizable';
     let index = isLinearizable || (options.minIndex ?? 0) > 0 ? this.#appliedIndex() : null;
     let result = await database?.readNow?.(sql, params);
-    if (result && isLinearizable && log !== null) {
+    if (result && isLinearizable && replica !== null) {
       const readAt = index;
       // If this replica gets no read index, the router tries the others.
-      index = await this.#barrier(log, { barrierMs: attemptTimeoutMs }, deadline.ofRead()).catch(() => null);
+      index = await this.#barrier(replica, { barrierMs: attemptTimeoutMs }, deadline.ofRead()).catch(
+        () => null,
+      );
       if (index === null) return null;
       // Otherwise the result already has every write that was acknowledged before the call.
       if (index !== readAt) result = await database?.readNow?.(sql, params);
@@ -501,14 +403,14 @@ export class QueryService {
     }: Pick<QueryOptions, 'consistency'> & Pick<RouteRequest, 'key' | 'minIndex' | 'sessionId'>,
     { ownerId = null, own }: Origin,
   ): boolean {
-    const { balancer, database, isFresh } = this.#options;
+    const { balancer, database } = this.#options;
     const isFree = key === undefined && sessionId === undefined && ownerId === null;
     if (database?.readNow === undefined || !isFree || !seekQuickest.has(balancer.strategy)) return false;
     const isOfOwn = consistency === undefined || consistency === 'read-your-writes';
     const needs = (isOfOwn ? own?.needs(minIndex) : undefined) ?? { consistency: 'stale', minIndex };
     // After a transaction, `own` has to learn the index from a routed read.
     return (
-      needs.consistency !== 'linearizable' && (this.#appliedIndex() ?? -1) >= needs.minIndex && isFresh()
+      needs.consistency !== 'linearizable' && (this.#appliedIndex() ?? -1) >= needs.minIndex && this.#isFresh
     );
   }
 
@@ -534,12 +436,12 @@ export class QueryService {
   }
 
   async #readFresh(request: LocalRead, deadline: Deadline): Promise<QueryResult> {
-    const { log, metrics, nodeId } = this.#options;
+    const { metrics, nodeId, replica } = this.#options;
     const database = this.#database();
     let index: number | null = null;
     // Without its log, the data here would become outdated unnoticed.
-    if (log === null) throw managerError('MANAGER_REPLICA_BEHIND', 'This node has no running replica.');
-    if (request.consistency === 'stale' && !this.#options.isFresh()) {
+    if (replica === null) throw managerError('MANAGER_REPLICA_BEHIND', 'This node has no running replica.');
+    if (request.consistency === 'stale' && !this.#isFresh) {
       metrics.add('reads_behind');
       throw managerError(
         'MANAGER_REPLICA_BEHIND',
@@ -547,7 +449,7 @@ export class QueryService {
       );
     }
     if (request.consistency === 'linearizable') {
-      index = await this.#barrier(log, request, deadline);
+      index = await this.#barrier(replica, request, deadline);
     } else if (request.minIndex > 0) {
       index = await this.#applied(request, deadline);
     }
@@ -563,22 +465,24 @@ export class QueryService {
 
   /** Waits until this replica has every write that was acknowledged before. @returns an index that covers them. */
   async #barrier(
-    log: LogComponent,
+    replica: Replica,
     { barrierMs = Infinity, isPinned }: Pick<LocalRead, 'barrierMs' | 'isPinned'>,
     deadline: Deadline,
   ): Promise<number> {
-    const { decided, longWrites } = this.#options;
+    if (replica.isBypassed)
+      throw managerError('MANAGER_REPLICA_BEHIND', 'This replica cannot reach the leader.');
     const call = { timeoutMs: Math.min(deadline.leftMs, barrierMs), signal: deadline.signal };
-    const index = await (longWrites?.readBarrier(call, isPinned !== true) ?? log.barrier(call));
+    const index = await replica.barrier(call, isPinned !== true);
     // A transaction may be acknowledged while its changes are not applied here before its outcome is known.
-    await decided?.(deadline);
+    await replica.shard?.decided(deadline);
     // Includes the changes of that transaction.
     return Math.max(index, this.#appliedIndex() ?? 0);
   }
 
   /** Waits until this replica has applied `minIndex`. */
   async #applied({ minIndex, isPinned }: LocalRead, deadline: Deadline): Promise<number> {
-    const { attemptTimeoutMs, clock, longWrites } = this.#options;
+    const { attemptTimeoutMs, clock, replica } = this.#options;
+    const longWrites = replica?.longWrites;
     const startMs = clock.nowMs();
     const giveUpMs = startMs + attemptTimeoutMs / 2;
     let hasWaited = false;
@@ -592,7 +496,7 @@ export class QueryService {
       if (!hasWaited) {
         hasWaited = true;
         this.#options.metrics.add('reads_waited');
-        this.#options.log?.applyAtOnce?.();
+        replica?.log.applyAtOnce?.();
         continue;
       }
       if (

@@ -6,16 +6,12 @@
  */
 import { type Clock, ClusterError, describeError } from '@cluster/core';
 import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
-import { type Deadline, renewed } from '../deadline.ts';
-import { asClusterError, managerError, stoppedMeanwhile } from '../errors.ts';
+import type { Deadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
 import type { MessageOf } from '../messaging/messages.ts';
 import type { Priority } from '../types.ts';
-import { KnownLeader } from './known-leader.ts';
+import type { Failover } from '../replication/failover.ts';
 import { Writer } from '../replication/writer.ts';
-
-const pauseMs = 25;
-/** A node could not refuse a shorter attempt in time, so the outcome of the write would become unknown. */
-const attemptMinMs = 250;
 
 export interface RemoteCall {
   readonly priority?: Priority | undefined;
@@ -24,13 +20,9 @@ export interface RemoteCall {
 }
 
 export interface RemotePort {
-  /** Nodes to ask. */
-  targets(): readonly string[];
   query(to: string, message: MessageOf<'Query'>, call: RemoteCall): Promise<MessageOf<'QueryResult'>>;
   /** @param owner identity for which it is opened; null = this process itself. */
   openWriter(to: string, owner: string | null, call: RemoteCall): Promise<number>;
-  /** The leader of the log, as this node knows it; null: it knows none. */
-  leader(to: string): Promise<string | null>;
 }
 
 export interface QueryToSend {
@@ -65,21 +57,19 @@ export const queryMessage = (
 export interface RemoteOptions {
   readonly clock: Clock;
   readonly port: RemotePort;
-  /** How long one node may take to answer. */
-  readonly attemptTimeoutMs: number;
+  readonly failover: Pick<Failover, 'call'>;
+  /** Whether a routed query is meant for the next node in turn, instead of the leader. */
+  readonly staysAtNode?: boolean;
 }
 
 export class RemoteQueries {
   readonly #options: RemoteOptions;
   readonly #writer: Writer;
-  readonly #leader: KnownLeader;
-  #preferred = 0;
   /** Why a node has refused the last attempt to open a client session; null: not because of a long write. */
   #openBlocker: ClusterError | null = null;
 
   constructor(options: RemoteOptions) {
     this.#options = options;
-    this.#leader = new KnownLeader(options.clock, (to) => options.port.leader(to));
     this.#writer = new Writer(options.clock, (deadline) => this.openWriter(null, deadline));
   }
 
@@ -104,7 +94,7 @@ export class RemoteQueries {
   }
 
   openWriter(owner: string | null, deadline: Deadline): Promise<number> {
-    return this.#failover(deadline, true, (to, timeoutMs) =>
+    return this.#options.failover.call(deadline, true, (to, timeoutMs) =>
       this.#options.port
         .openWriter(to, owner, { signal: deadline.signal, timeoutMs })
         .catch((error: unknown) => {
@@ -121,87 +111,27 @@ export class RemoteQueries {
     priority: Priority | undefined,
     deadline: Deadline,
   ): Promise<QueryResult> {
-    // A statement that is to run at the node that is asked is not taken to the leader.
-    const seeksLeader = !query.routed;
-    const answer = await this.#failover(deadline, seeksLeader, async (to, timeoutMs, attempt) => {
-      const result = await this.#options.port.query(to, queryMessage(query, session, timeoutMs), {
-        priority,
-        signal: deadline.signal,
-        timeoutMs,
-      });
-      if (result.failure === null) return result;
-      const failure = new ClusterError(result.failure);
-      if (failure.code !== 'MANAGER_SESSION_EXPIRED' || attempt === 1) throw failure;
-      // An earlier attempt may have been executed before the writer was forgotten.
-      throw managerError('MANAGER_SESSION_EXPIRED', failure.message, { cause: failure, retry: 'unsafe' });
-    });
+    const seeksLeader = !query.routed || this.#options.staysAtNode !== true;
+    const answer = await this.#options.failover.call(
+      deadline,
+      seeksLeader,
+      async (to, timeoutMs, attempt) => {
+        const result = await this.#options.port.query(to, queryMessage(query, session, timeoutMs), {
+          priority,
+          signal: deadline.signal,
+          timeoutMs,
+        });
+        if (result.failure === null) return result;
+        const failure = new ClusterError(result.failure);
+        if (failure.code !== 'MANAGER_SESSION_EXPIRED' || attempt === 1) throw failure;
+        // An earlier attempt may have been executed before the writer was forgotten.
+        throw managerError('MANAGER_SESSION_EXPIRED', failure.message, { cause: failure, retry: 'unsafe' });
+      },
+    );
     const { columns, rows, rowsAffected, lastInsertRowid, nodeId, index } = answer;
     return { columns, rows, rowsAffected, lastInsertRowid, nodeId, index };
   }
-
-  /** Asks one node after the other, until one gives a final answer. @param seeksLeader the leader is asked first, if it is known. */
-  async #failover<T>(
-    firstDeadline: Deadline,
-    seeksLeader: boolean,
-    ask: (to: string, timeoutMs: number, attempt: number) => Promise<T>,
-  ): Promise<T> {
-    const { clock } = this.#options;
-    let deadline = firstDeadline;
-    let last: ClusterError | undefined;
-    /** The node that has made the last attempt wait, and has not proposed it. */
-    let waitingAt: string | null = null;
-    let mayBeInLog = false;
-    for (let attempt = 1; ; attempt++) {
-      if (last !== undefined && waitingAt !== null) {
-        // As at a replica, the default timeout starts again while the write is being checked, or may be in the log.
-        if (mayBeInLog || last.code === 'MANAGER_WRITE_PENDING')
-          deadline = renewed(clock, deadline) ?? deadline;
-        if (!mayBeInLog && deadline.leftMs < attemptMinMs) throw last;
-      }
-      deadline.check('MANAGER_QUERY_TIMEOUT', last);
-      const targets = this.#options.port.targets();
-      const at = this.#preferred;
-      const next = targets[at % Math.max(1, targets.length)];
-      const leader = seeksLeader && attempt === 1 ? this.#leader.among(targets, next) : null;
-      const to: string | undefined = waitingAt ?? leader ?? next;
-      try {
-        if (to === undefined)
-          throw managerError('MANAGER_NO_ENDPOINT', 'No node is known to send the query to.');
-        const timeoutMs = Math.min(this.#options.attemptTimeoutMs, deadline.leftMs);
-        return await ask(to, Math.max(1, Math.ceil(timeoutMs)), attempt);
-      } catch (error) {
-        last = asClusterError(error, 'MANAGER_QUERY_FAILED');
-        if (remoteCodeOf(error) === 'MANAGER_RATE_LIMITED')
-          throw managerError('MANAGER_RATE_LIMITED', last.message, { cause: last });
-        if (last.code === 'TRANSPORT_CLOSED') throw stoppedMeanwhile(last, attempt > 1);
-        if (isFinal(last)) throw last;
-        waitingAt = isWaiting(last) ? (to ?? null) : null;
-        if (waitingAt !== null) continue;
-        mayBeInLog = true;
-        if (leader !== null) {
-          this.#leader.failed();
-          continue;
-        }
-        if (this.#preferred === at) this.#preferred = (at + 1) % Math.max(1, targets.length);
-        const haveAllFailed = attempt % Math.max(1, targets.length) === 0;
-        // More attempts would only be more load.
-        if (haveAllFailed && last.code === 'MANAGER_OVERLOADED') throw last;
-        // The cause needs time.
-        if (haveAllFailed) await deadline.sleep(pauseMs);
-      }
-    }
-  }
 }
-
-const isWaiting = ({ code }: ClusterError): boolean =>
-  code === 'MANAGER_WRITES_BLOCKED' || code === 'MANAGER_WRITE_PENDING';
 
 /** The code of the remote handler's error. */
 const remoteCodeOf = (error: unknown): unknown => (error as { readonly remoteCode?: unknown }).remoteCode;
-
-/** Whether every node would give the same error, because it is the fault of the statement or of the caller. */
-const isFinal = (error: ClusterError): boolean =>
-  error.code === 'MANAGER_SESSION_EXPIRED' ||
-  // This is the result of the sequence on every node.
-  error.code === 'MANAGER_DATA_HELD' ||
-  (error.retry === 'useless' && error.fault === 'caller');

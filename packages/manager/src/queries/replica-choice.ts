@@ -23,6 +23,8 @@ export interface ReplicaChoiceOptions {
   readonly log: LogComponent | null;
   readonly balancer: BalancerComponent;
   readonly replicas: () => readonly string[];
+  /** The leader according to other nodes, while there is no log here. */
+  readonly leader?: () => string | null;
   /** Whether this node's replica may serve stale reads. */
   readonly isFresh: () => boolean;
 }
@@ -89,7 +91,9 @@ export class ReplicaChoice {
       const route = choose([ownerId], false);
       if (route !== null) return route;
     }
-    const leaderId = readOnly ? null : ((shard ?? log?.status())?.leaderId ?? null);
+    const leaderId = readOnly
+      ? null
+      : (shard ?? log?.status() ?? { leaderId: this.#options.leader?.() ?? null }).leaderId;
     if (!readOnly && sessionId === undefined && leaderId !== null) return choose([leaderId], false);
     // The best candidates come first.
     const groups: (readonly string[] | undefined)[] = [holders];

@@ -1,23 +1,27 @@
-/** Reads on a replica of this node: `read()`, and `rows()` for callers here and elsewhere. */
+/** `read()` and `rows()`: on the local replica, or on that of another member. */
 import { throwIfAborted } from '@cluster/core';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
-import type { LogComponent } from '../replication/ports.ts';
+import { type NodeContext, queryDeadline } from '../context.ts';
+import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
+import { MessageCodec } from '../messaging/codec.ts';
+import { handleControl, requestControl, settled, unwrap } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { Silence } from '../messaging/silence.ts';
+import type { Replica } from '../replication/replica.ts';
+import type { Replicas } from '../replication/replicas.ts';
+import { databaseError, rowsToSend } from './database-error.ts';
 import type { ReadOptions } from './options.ts';
 import { type RowsOptions, rowsOfNodes } from './row-streams.ts';
-import { type NodeContext, queryDeadline } from '../context.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
-import type { Replicas } from '../replication/replicas.ts';
-import type { ShardReplica } from '../replication/shard-logs.ts';
 
 type Params = readonly SqlValue[];
 type Rows = AsyncGenerator<readonly SqlValue[]>;
 
-/** A database and the log that it follows. */
-interface Replica {
-  readonly group: number;
-  readonly database: Database;
-  readonly log: LogComponent;
+interface Read {
+  readonly sql: string;
+  readonly params: Params;
+  readonly consistency: NonNullable<ReadOptions['consistency']>;
 }
 
 export interface ReplicaReadsOptions {
@@ -28,33 +32,87 @@ export interface ReplicaReadsOptions {
 
 export class ReplicaReads {
   readonly #options: ReplicaReadsOptions;
+  readonly #codec = new MessageCodec();
+  readonly #silence: Silence;
 
   constructor(options: ReplicaReadsOptions) {
     this.#options = options;
+    const { context, messenger, replicas } = options;
+    this.#silence = new Silence(context.clock, messenger, context.config.attemptTimeoutMs);
+    handleControl(messenger, controlMessages.groupRead, ({ group, consistency, payload }, { signal }) =>
+      settled(context.nodeId, async () => {
+        const { sql, params, timeoutMs } = this.#codec.decode('Query', payload);
+        const deadline = new Deadline(context.clock, timeoutMs, signal).ofRead();
+        const found = await this.#readHere(
+          replicas.requireServing(group),
+          { sql, params, consistency },
+          deadline,
+        ).catch((error: unknown) => Promise.reject(databaseError(error)));
+        const result = { nodeId: context.nodeId, columns: [...found.columns], rows: rowsToSend(found) };
+        return this.#codec.encode({ kind: 'QueryResult', ...result });
+      }),
+    );
   }
 
   async read(sql: string, params: Params, options: Omit<ReadOptions, 'params'>): Promise<QueryRows> {
     const { context, replicas } = this.#options;
     const { consistency = 'linearizable', group = 0 } = options;
-    const shard = replicas.databases.find((one) => one.group === group);
-    const ofShard = group === 0 ? null : replicas.shards.take(group);
-    const database = group === 0 ? context.database : (shard?.database ?? null);
-    if (database === null)
-      throw managerError('MANAGER_DATABASE_REQUIRED', 'This node has no database to read.');
-    const held = ofShard ?? replicas.requireData('read');
+    replicas.locate(group);
+    const database = this.#database(group);
     const deadline = queryDeadline(context, options).ofRead();
     if (!database.classify(sql, params).readOnly) {
       const advice = 'Use query() for statements that write.';
       throw managerError('MANAGER_MESSAGE_INVALID', 'read() accepts read-only statements only.', { advice });
     }
+    const read = { sql, params, consistency };
+    const replica = replicas.serving(group);
+    if (replica === null) return this.#readElsewhere(group, read, deadline);
+    try {
+      return await this.#readHere(replica, read, deadline);
+    } catch (error) {
+      if (!replica.isBypassed) throw error;
+      return this.#readElsewhere(group, read, deadline);
+    }
+  }
+
+  /** The rows of a database for the application, or for another process. @param reader its identity. */
+  async *rows(sql: string, params: Params, options: RowsOptions, group = 0, reader?: string): Rows {
+    const { context, messenger, replicas } = this.#options;
+    const database = this.#database(group);
+    const { signal } = options;
+    throwIfAborted(signal);
+    const replica = replicas.serving(group);
+    if (replica === null) {
+      // The request names no database, and a forwarded one is never forwarded again. A client tries the next node.
+      if (group !== 0 || reader?.startsWith('node/') === true) replicas.requireServing(group);
+      return yield* rowsOfNodes(messenger, replicas.locate(group).candidates(), { sql, params, signal });
+    }
+    if (database.rows === undefined) return yield* (await this.read(sql, params, { ...options, group })).rows;
+    await replica.barrier({ timeoutMs: queryDeadline(context, options).leftMs, signal });
+    for await (const row of database.rows(sql, params, reader ?? replicas.self)) {
+      throwIfAborted(signal);
+      yield row;
+    }
+  }
+
+  #database(group: number): Database {
+    const { context, replicas } = this.#options;
+    const shard = replicas.databases.find((one) => one.group === group);
+    const database = group === 0 ? context.database : (shard?.database ?? null);
+    if (database !== null) return database;
+    throw managerError('MANAGER_DATABASE_REQUIRED', 'This node has no database to read.');
+  }
+
+  async #readHere(
+    replica: Replica,
+    { sql, params, consistency }: Read,
+    deadline: Deadline,
+  ): Promise<QueryRows> {
+    const database = this.#database(replica.group);
     if (consistency !== 'stale') {
-      await this.#barrier(group, held.log, {
-        consistency,
-        timeoutMs: deadline.leftMs,
-        signal: deadline.signal,
-      });
-      await shard?.decided(deadline);
-    } else if (!held.freshness.isFresh) {
+      await replica.barrier({ consistency, timeoutMs: deadline.leftMs, signal: deadline.signal });
+      await replica.shard?.decided(deadline);
+    } else if (!replica.freshness.isFresh) {
       throw managerError(
         'MANAGER_REPLICA_BEHIND',
         'The replication lag of this replica exceeds maxStalenessMs.',
@@ -66,64 +124,25 @@ export class ReplicaReads {
     );
   }
 
-  /** The rows for the application, from this replica or that of another node. */
-  async *rows(sql: string, params: Params, options: RowsOptions): Rows {
-    const { context, messenger, replicas } = this.#options;
-    const log = replicas.logOf(0);
-    const { database } = context;
-    if (database === null)
-      throw managerError('MANAGER_DATABASE_REQUIRED', 'This node has no database to read.');
-    throwIfAborted(options.signal);
-    if (log === null) {
-      const others = replicas.hosts().filter((id) => id !== context.nodeId);
-      return yield* rowsOfNodes(messenger, others, { sql, params, signal: options.signal });
-    }
-    yield* this.#rowsOf({ group: 0, database, log }, sql, params, options, replicas.self);
-  }
-
-  /**
-   * The rows for another process.
-   * @param replica of the shard that it uses. Null: it uses the main database. Undefined: this node has no such replica.
-   */
-  rowsFor(
-    sql: string,
-    params: Params,
-    reader: string,
-    replica: ShardReplica | null | undefined,
-  ): AsyncIterable<readonly SqlValue[]> {
-    const log = this.#options.replicas.logOf(0);
-    const { database } = this.#options.context;
-    if (replica) {
-      const { group, database: its } = replica.shard;
-      return this.#rowsOf({ group, database: its, log: replica.log }, sql, params, {}, reader);
-    }
-    if (replica === undefined)
-      throw managerError(
-        'MANAGER_NO_ENDPOINT',
-        'This node has no replica of the database that the client uses.',
-      );
-    if (log === null || database === null) return this.rows(sql, params, {});
-    return this.#rowsOf({ group: 0, database, log }, sql, params, {}, reader);
-  }
-
-  #barrier(group: number, log: LogComponent, call: Parameters<LogComponent['barrier']>[0]): Promise<number> {
-    const longWrites = this.#options.replicas.databases.find((one) => one.group === group)?.longWrites;
-    return longWrites?.readBarrier(call) ?? log.barrier(call);
-  }
-
-  async *#rowsOf(
-    { group, database, log }: Replica,
-    sql: string,
-    params: Params,
-    options: RowsOptions,
-    caller: string,
-  ): Rows {
-    if (database.rows === undefined) return yield* (await this.read(sql, params, { ...options, group })).rows;
-    const { signal, leftMs } = queryDeadline(this.#options.context, options);
-    await this.#barrier(group, log, { timeoutMs: leftMs, signal });
-    for await (const row of database.rows(sql, params, caller)) {
-      throwIfAborted(options.signal);
-      yield row;
-    }
+  /** An attempt has no timeout of its own, so that a long query is not restarted. It ends when its node stops responding to pings. */
+  #readElsewhere(group: number, { sql, params, consistency }: Read, deadline: Deadline): Promise<QueryRows> {
+    const { messenger, replicas } = this.#options;
+    return replicas
+      .requireRemote(group, 'read')
+      .failover.call(deadline, consistency !== 'stale', async (to) => {
+        const timeoutMs = Math.min(3_600_000, Math.max(1, Math.ceil(deadline.leftMs)));
+        const payload = this.#codec.encode({ kind: 'Query', sql, params: [...params], timeoutMs });
+        const response = await this.#silence.unlessSilent(to, deadline.signal, (signal) =>
+          requestControl(
+            messenger,
+            to,
+            controlMessages.groupRead,
+            { group, consistency, payload },
+            { timeoutMs, signal, failFast: true },
+          ),
+        );
+        const { columns, rows } = this.#codec.decode('QueryResult', unwrap(response));
+        return { columns, rows };
+      });
   }
 }

@@ -1,11 +1,9 @@
 /** Carries the requests of an open SQL transaction to the node that runs it: from another node's SQL server, or from a gateway's database. */
-import type { Clock } from '@cluster/core';
 import type { DatabaseChannel } from '@cluster/transactions/database';
 import { managerError } from '../errors.ts';
 import { type ControlMessage, handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import { askLeader, KnownLeader } from './known-leader.ts';
 
 /** The channel between the servers of `serveSql()`. Only nodes can send on it. */
 export interface SqlStreams {
@@ -51,15 +49,9 @@ export class GatewayChannel extends SqlStreamChannel implements DatabaseChannel 
     super(controlMessages.gatewayTransaction);
   }
 
-  /** As `attach`. @param others the other nodes with a replica. */
-  open(messenger: MessengerComponent, clock: Clock, others: () => readonly string[]): void {
+  /** As `attach`. @param others the other nodes with a replica, the best first. */
+  open(messenger: MessengerComponent, others: () => readonly string[]): void {
     this.attach(messenger);
-    const known = new KnownLeader(clock, (to) => askLeader(messenger, to));
-    this.replicas = () => {
-      const all = others();
-      const connected = all.filter((id) => messenger.isConnected(id));
-      const leader = known.among(connected, connected[0]);
-      return [...new Set([...(leader === null ? [] : [leader]), ...connected, ...all])];
-    };
+    this.replicas = others;
   }
 }

@@ -29,6 +29,7 @@ export class Freshness {
   readonly #options: FreshnessOptions;
   #isCaughtUp = false;
   #isCatchingUp = false;
+  #isStopped = false;
   /** When the last barrier began that is applied here. The data is not older than that. */
   #provenMs = -Infinity;
   #timer: TimerHandle | null = null;
@@ -47,6 +48,7 @@ export class Freshness {
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#timer?.cancel();
   }
 
@@ -113,7 +115,7 @@ export class Freshness {
   }
 
   #startCatchingUp(): void {
-    if (this.#isCatchingUp) return;
+    if (this.#isCatchingUp || this.#isStopped) return;
     this.#isCatchingUp = true;
     void this.#catchUp().finally(() => (this.#isCatchingUp = false));
   }

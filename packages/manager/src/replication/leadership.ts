@@ -47,8 +47,8 @@ const lookAgainMs = 50;
 interface Outside {
   /** The term of its former or discarded log, so that the reported term never falls. */
   readonly term: () => number;
-  /** Present if the node may be promoted at any time: `waitForLeader` then waits instead of failing. */
-  readonly askVoters?: (() => Promise<string | null>) | undefined;
+  /** Returns a function that asks a voter for the leader; null if the node knows no voters and expects none. */
+  readonly askVoters?: () => (() => Promise<string | null>) | null;
 }
 
 /** The Raft leader, as this node sees it. */
@@ -134,9 +134,8 @@ export class Leadership {
     calls.check('leadership.waitForLeader', {}, options);
     this.#assertOpen('leadership.waitForLeader');
     const { signal, timeoutMs } = options;
-    const askVoters = this.#logFailure() === null ? this.#outside.askVoters : undefined;
-    if (this.#log() === null && askVoters === undefined)
-      throw logMissing('waitForLeader', this.#logFailure());
+    const askVoters = (this.#logFailure() === null ? this.#outside.askVoters?.() : null) ?? null;
+    if (this.#log() === null && askVoters === null) throw logMissing('waitForLeader', this.#logFailure());
     const limit = timeoutMs === undefined ? undefined : timeoutSignal(timeoutMs);
     const events = this.#hub.subscribe({ signal });
     const stopLimit = onAbort(limit, () => void events.return?.());

@@ -140,6 +140,8 @@ export interface LogComponent {
   applyAtOnce?(): void;
   /** Tells when `appliedIndex` has risen, and when the log stops. @returns a function that removes the listener; null: it cannot tell now. */
   onProgress?(listener: () => void): (() => void) | null;
+  /** Rejects the proposals and barriers that are waiting. A proposal may still be committed. */
+  failCalls?(error: ClusterError): void;
   /** Keeps the log from resting, so that a change of its leader is known as early as possible. */
   stayAwake?(): void;
   /** How much later this node may notice a partition because the group is quiesced. */

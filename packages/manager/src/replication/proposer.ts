@@ -40,6 +40,13 @@ export interface ProposerOptions {
   readonly longWrites?: Pick<LongWrites, 'isWorthWaiting'> | null | undefined;
   /** Waits until no transaction holds the data. False: this node knows of none. */
   readonly released?: (deadline: Deadline) => Promise<boolean>;
+  /** The path through another member, once the local replica is removed or detached. Calls in flight continue there with the same mark. */
+  readonly detour?: (() => Detour | null) | undefined;
+}
+
+export interface Detour {
+  proposeAs(command: Uint8Array, session: SessionMark, deadline: Deadline): Promise<Committed>;
+  openWriter(owner: string, deadline: Deadline): Promise<number>;
 }
 
 export class Proposer {
@@ -158,7 +165,9 @@ export class Proposer {
       if (timeoutMs <= 0 || signal?.aborted === true)
         throw (mayBeInLog ? deadline : deadline.with(notProposed)).error('MANAGER_QUERY_TIMEOUT', last);
       try {
-        return await this.#options.log.propose(command, { session, timeoutMs, signal });
+        const detour = this.#options.detour?.();
+        return await (detour?.proposeAs(command, session, deadline) ??
+          this.#options.log.propose(command, { session, timeoutMs, signal }));
       } catch (error) {
         last = sessionFailure(error, false);
       }
@@ -202,7 +211,9 @@ export class Proposer {
     for (;;) {
       deadline.check('MANAGER_NO_LEADER', last);
       try {
-        return await this.#options.log.openSession({ owner, ...callOf(deadline) });
+        const detour = this.#options.detour?.();
+        return await (detour?.openWriter(owner, deadline) ??
+          this.#options.log.openSession({ owner, ...callOf(deadline) }));
       } catch (error) {
         // If the writer was opened and its id was lost, it only costs an entry, and is closed when enough others are newer.
         last = asClusterError(error);
@@ -228,13 +239,15 @@ const stoppedMeanwhile = ({ code, fault, message, cause }: ClusterError): Cluste
     cause,
   });
 
-/** A stopped replica does not return: the caller may ask another node. */
+/** A stopped replica does not return: the caller may ask another node. A detour through outdated voters is retried until the timeout. */
 const isFinal = ({ code, retry }: ClusterError): boolean =>
-  retry === 'useless' || code === 'MANAGER_SESSION_EXPIRED' || code === 'RAFT_STOPPED';
+  (retry === 'useless' && code !== 'MANAGER_NOT_VOTER') ||
+  code === 'MANAGER_SESSION_EXPIRED' ||
+  code === 'RAFT_STOPPED';
 
 function sessionFailure(error: unknown, isFirstAttempt: boolean): ClusterError {
   const failure = asClusterError(error);
-  if (failure.code !== 'RAFT_SESSION_EXPIRED') return failure;
+  if (failure.code !== 'RAFT_SESSION_EXPIRED' && failure.code !== 'MANAGER_SESSION_EXPIRED') return failure;
   return managerError('MANAGER_SESSION_EXPIRED', 'The client session has expired.', {
     cause: failure,
     // Only after the first attempt is it certain that the command is not in the log.

@@ -28,6 +28,7 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Req
     },
     applyAtOnce: () => raft.replica.applyAtOnce(),
     onProgress: (listener) => raft.replica.onProgress(listener),
+    failCalls: (error) => raft.replica.failCalls(error),
     stayAwake: () => raft.replica.stayAwake(),
     restMs: () => raft.replica.core.restMs,
     applied: (fromIndex) => raft.applied(fromIndex),

@@ -1,32 +1,29 @@
 /**
- * The replicas that a running node hosts: one of the data group, and one of each shard.
+ * The Raft groups of data at a running node: the data group and the shards.
  *
- * A node can be added to the data group and removed from it while it runs. Outside the Raft configuration it is a gateway, and keeps its
- * Raft log open, because it may be added again.
+ * A node can be added to a group and removed from it while it runs. Outside the Raft configuration it has no replica, and
+ * calls the members instead. It keeps its Raft log open, because it may be added again.
  */
 import type { ClusterError } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import type { NodeContext } from '../context.ts';
-import { logMissing } from '../errors.ts';
+import { logMissing, managerError } from '../errors.ts';
+import { handleControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
-import { Freshness } from './freshness.ts';
+import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
 import type { LogChange, LogComponent, LogStatus } from './ports.ts';
 import { watchLongWrites } from './progress/progress-channel.ts';
-import { Proposer } from './proposer.ts';
+import { RemoteLog, serveRemoteLogs } from './remote-log.ts';
+import { Replica } from './replica.ts';
 import { forwardRosterChange } from './roster-wire.ts';
 import { RosterChanges } from './roster.ts';
-import { ShardLogs } from './shard-logs.ts';
 import type { Shard } from './shard.ts';
 
-/** The replica of the data group, while this node is in its Raft configuration. */
-export interface DataReplica {
-  readonly log: LogComponent;
-  readonly proposer: Proposer;
-  readonly freshness: Freshness;
-  readonly roster: RosterChanges;
-}
+/** The replica of the data group, whose configuration the other groups follow. */
+export type DataReplica = Replica & { readonly roster: RosterChanges };
 
 /** An open Raft group of data. Its database is null if another kind of state machine applies it. */
 export interface DataGroup {
@@ -50,41 +47,75 @@ export interface ReplicasOptions {
   readonly onBug: (error: unknown) => void;
 }
 
+/** One Raft group of data at this node, in any role. */
+interface Group {
+  readonly id: number;
+  readonly shard: Shard | undefined;
+  /** Null on a node that is configured as a gateway. */
+  readonly log: LogComponent | null;
+  readonly locator: GroupLocator;
+  replica: Replica | null;
+  /** Created on first use, and again after a change of role, so that no client session outlives a replaced log. */
+  remote: RemoteLog | null;
+  /** The error that stopped the log. */
+  failure: ClusterError | null;
+}
+
+const dataGroup = 0;
+
 export class Replicas {
   /** The identity under which this node opens client sessions in Raft. */
   readonly self: string;
   readonly databases: readonly Shard[];
-  /** The main database. */
-  readonly main: Shard | undefined;
-  readonly shards: ShardLogs;
-  /** Null while this node is a gateway. */
+  /** The replica of the data group; null while this node is a gateway. */
   data: DataReplica | null = null;
-  /** The error that stopped the Raft log of the data group; null if there was none. */
-  failure: ClusterError | null = null;
   readonly #options: ReplicasOptions;
-  readonly #listeners: (() => void)[] = [];
+  readonly #groups = new Map<number, Group>();
+  readonly #locators = new Map<number, GroupLocator>();
+  readonly #listeners: ((group: number) => void)[] = [];
   #isStopped = false;
 
   constructor(options: ReplicasOptions) {
     this.#options = options;
-    const { context, databases, shardLogs } = options;
-    const { attemptTimeoutMs, maxStalenessMs } = context.config;
+    const { context, databases, messenger, shardLogs } = options;
     this.self = identityOf('node', context.nodeId);
     this.databases = databases;
-    this.main = databases.find(({ group }) => group === 0);
-    watchLongWrites({
-      ...options,
-      logOf: (group) => (group === 0 ? options.log : shardLogs.get(group)) ?? null,
+    const logs = new Map([[dataGroup, options.log], ...shardLogs]);
+    for (const id of new Set([...logs.keys(), ...databases.map(({ group }) => group)])) {
+      const shard = databases.find(({ group }) => group === id);
+      const locator = this.addLocator({
+        group: id,
+        log: () => this.logOf(id),
+        onDetached: () => this.of(id)?.interrupt(),
+      });
+      this.#groups.set(id, {
+        id,
+        shard,
+        log: logs.get(id) ?? null,
+        locator,
+        replica: null,
+        remote: null,
+        failure: null,
+      });
+    }
+    watchLongWrites({ ...options, logOf: (group) => logs.get(group) ?? null });
+    for (const group of this.#groups.values())
+      group.log?.onEvent((change) => this.#logChanged(group, change));
+    messenger.onPeer(() => {
+      for (const locator of this.#locators.values()) locator.check();
     });
-    this.shards = new ShardLogs({
-      clock: context.clock,
-      attemptTimeoutMs,
-      maxStalenessMs,
-      self: this.self,
-      shards: databases,
-      logs: shardLogs,
-    });
+    handleControl(
+      messenger,
+      controlMessages.groupLeader,
+      ({ group }) => this.#locators.get(group)?.report() ?? { leaderId: null, log: null },
+    );
+    serveRemoteLogs(messenger, context, (group) => this.requireServing(group));
     this.refresh();
+  }
+
+  /** The error that stopped the Raft log of the data group; null if there was none. */
+  get failure(): ClusterError | null {
+    return this.#group(dataGroup).failure;
   }
 
   /** The Raft log of the data group, whether or not this node is in its configuration. Null once it has failed. */
@@ -92,26 +123,74 @@ export class Replicas {
     return this.failure === null ? this.#options.log : null;
   }
 
-  /** The data group and the shards, whether or not this node is in their configuration. */
+  /** The data group and the shards, whether or not this node is in their configuration, without those whose log has failed. */
   get groups(): readonly DataGroup[] {
-    const { openLog, main, databases } = this;
-    const shards = databases.flatMap(({ name, group, database }) => {
-      const log = group === 0 ? undefined : this.#options.shardLogs.get(group);
-      return log === undefined ? [] : [{ name, database, log }];
-    });
-    if (openLog === null) return shards;
-    return [{ name: mainParticipant, database: main?.database ?? null, log: openLog }, ...shards];
+    return [...this.#groups.values()].flatMap(({ failure, log, shard }) =>
+      log === null || failure !== null
+        ? []
+        : [{ name: shard?.name ?? mainParticipant, database: shard?.database ?? null, log }],
+    );
   }
 
-  /** Null while this node is not in the Raft configuration of this group. */
+  /** The replicas that this node hosts now, that of the data group first. */
+  get all(): readonly Replica[] {
+    return [...this.#groups.values()].flatMap(({ replica }) => replica ?? []);
+  }
+
+  /** Null while this node is not in the Raft configuration of the group. */
+  of(group: number): Replica | null {
+    return this.#groups.get(group)?.replica ?? null;
+  }
+
   logOf(group: number): LogComponent | null {
-    return (group === 0 ? this.data : this.shards.of(group))?.log ?? null;
+    return this.of(group)?.log ?? null;
+  }
+
+  /** As `of`, and null too while the replica is detached from its leader. */
+  serving(group: number): Replica | null {
+    const found = this.#groups.get(group);
+    return found === undefined || found.locator.isDetached ? null : found.replica;
+  }
+
+  /** The replica for a call that another node has sent here. @throws ClusterError that makes the sender try another member. */
+  requireServing(group: number): Replica {
+    const replica = this.serving(group);
+    if (replica !== null) return replica;
+    const problem = `${this.#options.context.nodeId} has no replica of Raft group ${group} that follows the leader.`;
+    throw managerError('MANAGER_NO_ENDPOINT', problem, { retry: 'safe' });
   }
 
   /** @throws ClusterError `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED` */
   requireData(what: string): DataReplica {
     if (this.data !== null) return this.data;
     throw logMissing(what, this.failure);
+  }
+
+  /** @throws ClusterError `MANAGER_NOT_VOTER` for a group that is not in `shards`. */
+  locate(group: number): GroupLocator {
+    return this.#group(group).locator;
+  }
+
+  /** Creates the locator of a Raft group whose configuration follows that of the data group. */
+  addLocator(parts: Pick<GroupLocatorOptions, 'group' | 'log' | 'onDetached'>): GroupLocator {
+    const { context, messenger } = this.#options;
+    const { clock, nodeId } = context;
+    const locator = new GroupLocator({ ...parts, nodeId, clock, messenger, dataVoters: () => this.voters() });
+    this.#locators.set(parts.group, locator);
+    return locator;
+  }
+
+  /** The path to the other members of a group. @throws ClusterError as `locate`. */
+  remote(group: number): RemoteLog {
+    const found = this.#group(group);
+    return (found.remote ??= this.#remoteLog(found));
+  }
+
+  /** As `remote`, for a call of the application. @throws ClusterError `MANAGER_NOT_VOTER` if no voter is known, `MANAGER_LOG_FAILED` */
+  requireRemote(group: number, what: string): RemoteLog {
+    const { failure, locator } = this.#group(group);
+    if (failure !== null || locator.peers().length === 0) throw logMissing(what, failure);
+    return this.remote(group);
   }
 
   /** The voters of the data group, as far as this node knows. */
@@ -132,64 +211,114 @@ export class Replicas {
     return this.data === null ? voters.filter((id) => id !== nodeId) : voters;
   }
 
-  /** Calls the listener when this node becomes a replica or a gateway. */
-  onChange(listener: () => void): void {
+  /** Calls the listener when this node enters or leaves the configuration of a group. */
+  onChange(listener: (group: number) => void): void {
     this.#listeners.push(listener);
   }
 
-  /** After a failure the local data becomes stale, so the node continues as a gateway. */
-  logChanged(change: LogChange): void {
-    if (change.type === 'Failed') this.failure = change.error;
-    this.refresh();
-  }
-
-  /** Checks whether this node has entered or left the Raft configuration. */
+  /** Checks whether this node has entered or left the Raft configurations. */
   refresh(): void {
-    const { openLog } = this;
-    const log = openLog?.status().standing === 'none' ? null : openLog;
-    if (this.#isStopped || (log === null) === (this.data === null)) return;
-    this.data?.freshness.stop();
-    this.data = log && this.#dataReplica(log);
-    for (const listener of this.#listeners) listener();
+    for (const group of this.#groups.values()) this.#refresh(group);
   }
 
   stop(): void {
     this.#isStopped = true;
     for (const { longWrites } of this.databases) longWrites?.stop();
-    this.shards.stop();
-    this.data?.freshness.stop();
+    for (const locator of this.#locators.values()) locator.stop();
+    for (const replica of this.all) replica.stop();
   }
 
-  #dataReplica(log: LogComponent): DataReplica {
-    const { context, controlStoreStatus, messenger, shardLogs } = this.#options;
-    const { afterTurn, clock, config, database, nodeId } = context;
+  #group(id: number): Group {
+    const group = this.#groups.get(id);
+    if (group !== undefined) return group;
+    throw managerError('MANAGER_NOT_VOTER', `This node has no shard with Raft group ${id}.`, {
+      advice: 'Pass the same `shards` to every node that uses them.',
+    });
+  }
+
+  /** After a failure the local data becomes stale, so the node continues without the replica. */
+  #logChanged(group: Group, change: LogChange): void {
+    if (change.type === 'Failed') group.failure = change.error;
+    this.#refresh(group);
+  }
+
+  #refresh(group: Group): void {
+    if (this.#isStopped) return;
+    const { id, failure, locator, log, replica: before } = group;
+    const isMember =
+      log !== null && failure === null && (log.position?.() ?? log.status()).standing !== 'none';
+    if (isMember === (before !== null)) return locator.check();
+    group.replica = isMember ? this.#replica(group, log) : null;
+    group.remote = null;
+    if (id === dataGroup)
+      this.data = group.replica && Object.assign(group.replica, { roster: this.#roster(group.replica.log) });
+    locator.check();
+    before?.stop();
+    before?.interrupt();
+    for (const listener of this.#listeners) listener(id);
+  }
+
+  #replica(group: Group, log: LogComponent): Replica {
+    const { afterTurn, clock, config } = this.#options.context;
     const { attemptTimeoutMs, maxStalenessMs } = config;
-    return {
+    const { id, shard } = group;
+    const detour = (): RemoteLog | null =>
+      this.serving(id) === null &&
+      group.failure === null &&
+      !this.#isStopped &&
+      group.locator.peers().length > 0
+        ? this.remote(id)
+        : null;
+    return new Replica({
+      afterTurn,
+      attemptTimeoutMs,
+      clock,
+      detour,
+      group: id,
       log,
-      proposer: new Proposer({
-        clock,
-        afterTurn,
-        log,
-        attemptTimeoutMs,
-        self: this.self,
-        sharing: database?.sharing,
-        longWrites: this.main?.longWrites,
-        released: async (deadline) => (await this.main?.released(deadline)) === true,
-      }),
-      freshness: new Freshness({ clock, log, maxStalenessMs, longWrites: this.main?.longWrites }),
-      roster: new RosterChanges({
-        nodeId,
-        clock,
-        log,
-        attemptTimeoutMs,
-        contact: (id, { leftMs, signal }) => messenger.ping(id, { timeoutMs: leftMs, signal }),
-        forward: forwardRosterChange(messenger, 'data'),
-        followers: () => {
-          const shards = [...shardLogs.values()].map((shard) => shard.status());
-          const controlStore = controlStoreStatus();
-          return controlStore === undefined ? shards : [controlStore, ...shards];
+      maxStalenessMs,
+      self: this.self,
+      shard,
+    });
+  }
+
+  #remoteLog({ id, locator }: Group): RemoteLog {
+    const { context, messenger } = this.#options;
+    return new RemoteLog({
+      group: id,
+      messenger,
+      self: this.self,
+      clock: context.clock,
+      attemptTimeoutMs: context.config.attemptTimeoutMs,
+      targets: {
+        all: () => {
+          const peers = locator.peers();
+          const connected = peers.filter((peer) => messenger.isConnected(peer));
+          return connected.length > 0 ? connected : peers;
         },
-      }),
-    };
+        first: (all) => {
+          const preferred = locator.preferred();
+          return all.find((peer) => peer === preferred) ?? null;
+        },
+        failed: (peer) => locator.failed(peer),
+      },
+    });
+  }
+
+  #roster(log: LogComponent): RosterChanges {
+    const { context, controlStoreStatus, messenger, shardLogs } = this.#options;
+    return new RosterChanges({
+      nodeId: context.nodeId,
+      clock: context.clock,
+      log,
+      attemptTimeoutMs: context.config.attemptTimeoutMs,
+      contact: (id, { leftMs, signal }) => messenger.ping(id, { timeoutMs: leftMs, signal }),
+      forward: forwardRosterChange(messenger, 'data'),
+      followers: () => {
+        const shards = [...shardLogs.values()].map((shard) => shard.status());
+        const controlStore = controlStoreStatus();
+        return controlStore === undefined ? shards : [controlStore, ...shards];
+      },
+    });
   }
 }

@@ -1,14 +1,13 @@
 /** A replicated database at this node: the main one or a further shard. */
-import { type Clock, ClusterError, complete, type Done, toPromise } from '@cluster/core';
+import { type Clock, complete, type Done, toPromise } from '@cluster/core';
 import {
   type Database,
   HolderWatch,
   LogParticipant,
   type Participant,
-  type SessionMark,
   type StateMachine,
 } from '@cluster/transactions';
-import type { Committed, LogComponent } from './ports.ts';
+import type { LogComponent } from './ports.ts';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import type { LongWrites } from './progress/long-writes.ts';
@@ -67,29 +66,6 @@ export class Shard {
   decided(deadline: Deadline): Promise<void> | undefined {
     if (this.watch.preparedId === null) return undefined;
     return toPromise<void>((done) => this.watch.decided(Math.max(1, deadline.leftMs), done));
-  }
-
-  /** Proposes an application command. While a transaction holds the write lock, the command is retried. */
-  async propose(
-    { proposer }: Pick<ShardLog, 'proposer'>,
-    command: Uint8Array,
-    deadline: Deadline,
-    session?: SessionMark,
-  ): Promise<Committed> {
-    if (session !== undefined) {
-      await this.released(deadline);
-      return proposer.proposeAs(command, session, deadline);
-    }
-    await this.decided(deadline);
-    return proposer.proposeFor(command, deadline, (committed) => {
-      try {
-        this.database.decodeResult(committed.result);
-      } catch (error) {
-        // All other errors are results of the database, and the caller reads them.
-        if (ClusterError.is(error) && error.code === 'MANAGER_DATA_HELD') throw error;
-      }
-      return committed;
-    });
   }
 
   /** @param current returns the present log, and throws while this node takes no part in it. */

@@ -78,7 +78,9 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
     },
     datacenterOf: options.datacenterOf,
     groups: () => {
-      const shards = replicas.shards.logs.map((shard, at) => [`shard ${at + 1}`, shard] as const);
+      const shards = replicas.databases
+        .filter(({ group }) => group !== 0)
+        .map(({ group }, at) => [`shard ${at + 1}`, replicas.logOf(group)] as const);
       const logs = [
         ['data', replicas.logOf(0)] as const,
         ['records', controlStore.log?.() ?? null] as const,

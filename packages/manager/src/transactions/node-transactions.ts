@@ -29,6 +29,7 @@ import {
   type Vote,
 } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
+import type { GroupLocator } from '../replication/group-locator.ts';
 import type { LogChange } from '../replication/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { managerError } from '../errors.ts';
@@ -56,10 +57,9 @@ export interface NodeTransactionsOptions {
   readonly participants: Readonly<Record<string, Participant>>;
   /** Replicated databases of this node. */
   readonly shards: readonly Shard[];
-  /** The log of a replicated database. Null: this node has no replica now. */
+  /** The log of a replicated database. Null: this node has no usable replica now. */
   readonly logOf: (shard: Shard) => ShardLog | null;
-  /** Nodes with a replica of the main database. */
-  readonly replicas: () => readonly string[];
+  readonly locate: (group: number) => Pick<GroupLocator, 'candidates' | 'failed'>;
   /** The default time limit of a transaction. */
   readonly timeoutMs: number;
   readonly onSettled: (key: PartKey, outcome: TransactionOutcome) => void;
@@ -84,6 +84,7 @@ export class NodeTransactions {
   readonly #engine: TransactionEngine;
   readonly #participations: ParticipationEngine;
   #need: Cancellable | null = null;
+  #declared: { readonly names: string; readonly need: Cancellable | null } = { names: '', need: null };
   /** When another node was last connected, in ms. */
   #connectedMs = -Infinity;
   readonly #codec = new MessageCodec();
@@ -146,6 +147,11 @@ export class NodeTransactions {
         dispatcher,
         codec: this.#codec,
         finishTimeoutMs,
+        onHostFailed: (name, host) => {
+          const group = this.#groupOf(name);
+          if (group !== undefined) options.locate(group).failed(host);
+          return group !== undefined || this.#hosts(name).some((other) => other !== host);
+        },
       }),
       isHere: (name) => this.#isHere(name),
       hosts: (name) => this.#hosts(name),
@@ -184,11 +190,8 @@ export class NodeTransactions {
 
   /** Starts the recovery of in-doubt transactions, and registers this node's participants in the control store. */
   start(): void {
-    const { coordination, participants, shards } = this.#options;
-    const names = [...Object.keys(participants), ...shards.map(({ name }) => name)].filter(
-      (name) => name !== mainParticipant,
-    );
-    if (names.length > 0) coordination.lease.need({ participants: names });
+    const { shards } = this.#options;
+    this.declare();
     for (const shard of shards) {
       const settling = new HolderSettling({
         participant: shard.name,
@@ -201,6 +204,18 @@ export class NodeTransactions {
       settling.look();
     }
     this.#participations.start();
+  }
+
+  /** Lists the participants that this node hosts in its node lease, where nodes without the same `shards` find them. */
+  declare(): void {
+    const { coordination, logOf, participants, shards } = this.#options;
+    const hosted = shards.filter((shard) => shard.name !== mainParticipant && logOf(shard) !== null);
+    const names = [...Object.keys(participants), ...hosted.map(({ name }) => name)];
+    const before = this.#declared;
+    if (names.join() === before.names) return;
+    const need = names.length === 0 ? null : coordination.lease.need({ participants: names });
+    this.#declared = { names: names.join(), need };
+    before.need?.cancel();
   }
 
   stop(): void {
@@ -225,7 +240,10 @@ export class NodeTransactions {
   #logOf(shard: Shard): ShardLog {
     const log = this.#options.logOf(shard);
     if (log !== null) return log;
-    throw managerError('MANAGER_NOT_VOTER', `This node has no replica of database ${shard.name}.`);
+    // Safe to retry, so the transaction starts again at another replica.
+    throw managerError('MANAGER_NO_ENDPOINT', `This node has no usable replica of database ${shard.name}.`, {
+      retry: 'safe',
+    });
   }
 
   #isHere(name: string): boolean {
@@ -233,17 +251,19 @@ export class NodeTransactions {
     return shard === undefined ? this.#participations.has(name) : this.#options.logOf(shard) !== null;
   }
 
-  /** Other nodes that can act for a database, connected ones first. */
+  /** Undefined: it is not a replicated database that this node knows. */
+  #groupOf(name: string): number | undefined {
+    return name === mainParticipant ? 0 : this.#options.shards.find((shard) => shard.name === name)?.group;
+  }
+
+  /** Other nodes that can act for a database, the best first. */
   #hosts(name: string): readonly string[] {
-    const { nodeId, messenger, replicas, coordination } = this.#options;
-    const leases = [...coordination.records.all(nodeLeaseRecord)];
-    const nodes =
-      name === mainParticipant
-        ? replicas()
-        : leases
-            .filter(([, { value }]) => !value.ended && value.participants.includes(name))
-            .map(([node]) => node);
-    const others = nodes.filter((node) => node !== nodeId);
+    const { nodeId, messenger, locate, coordination } = this.#options;
+    const group = this.#groupOf(name);
+    if (group !== undefined) return locate(group).candidates();
+    const others = [...coordination.records.all(nodeLeaseRecord)]
+      .filter(([node, { value }]) => node !== nodeId && !value.ended && value.participants.includes(name))
+      .map(([node]) => node);
     const isNear = (node: string): boolean => messenger.isConnected(node);
     return [...others.filter(isNear), ...others.filter((node) => !isNear(node))];
   }

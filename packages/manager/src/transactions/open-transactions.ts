@@ -30,11 +30,12 @@ export function openTransactions({
     tracer,
     participants,
     shards: replicas.databases,
-    logOf: ({ group }) => (group === 0 ? replicas.data : replicas.shards.of(group)),
-    replicas: () => replicas.hosts(),
+    logOf: ({ group }) => replicas.serving(group),
+    locate: (group) => replicas.locate(group),
     timeoutMs: config.queryTimeoutMs,
   });
   for (const [group, log] of logs) log?.onEvent((change) => transactions.logChanged(group, change));
+  replicas.onChange(() => transactions.declare());
   transactions.start();
   return transactions;
 }

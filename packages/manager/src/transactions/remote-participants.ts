@@ -1,5 +1,5 @@
 /** Calls to the participants of other nodes, over the transport. */
-import { complete, type Done } from '@cluster/core';
+import { ClusterError, complete, type Done } from '@cluster/core';
 import type {
   PartKey,
   RemoteParticipants,
@@ -10,6 +10,7 @@ import type {
 } from '@cluster/transactions';
 import { partName } from '@cluster/transactions/database';
 import type { MessengerComponent } from '../messaging/ports.ts';
+import { managerError } from '../errors.ts';
 import type { MessageCodec } from '../messaging/codec.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
 import { controlTypeIds } from '../messaging/control-messages.ts';
@@ -23,7 +24,17 @@ export interface TransportParticipantsOptions {
   readonly codec: MessageCodec;
   /** How long another node may take to confirm that it has carried out an outcome. */
   readonly finishTimeoutMs: number;
+  /** Called when a node is lost, or has no replica. Returns whether another node can act for the participant. */
+  readonly onHostFailed: (participant: string, host: string) => boolean;
 }
+
+const hostFailureCodes =
+  /^(RAFT_|MANAGER_(PEER_LOST|NOT_VOTER|NO_ENDPOINT|REPLICA_BEHIND|LOG_FAILED|LEFT|STOPPED)$)/;
+
+const isHostFailure = (error: unknown): error is ClusterError =>
+  ClusterError.is(error) &&
+  (hostFailureCodes.test(error.code) ||
+    (error.code.startsWith('TRANSPORT_') && error.fault === 'environment'));
 
 export class TransportParticipants implements RemoteParticipants {
   readonly #options: TransportParticipantsOptions;
@@ -33,14 +44,21 @@ export class TransportParticipants implements RemoteParticipants {
   }
 
   work(to: string, key: PartKey, statement: Statement, timeoutMs: number, done: Done<StatementResult>): void {
-    const { messenger, codec } = this.#options;
+    const { messenger, codec, onHostFailed } = this.#options;
     void complete(async () => {
       const bytes = encodeWork(codec, { ...key, statement, timeoutMs });
       const options = { timeoutMs, failFast: true };
-      return decodeWorkAnswer(
-        codec,
-        await messenger.request(to, controlTypeIds.transactionWork, bytes, options),
-      );
+      try {
+        return decodeWorkAnswer(
+          codec,
+          await messenger.request(to, controlTypeIds.transactionWork, bytes, options),
+        );
+      } catch (cause) {
+        if (!isHostFailure(cause) || !onHostFailed(key.participant, to)) throw cause;
+        // The host had not voted, so nothing can be committed there.
+        const problem = `${to} can no longer run transaction ${key.id} in ${key.participant}: ${cause.message}`;
+        throw managerError('MANAGER_TRANSACTION_REFUSED', problem, { cause });
+      }
     }, done);
   }
 

@@ -27,7 +27,7 @@ it.each([
     bootstrap: { isDecided: true },
     inFlight: new InFlightCalls(),
     own: new OwnWrites(),
-    replicas: { data: { proposer: { proposeNow } }, logOf: () => log },
+    replicas: { serving: () => ({ log, proposer: { proposeNow } }), logOf: () => log },
   };
   expect(await new LogWrites(node as unknown as LogWritesOptions).propose(encode('a'), {})).toEqual(
     committed,

@@ -16,7 +16,9 @@ import {
   querySchema,
 } from '../../src/messaging/messages.ts';
 import { OwnWrites } from '../../src/queries/own-writes.ts';
-import { Proposer } from '../../src/replication/proposer.ts';
+import { Failover } from '../../src/replication/failover.ts';
+import { Replica } from '../../src/replication/replica.ts';
+import { ClientTargets } from '../../src/client/client-targets.ts';
 import { QueryService } from '../../src/queries/query-service.ts';
 import { RemoteQueries } from '../../src/queries/remote.ts';
 import { FakeBalancer, FakeDatabase, FakeLog } from '../fakes.ts';
@@ -27,6 +29,15 @@ type Answer = (to: string, message: ClusterMessageInput) => Promise<MessageOf<'Q
 
 const answerFrom = (nodeId: string, more: Partial<ClusterMessageInput> = {}): MessageOf<'QueryResult'> =>
   queryResultSchema.parse({ kind: 'QueryResult', nodeId, columns: ['value'], rows: [['remote']], ...more });
+
+function failoverAmong(clock: ManualClock, nodes: readonly string[], leader: string | null): Failover {
+  const messenger = { request: async () => new TextEncoder().encode(leader ?? '') };
+  return new Failover({
+    clock,
+    attemptTimeoutMs: 1000,
+    targets: new ClientTargets(clock, messenger, () => nodes),
+  });
+}
 
 function setUp(
   options: { database?: FakeDatabase | null; voting?: boolean; answer?: Answer; ratio?: number } = {},
@@ -44,23 +55,30 @@ function setUp(
   const asked: { readonly to: string; readonly message: MessageOf<'Query'> }[] = [];
   const remote = new RemoteQueries({
     clock,
-    attemptTimeoutMs: 1000,
+    failover: failoverAmong(clock, ['n2', 'n3'], null),
     port: {
-      targets: () => ['n2', 'n3'],
       openWriter: async () => 500,
-      leader: async () => null,
       query: async (to, message) => {
         asked.push({ to, message });
         return answerFrom(to);
       },
     },
   });
+  const replica = new Replica({
+    clock,
+    log,
+    group: 0,
+    shard: undefined,
+    self: 'node/n1',
+    attemptTimeoutMs: 1000,
+    maxStalenessMs: 0,
+  });
+  Object.defineProperty(replica.freshness, 'isFresh', { get: () => state.fresh });
   const service = new QueryService({
     nodeId: 'n1',
     clock,
     database,
-    log: voting ? log : null,
-    proposer: voting ? new Proposer({ clock, log, attemptTimeoutMs: 1000, self: 'node/n1' }) : null,
+    replica: voting ? replica : null,
     remote,
     balancer,
     metrics,
@@ -71,7 +89,6 @@ function setUp(
     maxPending: 4,
     noVoters: () => failure('NO_VOTERS', 'useless'),
     replicas: () => ['n1', 'n2', 'n3'],
-    isFresh: () => state.fresh,
     ping: async () => 1,
     send: (to, message) => {
       sent.push({ to, message });
@@ -562,11 +579,10 @@ describe('writes sent to other nodes', () => {
     let sessions = 0;
     const remote = new RemoteQueries({
       clock,
-      attemptTimeoutMs: 1000,
+      failover: failoverAmong(clock, ['n1', 'n2', 'n3'], leader),
+      staysAtNode: true,
       port: {
-        targets: () => ['n1', 'n2', 'n3'],
         openWriter: async () => ++sessions,
-        leader: async () => leader,
         query: (to, message) => {
           asked.push({ to, session: message.session });
           return answer(to, message, asked.length);

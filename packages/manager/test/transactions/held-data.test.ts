@@ -5,7 +5,7 @@ import { KvDatabase } from '@cluster/transactions/testing';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { Shard } from '../../src/replication/shard.ts';
 import { Deadline } from '../../src/deadline.ts';
-import { Proposer } from '../../src/replication/proposer.ts';
+import { Replica } from '../../src/replication/replica.ts';
 import { FakeLog } from '../fakes.ts';
 
 /** A database whose log is applied at once, and remembers the result of every mark as the real one does. */
@@ -30,13 +30,22 @@ function setUp() {
     return committed;
   };
   log.plan = apply;
-  const proposer = new Proposer({ clock, log, attemptTimeoutMs: 1000, self: 'node/n1' });
+  const replica = new Replica({
+    clock,
+    log,
+    shard,
+    group: 0,
+    attemptTimeoutMs: 1000,
+    maxStalenessMs: 0,
+    self: 'node/n1',
+  });
+  const { proposer } = replica;
   const deadline = (ms = 1000): Deadline => new Deadline(clock, ms, undefined);
   const transaction = (step: Parameters<typeof database.transactions.encode>[0]) =>
     apply(database.transactions.encode(step));
   const hold = () => transaction({ kind: 'prepare', id: 't', statements: [], timeoutMs: 2000 });
   const release = () => transaction({ kind: 'finish', id: 't', outcome: 'committed' });
-  return { clock, database, shard, log, proposer, deadline, hold, release, shardLog: { log, proposer } };
+  return { clock, database, shard, log, proposer, deadline, hold, release, replica };
 }
 
 let rig: ReturnType<typeof setUp>;
@@ -46,9 +55,9 @@ beforeEach(() => {
 
 describe('a write to data that a transaction holds', () => {
   test('waits for the outcome, and happens once', async () => {
-    const { shard, shardLog, database, deadline, clock, log } = rig;
+    const { replica, database, deadline, clock, log } = rig;
     await rig.hold();
-    const write = shard.propose(shardLog, encode('ADD a 1'), deadline());
+    const write = replica.propose(encode('ADD a 1'), deadline());
     await clock.advance(500);
     expect([database.values.get('a'), log.proposed.length]).toEqual([undefined, 0]);
     await rig.release();
@@ -72,9 +81,9 @@ describe('a write to data that a transaction holds', () => {
   });
 
   test('is given up when its time is up: nothing was written', async () => {
-    const { shard, shardLog, database, deadline, clock } = rig;
+    const { replica, database, deadline, clock } = rig;
     await rig.hold();
-    const waiting = rejection(shard.propose(shardLog, encode('ADD a 1'), deadline(100)));
+    const waiting = rejection(replica.propose(encode('ADD a 1'), deadline(100)));
     const refused = rejection(
       rig.proposer.proposeFor(encode('ADD a 1'), deadline(100), ({ result }) =>
         database.decodeResult(result),

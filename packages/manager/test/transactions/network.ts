@@ -67,7 +67,7 @@ export class Network {
       participants,
       shards: [],
       logOf: () => null,
-      replicas: () => [],
+      locate: () => ({ candidates: () => [], failed: () => undefined }),
       timeoutMs: 5000,
       onSettled: ({ participant }, outcome) => void settled.push(`${participant} ${outcome}`),
       onBug: (error) => {

@@ -1,0 +1,42 @@
+/** The nodes to which a client sends writes. It caches the leader, so that they need no forwarding; if the cache is stale, the node forwards them. */
+import type { Clock } from '@cluster/core';
+import { requestControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import type { Targets } from '../replication/failover.ts';
+
+/** How long a response is cached while there are writes. */
+const freshMs = 1000;
+const call = { timeoutMs: 1000, failFast: true } as const;
+
+export class ClientTargets implements Targets {
+  readonly all: () => readonly string[];
+  readonly #clock: Clock;
+  readonly #messenger: Pick<MessengerComponent, 'request'>;
+  #leader: string | null = null;
+  #askedMs = -Infinity;
+
+  constructor(clock: Clock, messenger: Pick<MessengerComponent, 'request'>, all: () => readonly string[]) {
+    this.all = all;
+    this.#clock = clock;
+    this.#messenger = messenger;
+  }
+
+  /** The leader, if it is one of these nodes. If the cache is stale, refreshes it from `next` in the background. */
+  first(nodes: readonly string[], next: string | undefined): string | null {
+    const nowMs = this.#clock.nowMs();
+    if (next !== undefined && nowMs - this.#askedMs >= freshMs) {
+      this.#askedMs = nowMs;
+      requestControl(this.#messenger, next, controlMessages.leader, undefined, call).then(
+        (leader) => (this.#leader = leader),
+        // An older release does not know this request.
+        () => this.failed(),
+      );
+    }
+    return this.#leader !== null && nodes.includes(this.#leader) ? this.#leader : null;
+  }
+
+  failed(): void {
+    this.#leader = null;
+  }
+}

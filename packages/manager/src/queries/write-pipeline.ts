@@ -1,0 +1,176 @@
+/**
+ * The path of a statement that writes, the same for the main database and each shard:
+ *
+ * 1. *Route:* without a usable replica, the node sends the statement to a member, which starts here again.
+ * 2. *Admit:* the write waits for long writes ahead of it, and for the database's admission check.
+ * 3. *Encode* it as a deterministic command, and check who owns its client session.
+ * 4. *Queue* it fairly among the writes of clients.
+ * 5. `Replica.proposeFor` waits for the write lock, and *batches*, *numbers* and *proposes* it. `manager.propose()` enters there.
+ */
+import { type Clock, ClusterError, notBegun } from '@cluster/core';
+import type { Database, QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
+import type { ManagerMetrics } from '../base/metrics.ts';
+import { type Deadline, renewed } from '../deadline.ts';
+import { managerError } from '../errors.ts';
+import { identityOf } from '../messaging/writer-wire.ts';
+import type { Committed } from '../replication/ports.ts';
+import type { Replica } from '../replication/replica.ts';
+import type { Priority } from '../types.ts';
+import { Admissions } from './admissions.ts';
+import { joinIdempotencyKey, type KeyedStatement } from './idempotency-key.ts';
+import type { RemoteQueries } from './remote.ts';
+import { WriteQueue } from './write-queue.ts';
+
+export interface WritePipelineOptions {
+  readonly nodeId: string;
+  readonly clock: Clock;
+  /** Null while this node is not a member of the Raft group. */
+  readonly replica: Replica | null;
+  readonly remote: Pick<RemoteQueries, 'write'>;
+  readonly metrics: ManagerMetrics;
+  readonly attemptTimeoutMs: number;
+  /** Nodes that hold the data. */
+  readonly replicas: () => readonly string[];
+  /** The error for a write when no voters are known. */
+  readonly noVoters: (what: string) => ClusterError;
+}
+
+export interface Write extends KeyedStatement {
+  readonly database: Database;
+  readonly params: readonly SqlValue[];
+  readonly session: SessionMark | undefined;
+  readonly priority?: Priority | undefined;
+  /** The identity for which it is executed. */
+  readonly actor: string;
+  /** `application`: of this process. `network`: its sender retries it. `routed`: the same, and it must not be forwarded again. */
+  readonly source: 'application' | 'network' | 'routed';
+}
+
+/** @param identity as in a certificate. */
+export const isClient = (identity: string): boolean => identity.startsWith('client/');
+
+export class WritePipeline {
+  readonly #options: WritePipelineOptions;
+  readonly #self: string;
+  readonly #admissions: Admissions;
+  readonly #queue: WriteQueue | null;
+
+  constructor(options: WritePipelineOptions) {
+    const { clock, nodeId, replica } = options;
+    this.#options = options;
+    this.#self = identityOf('node', nodeId);
+    this.#admissions = new Admissions({ ...options, log: replica?.log ?? null });
+    this.#queue = replica && new WriteQueue(clock, replica.log);
+  }
+
+  async write(write: Write, firstDeadline: Deadline): Promise<QueryResult> {
+    const { metrics, replica } = this.#options;
+    const { actor, database, idempotencyKey, params, session, sql } = write;
+    if (replica === null || replica.isBypassed) return this.#forward(write, firstDeadline);
+    let deadline = firstDeadline;
+    let command: Uint8Array;
+    try {
+      const admitted = this.#admit(replica, write, deadline);
+      if (admitted !== undefined) deadline = await admitted;
+      command =
+        idempotencyKey === undefined
+          ? database.encodeWrite(sql, params)
+          : await encodeIdempotent(write, idempotencyKey, deadline);
+      // The application may act for a client, and may also use a client session of its own meanwhile.
+      const actors = write.source === 'application' ? [actor, this.#self] : [actor];
+      if (session !== undefined) await replica.proposer.authorize(session, actors, deadline);
+    } catch (error) {
+      const isInterrupted = ClusterError.is(error) && error.code === 'MANAGER_REPLICA_BEHIND';
+      if (isInterrupted && replica.isBypassed) return this.#forward(write, deadline);
+      throw error;
+    }
+    metrics.add('writes_proposed');
+    return this.#propose(replica, write, command, deadline);
+  }
+
+  stop(): void {
+    this.#admissions.stop();
+  }
+
+  #forward(write: Write, deadline: Deadline): Promise<QueryResult> {
+    const { noVoters, remote, replica, replicas } = this.#options;
+    const { actor, idempotencyKey, params, priority, session, source, sql } = write;
+    if (source === 'routed')
+      throw replica === null
+        ? managerError('MANAGER_NOT_VOTER', 'A write was routed to this node, which is not a replica.')
+        : managerError('MANAGER_NO_ENDPOINT', 'A write was routed to this node, which has lost its leader.');
+    if (replicas().length === 0) throw noVoters('a write');
+    const query = {
+      sql: joinIdempotencyKey(sql, idempotencyKey),
+      params,
+      consistency: 'stale',
+      key: null,
+      minIndex: 0,
+      routed: true,
+      // With its own client session, this node acts under its own identity.
+      actor: session === undefined || actor === this.#self ? null : actor,
+    } as const;
+    return remote.write(query, session, priority, deadline);
+  }
+
+  /** Resolves to the deadline for the rest of the write. Undefined: it is admitted immediately, as most are. */
+  #admit({ longWrites }: Replica, write: Write, deadline: Deadline): Promise<Deadline> | undefined {
+    const { actor, database, params, session, source, sql } = write;
+    const obstacle = database.obstacle?.();
+    if (obstacle) throw obstacle;
+    const retriedAs = source === 'application' ? undefined : session;
+    // A sender that retries has to get the response before its attempt times out.
+    const writable = (until: Deadline): Promise<void> | undefined =>
+      longWrites?.writable(until, retriedAs === undefined ? 1 : 0.5);
+    const check = (until: Deadline): Promise<Deadline> | undefined =>
+      this.#admissions.admit(database, { sql, params, actor, retriedAs }, until)?.then(async (rest) => {
+        await writable(rest);
+        return rest;
+      });
+    const blocked = writable(deadline);
+    if (blocked === undefined) return check(deadline);
+    return blocked.then(() => {
+      const rest = renewed(this.#options.clock, deadline) ?? deadline;
+      return check(rest) ?? rest;
+    });
+  }
+
+  async #propose(
+    replica: Replica,
+    write: Write,
+    command: Uint8Array,
+    deadline: Deadline,
+  ): Promise<QueryResult> {
+    const { actor, database, session } = write;
+    const { nodeId } = this.#options;
+    const decode = ({ index, result }: Committed): QueryResult =>
+      Object.assign({}, database.decodeResult(result), { nodeId, index });
+    const propose = (): Promise<QueryResult> => replica.proposeFor(command, deadline, session, decode);
+    try {
+      return await (this.#queue !== null && isClient(actor)
+        ? this.#queue.run(actor, deadline, propose)
+        : propose());
+    } catch (error) {
+      // The write is in the log, and its caller learns why it has no result yet.
+      if (database.obstacle?.()) deadline.check('MANAGER_QUERY_TIMEOUT', database.obstacle());
+      const blocker = ClusterError.is(error) && error.retry === 'unsafe' ? replica.longWrites?.blocker : null;
+      if (blocker) deadline.check('MANAGER_QUERY_TIMEOUT', blocker);
+      throw error;
+    }
+  }
+}
+
+function encodeIdempotent(
+  { database, params, sql }: Write,
+  key: string,
+  deadline: Deadline,
+): Promise<Uint8Array> {
+  if (database.encodeIdempotentWrite === undefined)
+    throw managerError(
+      'MANAGER_ARGUMENT_INVALID',
+      'The database does not support idempotencyKey: it has no encodeIdempotentWrite().',
+    );
+  return deadline
+    .with(notBegun)
+    .limit(database.encodeIdempotentWrite(sql, params, key), 'MANAGER_QUERY_TIMEOUT');
+}

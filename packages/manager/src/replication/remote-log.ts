@@ -1,0 +1,132 @@
+/** Proposes commands through another member of a Raft group, for a node that has no replica or a detached one. */
+import type { CallOptions } from '@cluster/core';
+import type { SessionMark } from '@cluster/transactions';
+import type { NodeContext } from '../context.ts';
+import { Deadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
+import { type ControlMessage, handleControl, requestControl, settled, unwrap } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import type { Settled } from '../messaging/control-schemas.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { Failover, type FailoverOptions } from './failover.ts';
+import type { Committed } from './ports.ts';
+import type { Replica } from './replica.ts';
+import { Writer } from './writer.ts';
+
+export interface RemoteLogOptions extends FailoverOptions {
+  readonly group: number;
+  readonly messenger: Pick<MessengerComponent, 'request'>;
+  /** The identity of this node. */
+  readonly self: string;
+}
+
+export class RemoteLog {
+  readonly failover: Failover;
+  readonly #options: RemoteLogOptions;
+  readonly #writer: Writer;
+
+  constructor(options: RemoteLogOptions) {
+    this.#options = options;
+    this.failover = new Failover(options);
+    this.#writer = new Writer(options.clock, (deadline) => this.openWriter(options.self, deadline));
+  }
+
+  /** Proposes an application command exactly once. @param session default: the next mark of this node's own client session. */
+  propose(command: Uint8Array, deadline: Deadline, session?: SessionMark): Promise<Committed> {
+    const { self } = this.#options;
+    if (session !== undefined) return this.proposeAs(command, session, deadline, self);
+    return this.#writer.use(deadline, async (mark) => {
+      const { isHeld, committed } = await this.#forward(command, mark, deadline, self);
+      if (isHeld) throw managerError('MANAGER_DATA_HELD', 'A transaction holds the write lock.');
+      return committed;
+    });
+  }
+
+  /** @param owner the identity that must own the client session. Null continues a proposal that the local replica had accepted. */
+  async proposeAs(
+    command: Uint8Array,
+    session: SessionMark,
+    deadline: Deadline,
+    owner: string | null = null,
+  ): Promise<Committed> {
+    return (await this.#forward(command, session, deadline, owner)).committed;
+  }
+
+  /** Opens a client session, and resolves to its client ID. */
+  openWriter(owner: string, deadline: Deadline): Promise<number> {
+    const { group } = this.#options;
+    return this.request(controlMessages.groupSession, deadline, (timeoutMs) => ({ group, owner, timeoutMs }));
+  }
+
+  /** Sends a request to one member after another, until one has served it. */
+  request<Request, Value>(
+    message: ControlMessage<Request, Settled<Value>>,
+    deadline: Deadline,
+    body: (timeoutMs: number) => Request,
+  ): Promise<Value> {
+    return this.failover.call(deadline, true, (to, timeoutMs, attempt) =>
+      this.#send(to, message, body(timeoutMs), { timeoutMs, signal: deadline.signal }, attempt),
+    );
+  }
+
+  async #forward(
+    payload: Uint8Array,
+    { clientId, sequence }: SessionMark,
+    deadline: Deadline,
+    owner: string | null,
+  ): Promise<{ readonly isHeld: boolean; readonly committed: Committed }> {
+    const request = { group: this.#options.group, session: { clientId, sequence }, owner, payload };
+    const {
+      index,
+      term,
+      isHeld,
+      payload: result,
+    } = await this.request(controlMessages.groupProposal, deadline, (timeoutMs) => ({
+      ...request,
+      timeoutMs,
+    }));
+    return { isHeld, committed: { index, term, result } };
+  }
+
+  async #send<Request, Value>(
+    to: string,
+    message: ControlMessage<Request, Settled<Value>>,
+    body: Request,
+    call: CallOptions,
+    attempt: number,
+  ): Promise<Value> {
+    const response = await requestControl(this.#options.messenger, to, message, body, {
+      ...call,
+      failFast: true,
+    });
+    const hasExpired = 'failure' in response && response.failure.code === 'MANAGER_SESSION_EXPIRED';
+    // An earlier attempt may have been applied before the session expired.
+    if (hasExpired && attempt > 1)
+      throw managerError('MANAGER_SESSION_EXPIRED', response.failure.message, { retry: 'unsafe' });
+    return unwrap(response);
+  }
+}
+
+/** Serves the calls of {@link RemoteLog}. @param replicaOf throws unless the local replica can serve them. */
+export function serveRemoteLogs(
+  messenger: Pick<MessengerComponent, 'handle'>,
+  { clock, nodeId }: Pick<NodeContext, 'clock' | 'nodeId'>,
+  replicaOf: (group: number) => Replica,
+): void {
+  handleControl(messenger, controlMessages.groupSession, ({ group, owner, timeoutMs }, { signal }) =>
+    settled(nodeId, () =>
+      replicaOf(group).proposer.openWriter(owner, new Deadline(clock, timeoutMs, signal)),
+    ),
+  );
+  handleControl(messenger, controlMessages.groupProposal, (request, { signal }) =>
+    settled(nodeId, async () => {
+      const { group, owner, payload, session, timeoutMs } = request;
+      const [replica, deadline] = [replicaOf(group), new Deadline(clock, timeoutMs, signal)];
+      if (owner !== null) await replica.proposer.authorize(session, owner, deadline);
+      const { index, term, result } = await (owner === null
+        ? replica.proposer.proposeAs(payload, session, deadline)
+        : replica.propose(payload, deadline, session));
+      return { index, term, isHeld: replica.heldError(result) !== null, payload: result };
+    }),
+  );
+}

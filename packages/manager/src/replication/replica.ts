@@ -1,0 +1,109 @@
+/** This node's replica of one Raft group, the data group or a shard, while the node is in its configuration. */
+import { type Clock, ClusterError } from '@cluster/core';
+import type { SessionMark } from '@cluster/transactions';
+import type { Deadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
+import { Freshness } from './freshness.ts';
+import type { Committed, LogComponent } from './ports.ts';
+import type { LongWrites } from './progress/long-writes.ts';
+import { Proposer, type ProposerOptions } from './proposer.ts';
+import type { Shard } from './shard.ts';
+
+export interface ReplicaOptions extends Pick<
+  ProposerOptions,
+  'afterTurn' | 'attemptTimeoutMs' | 'detour' | 'self'
+> {
+  readonly clock: Clock;
+  readonly group: number;
+  readonly log: LogComponent;
+  /** The database that applies the log; undefined for another kind of state machine. */
+  readonly shard: Shard | undefined;
+  readonly maxStalenessMs: number;
+}
+
+export class Replica {
+  readonly group: number;
+  readonly log: LogComponent;
+  readonly shard: Shard | undefined;
+  readonly longWrites: LongWrites | null;
+  readonly proposer: Proposer;
+  readonly freshness: Freshness;
+  readonly #options: ReplicaOptions;
+
+  constructor(options: ReplicaOptions) {
+    const { group, log, shard } = options;
+    const longWrites = shard?.longWrites ?? null;
+    this.#options = options;
+    this.group = group;
+    this.log = log;
+    this.shard = shard;
+    this.longWrites = longWrites;
+    this.proposer = new Proposer({
+      ...options,
+      longWrites,
+      sharing: shard?.database.sharing,
+      released: async (deadline) => (await shard?.released(deadline)) === true,
+    });
+    this.freshness = new Freshness({ ...options, longWrites });
+  }
+
+  /** Whether the node can no longer use this replica for writes and read barriers, and has to call another member. */
+  get isBypassed(): boolean {
+    return (this.#options.detour?.() ?? null) !== null;
+  }
+
+  /**
+   * The second half of the write pipeline: waits for the write lock, then batches, numbers and proposes the command.
+   * @param session the caller's mark. Without one, the command is retried while a transaction holds the write lock.
+   */
+  propose(command: Uint8Array, deadline: Deadline, session?: SessionMark): Promise<Committed> {
+    if (this.shard === undefined && session === undefined) return this.proposer.propose(command, deadline);
+    return this.proposeFor(command, deadline, session, (committed) => {
+      const held = session === undefined ? this.heldError(committed.result) : null;
+      if (held !== null) throw held;
+      return committed;
+    });
+  }
+
+  /** As `propose`, and decodes the result. `decode` throws `MANAGER_DATA_HELD` for a command that the write lock has rejected. */
+  proposeFor<T>(
+    command: Uint8Array,
+    deadline: Deadline,
+    session: SessionMark | undefined,
+    decode: (committed: Committed) => T,
+  ): Promise<T> {
+    const { proposer, shard } = this;
+    const propose = (): Promise<T> =>
+      session === undefined
+        ? proposer.proposeFor(command, deadline, decode)
+        : proposer.proposeAs(command, session, deadline).then(decode);
+    const unlocked: Promise<unknown> | undefined =
+      session === undefined ? shard?.decided(deadline) : shard?.released(deadline);
+    return unlocked === undefined ? propose() : unlocked.then(propose);
+  }
+
+  /** The error in the result of a command that the write lock has rejected. Null for every other result, which the caller decodes. */
+  heldError(result: Uint8Array): ClusterError | null {
+    try {
+      this.shard?.database.decodeResult(result);
+      return null;
+    } catch (error) {
+      return ClusterError.is(error) && error.code === 'MANAGER_DATA_HELD' ? error : null;
+    }
+  }
+
+  /** Resolves once this replica has applied every acknowledged write. */
+  barrier(call: Parameters<LogComponent['barrier']>[0], mayRedirect = false): Promise<number> {
+    return this.longWrites?.readBarrier(call, mayRedirect) ?? this.log.barrier(call);
+  }
+
+  /** Ends the calls that wait for the leader, so that they continue at another member. */
+  interrupt(): void {
+    const problem = `The replica of Raft group ${this.group} on this node no longer follows the leader.`;
+    this.log.failCalls?.(managerError('MANAGER_REPLICA_BEHIND', problem));
+  }
+
+  stop(): void {
+    this.freshness.stop();
+  }
+}
