@@ -41,7 +41,7 @@ import { HotKeys } from './hot-keys.ts';
 import { type HotKeyRelief, type HotspotEvent, Hotspots } from './hotspots.ts';
 import { BalancerMetrics, type TotalName, totalNames } from './metrics.ts';
 import type { BalancerPorts } from './ports.ts';
-import { type Close, type Outcome, Route } from './route.ts';
+import { type BeginStream, type Close, type Outcome, Route } from './route.ts';
 import { type Attempt, Runner, type RunOptions } from './run.ts';
 
 /** A change of an endpoint, a hot spot, a hot key or a session. */
@@ -139,7 +139,7 @@ const ignoredWarnings = {
 } as const;
 
 const expiryWarnings = {
-  time: 'route expired without an outcome: call done(), or raise routeTtlMs',
+  time: 'route expired without an outcome: call done(), call streaming() for a long response, or raise routeTtlMs',
   overflow: 'too many open routes (routesMax): closing the oldest',
 } as const;
 
@@ -404,7 +404,10 @@ export class Balancer {
     this.#dispatch({ type: 'SET_PATHS', qualities: checked });
   }
 
-  /** Sends no new requests to the endpoint until `resume`. Requests in flight and existing sessions continue. */
+  /**
+   * Sends no new requests to the endpoint until `resume`. Requests in flight and existing sessions continue. If they keep failing, the
+   * endpoint is ejected until `resume`, and its sessions move.
+   */
   drain(nodeId: string): void {
     calls.check('drain', { nodeId });
     this.#dispatch({ type: 'DRAIN', nodeId });
@@ -521,7 +524,7 @@ export class Balancer {
     const isFar = core.tierAt(place) === 2;
     if (isFar) this.#add('cross_dc_queries');
     if (this.#holders === undefined ? !isFar : this.#holders.includes(nodeId)) this.#add('locality_hits');
-    return new Route(nodeId, reason, close, route, uses);
+    return new Route(nodeId, reason, close, route, uses, this.#beginStream);
   }
 
   #add(name: TotalName): void {
@@ -622,6 +625,13 @@ export class Balancer {
       ...(latencyMs === undefined ? {} : { latencyMs }),
       ...(load === undefined ? {} : { load: { ...load } }),
     });
+  };
+
+  readonly #beginStream: BeginStream = (route, uses) => {
+    if (this.#bug !== null || this.#core.placeOf(route, uses) === -1) return undefined;
+    const latencyMs = this.#nowMs() - this.#core.openedAtMs(route);
+    this.#dispatch({ type: 'STREAMING', route: routeId(route, uses) });
+    return latencyMs;
   };
 
   /** Listeners are called between steps, so that they may pick, and so that what they throw is not the core's fault. */

@@ -17,6 +17,9 @@ export interface Outcome {
 /** Ends the route that a place had at its n-th use. */
 export type Close = (outcome: Outcome, place: number, uses: number) => void;
 
+/** Exempts a route from expiry. @returns the time since its pick; undefined if it is closed. */
+export type BeginStream = (place: number, uses: number) => number | undefined;
+
 const unknownOutcome: Outcome = { ok: null };
 
 /** The endpoint picked for a request. It counts as one request in flight until `done`, disposal or expiry. */
@@ -28,14 +31,33 @@ export class Route {
   readonly #place: number;
   readonly #uses: number;
   #close: Close | null;
+  #beginStream: BeginStream | undefined;
+  /** The latency of a stream. */
+  #firstByteMs: number | undefined;
 
   /** @param close all routes of a balancer share it, so it gets the place and the use of the one that ends. */
-  constructor(nodeId: string, reason: RouteReason, close: Close, place: number = 0, uses: number = 0) {
+  constructor(
+    nodeId: string,
+    reason: RouteReason,
+    close: Close,
+    place: number = 0,
+    uses: number = 0,
+    beginStream?: BeginStream,
+  ) {
     this.nodeId = nodeId;
     this.reason = reason;
     this.#close = close;
     this.#place = place;
     this.#uses = uses;
+    this.#beginStream = beginStream;
+  }
+
+  /**
+   * Call it when the headers of a streamed response arrive, or when a WebSocket opens. The latency is measured up to this call. The route
+   * stays in flight until `done`, and no longer expires.
+   */
+  streaming(): void {
+    if (this.#close !== null) this.#firstByteMs ??= this.#beginStream?.(this.#place, this.#uses);
   }
 
   /** Only the first call counts. Without an argument, the outcome counts as unknown. */
@@ -43,7 +65,14 @@ export class Route {
     const close = this.#close;
     if (close === null) return;
     this.#close = null;
-    close(outcome ?? unknownOutcome, this.#place, this.#uses);
+    const given = outcome ?? unknownOutcome;
+    // With an unknown outcome, a latency would mean that the request was cancelled for being slow.
+    const hasStreamed = this.#firstByteMs !== undefined && typeof given.ok === 'boolean';
+    close(
+      hasStreamed ? { ...given, latencyMs: given.latencyMs ?? this.#firstByteMs } : given,
+      this.#place,
+      this.#uses,
+    );
   }
 
   /** Closes a route that was not reported. Its outcome counts as unknown. */

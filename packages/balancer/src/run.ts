@@ -15,6 +15,11 @@ export interface Attempt {
   readonly signal: AbortSignal;
   /** Passes on the load that the endpoint reported in its response. */
   readonly reportLoad: (load: LoadReport) => void;
+  /**
+   * Call it when you begin to pass on a streamed response or a WebSocket, and return only when that has ended. The latency is measured up to
+   * this call, and `attemptTimeoutMs` and `routeTtlMs` no longer apply. A later error counts against the endpoint, but is not retried.
+   */
+  readonly streaming: () => void;
 }
 
 /** How {@link Balancer.run} routes and retries a request. */
@@ -73,7 +78,7 @@ export class Runner {
     }
   }
 
-  /** Always closes the route. Returns the error of a failed endpoint, and throws any other. */
+  /** Always closes the route. Returns the error of a failed endpoint if it may be retried, and throws any other. */
   async #attempt<T>(
     route: Route,
     number: number,
@@ -96,7 +101,14 @@ export class Runner {
         ? undefined
         : this.#clock.setTimer(attemptTimeoutMs, () => interrupt(attemptTimedOut(nodeId, attemptTimeoutMs)));
     const reportLoad = (reported: LoadReport): void => void (load = reported);
-    const start = async (): Promise<T> => send({ nodeId, number, signal: controller.signal, reportLoad });
+    let isStreaming = false;
+    const streaming = (): void => {
+      isStreaming = true;
+      timer?.cancel();
+      route.streaming();
+    };
+    const start = async (): Promise<T> =>
+      send({ nodeId, number, signal: controller.signal, reportLoad, streaming });
     try {
       const value = await Promise.race([interrupted, start()]);
       route.done({ ok: true, load });
@@ -105,7 +117,7 @@ export class Runner {
       if (signal?.aborted) throw aborted(signal);
       const hasFailed = controller.signal.aborted || (await isEndpointError(error));
       route.done({ ok: !hasFailed, load });
-      if (hasFailed) return { ok: false, error };
+      if (hasFailed && !isStreaming) return { ok: false, error };
       throw error;
     } finally {
       // Has no effect if an outcome was reported.

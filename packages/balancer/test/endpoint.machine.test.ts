@@ -224,9 +224,9 @@ describe('a drained endpoint', () => {
     expect(balancer.pick()?.reason).toBe('strategy');
   });
 
-  it('stays drained whatever its last queries come to, and when it is listed again', () => {
+  it('stays drained if a few of its last queries fail or its probe succeeds, and when it is listed again', () => {
     const { balancer, pick, state, fail, clock } = workbench(nodes);
-    const last = Array.from({ length: 6 }, () => pick('a'));
+    const last = Array.from({ length: 4 }, () => pick('a'));
     balancer.drain('a');
     for (const route of last) route.done({ ok: false });
     expect(state('a')).toBe('draining');
@@ -237,6 +237,46 @@ describe('a drained endpoint', () => {
     probe.done({ ok: true });
     expect(state('b')).toBe('draining');
     balancer.setEndpoints(nodes.map((nodeId) => ({ nodeId })));
+    expect(state('a')).toBe('draining');
+  });
+
+  it('is ejected after five failed session requests, and stays ejected until it is resumed', () => {
+    const { balancer, state, events, clock } = workbench(nodes);
+    const request = (sessionId: string, ok: boolean): string | undefined => {
+      const route = balancer.pick({ sessionId });
+      route?.done({ ok });
+      return route?.nodeId;
+    };
+    const home = request('ann', true) as string;
+    const idle = Array.from({ length: 40 }, (_, i) => `user ${i}`).filter((id) => request(id, true) === home);
+    balancer.drain(home);
+    for (let i = 0; i < 5; i++) expect(request('ann', false)).toBe(home);
+    expect(state(home)).toBe('ejected');
+    expect(events.at(-1)).toMatchObject({ type: 'Ejected', nodeId: home, ejectionMs: Infinity });
+    expect(request('ann', true)).not.toBe(home);
+    clock.advance(600_000);
+    balancer.drain(home);
+    expect(idle).not.toEqual([]);
+    for (const id of idle) expect(request(id, true)).not.toBe(home);
+    expect(balancer.pick({ candidates: [home] })).toBeNull();
+    balancer.resume(home);
+    expect(state(home)).toBe('probing');
+  });
+
+  it('does not use up the limit on ejections', () => {
+    const { balancer, pick, fail, state } = workbench(['a', 'b', 'c']);
+    const last = Array.from({ length: 5 }, () => pick('a'));
+    balancer.drain('a');
+    for (const route of last) route.done({ ok: false });
+    fail('b', 5);
+    expect([state('a'), state('b')]).toEqual(['ejected', 'ejected']);
+  });
+
+  it('keeps its failing sessions if they have nowhere to move', () => {
+    const { balancer, state } = workbench(['a']);
+    balancer.pick({ sessionId: 'ann' })?.done({ ok: true });
+    balancer.drain('a');
+    for (let i = 0; i < 10; i++) balancer.pick({ sessionId: 'ann' })?.done({ ok: false });
     expect(state('a')).toBe('draining');
   });
 

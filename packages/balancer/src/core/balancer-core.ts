@@ -19,7 +19,7 @@ import {
 import type { BalancerConfig, StrategyName } from '../config.ts';
 import type { Endpoint, EndpointInput, EndpointMode, LoadReport } from './endpoint.ts';
 import { type EjectionCause, type EndpointEvent, endpointMachine } from './endpoint.machine.ts';
-import { drainingMode, EndpointTable, healthyMode, probingMode } from './endpoint-table.ts';
+import { drainingMode, EndpointTable, healthyMode, isDrained, probingMode } from './endpoint-table.ts';
 import { nextEjection, remainingPool } from './ejection.ts';
 import { type Explanation, explanationLine } from './explanation.ts';
 import type { RouteReason } from './explanation.ts';
@@ -152,6 +152,10 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
         return out.emit({ type: 'explained', explanation: this.#explain(input, nowMs) });
       case 'OUTCOME':
         return this.#handleOutcome(input, nowMs, out);
+      case 'STREAMING':
+        if (this.placeOf(placeIn(input.route), usesIn(input.route)) !== -1)
+          this.#routes.markAsStream(placeIn(input.route));
+        return;
       case 'REPORT':
         return this.#report(input, nowMs, out);
       case 'LATENESS':
@@ -224,6 +228,11 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
 
   inFlightAt(place: number): number {
     return this.#table.columns.inFlight[place] as number;
+  }
+
+  /** When an open route was picked. */
+  openedAtMs(route: number): number {
+    return this.#routes.openedAtMs(route);
   }
 
   /** Whether a good answer on this open route changes figures only: `succeed` may then be called outside of `handle`. */
@@ -501,7 +510,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     if (exclude !== undefined && exclude.includes(this.#table.nameOf(place))) return probe;
     seenBy[place] = this.#picks;
     if (mode[place] === healthyMode) this.#usable.add(place);
-    else if (mode[place] !== drainingMode) this.#unhealthy.add(place);
+    else if (!isDrained(mode[place])) this.#unhealthy.add(place);
     const mayProbe = mode[place] === probingMode && probes[place] === 0 && this.#table.isPreferred(place);
     return probe === -1 && mayProbe ? place : probe;
   }
@@ -697,8 +706,19 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     for (let oldest = this.#routes.oldest(); oldest !== -1; oldest = this.#routes.oldest()) {
       const leftMs = this.#routes.openedAtMs(oldest) + this.#config.routeTtlMs - nowMs;
       if (leftMs > 0) return this.#armExpiry(leftMs, out);
-      this.#expireOldest('time', out);
+      if (this.#routes.isStream(oldest)) this.#renewStream(oldest, nowMs, out);
+      else this.#expireOldest('time', out);
     }
+  }
+
+  /** A probe that is still streaming after `routeTtlMs` has succeeded. Otherwise one WebSocket could keep its endpoint out for hours. */
+  #renewStream(route: number, nowMs: number, out: Out): void {
+    this.#routes.renew(route, nowMs);
+    const place = this.placeOf(route, this.usesOf(route));
+    if (this.isOrdinary(route, place)) return;
+    this.#table.columns.probe[place] = 0;
+    this.#table.forgetLatency(place);
+    this.#raise(this.#table.nameOf(place), { type: 'PROBE_SUCCEEDED' }, nowMs, out);
   }
 
   #expireOldest(cause: 'time' | 'overflow', out: Out): void {

@@ -1,7 +1,7 @@
 /** Figures for the decision on an ejection: how long it would last, and how busy the other endpoints would be. */
 import type { BalancerConfig } from '../config.ts';
 import type { Ejection, EjectionCause, RemainingPool } from './endpoint.machine.ts';
-import { type EndpointTable, healthyMode, drainingMode } from './endpoint-table.ts';
+import { type EndpointTable, healthyMode, isDrained } from './endpoint-table.ts';
 import { faded } from './observations.ts';
 
 /** The next ejection of an endpoint. Each in a row lasts longer, and each `forgetMs` in good health cancels one. */
@@ -40,7 +40,7 @@ export function remainingPool(
   let [healthyOthers, ejectedOthers] = [0, 0];
   let [weightOthers, weightKnown, busy] = [0, 0, 0];
   for (const place of table.places()) {
-    if (mode[place] !== healthyMode && mode[place] !== drainingMode) ejectedOthers++;
+    if (mode[place] !== healthyMode && !isDrained(mode[place])) ejectedOthers++;
     if (mode[place] !== healthyMode || place === leaving) continue;
     healthyOthers++;
     weightOthers += weight[place] as number;

@@ -6,11 +6,17 @@
 import type { BalancerConfig } from '../config.ts';
 import { type Endpoint, type EndpointInput, type EndpointMode, tierOf } from './endpoint.ts';
 
-const modes: readonly EndpointMode[] = ['healthy', 'ejected', 'probing', 'draining'];
+const modes: readonly EndpointMode[] = ['healthy', 'ejected', 'probing', 'draining', 'ejected'];
 /** The codes in the column `mode`. */
 export const healthyMode = 0;
 export const probingMode = 2;
 export const drainingMode = 3;
+/** Shown as `ejected`. */
+const ejectedWhileDrainingMode = 4;
+
+/** A drained endpoint is not even a last resort, and does not count towards the limit on ejections. */
+export const isDrained = (mode: number | undefined): boolean =>
+  mode === drainingMode || mode === ejectedWhileDrainingMode;
 
 const columnNames = [
   'weight',
@@ -157,8 +163,9 @@ export class EndpointTable {
     return this.preferredMark === 0 || this.columns.preferred[place] === this.preferredMark;
   }
 
-  setMode(place: number, mode: EndpointMode): void {
-    this.columns.mode[place] = modes.indexOf(mode);
+  setMode(place: number, mode: EndpointMode | 'ejectedWhileDraining'): void {
+    this.columns.mode[place] =
+      mode === 'ejectedWhileDraining' ? ejectedWhileDrainingMode : modes.indexOf(mode);
   }
 
   modeOf(place: number): EndpointMode {

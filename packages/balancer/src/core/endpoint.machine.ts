@@ -51,6 +51,8 @@ export const endpointMachine = setup({
       event.healthyOthers >= 1 &&
       event.ejectedOthers < event.ejectedMax &&
       (event.projectedUtilization ?? 0) <= event.utilizationMax,
+    sessionsCanMove: ({ event }) =>
+      event.type === 'ERRORS_REPEATED' && event.healthyOthers + event.ejectedOthers >= 1,
   },
   delays: {
     ejectionTime: ({ event }) => ('ejectionMs' in event ? event.ejectionMs : 0),
@@ -99,12 +101,26 @@ export const endpointMachine = setup({
       },
     },
     draining: {
-      description: 'Gets no new requests. Requests in flight may finish.',
+      description: 'Gets no new requests, except those of its sticky sessions.',
       entry: 'reportDrain',
       on: {
-        // ERRORS_REPEATED, PROBE_SUCCEEDED, PROBE_FAILED: it is out of use whatever its last queries come to.
+        // PROBE_SUCCEEDED, PROBE_FAILED: the probe was sent before the drain, and cannot end it.
+        ERRORS_REPEATED: {
+          guard: 'sessionsCanMove',
+          target: 'ejectedWhileDraining',
+          actions: {
+            type: 'startEjection',
+            params: ({ event }) => ({ ...ejectionOf({ event }), ejectionMs: Infinity }),
+          },
+        },
         RESUME: 'probing',
       },
+    },
+    ejectedWhileDraining: {
+      description:
+        'Failed while draining, so its sticky sessions move. It is not probed until it is resumed.',
+      // ERRORS_REPEATED, DRAIN: it is out of service already.
+      on: { RESUME: 'probing' },
     },
   },
 });

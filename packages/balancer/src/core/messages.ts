@@ -43,6 +43,8 @@ export type BalancerInput =
       readonly latencyMs?: number;
       readonly load?: LoadReport;
     }
+  /** The response has begun, and the route stays open for as long as it lasts. */
+  | { readonly type: 'STREAMING'; readonly route: number }
   /** A request that may be sent to a second node has ended, or was given up. `isLate`: it took far longer than others. */
   | {
       readonly type: 'LATENESS';
@@ -61,6 +63,7 @@ export type EndpointChange =
       readonly nodeId: string;
       readonly cause: EjectionCause;
       readonly ejection: number;
+      /** `Infinity` for a draining endpoint, which stays ejected until `resume`. */
       readonly ejectionMs: number;
     }
   | { readonly type: 'EjectionRefused'; readonly nodeId: string }

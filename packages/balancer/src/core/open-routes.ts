@@ -29,6 +29,8 @@ const makeColumns = (size: number) => ({
   statement: new Int32Array(size),
   side: new Int32Array(size),
   expectedMs: new Float64Array(size),
+  /** The use of this place that was last marked as a stream. */
+  streamedUse: new Int32Array(size),
 });
 
 export class OpenRoutes {
@@ -47,17 +49,12 @@ export class OpenRoutes {
   /** @returns its place. */
   open(endpoint: number, nowMs: number, statement: number, side: number, expectedMs: number): number {
     const place = this.#takePlace();
-    const { uses, openedAtMs, older, younger } = this.#columns;
+    const { uses } = this.#columns;
     this.#columns.statement[place] = statement;
     this.#columns.side[place] = side;
     this.#columns.expectedMs[place] = expectedMs;
     this.#columns.endpoint[place] = endpoint;
-    openedAtMs[place] = nowMs;
-    older[place] = this.#youngest;
-    younger[place] = none;
-    if (this.#youngest === none) this.#oldest = place;
-    else younger[this.#youngest] = place;
-    this.#youngest = place;
+    this.#append(place, nowMs);
     this.#size++;
     const before = uses[place] as number;
     uses[place] = before === usesMax ? 1 : before + 1;
@@ -93,14 +90,24 @@ export class OpenRoutes {
     return this.#columns.expectedMs[place] as number;
   }
 
+  markAsStream(place: number): void {
+    this.#columns.streamedUse[place] = this.usesOf(place);
+  }
+
+  isStream(place: number): boolean {
+    return this.#columns.streamedUse[place] === this.usesOf(place);
+  }
+
+  /** Makes an open route the youngest, as if it were opened now. */
+  renew(place: number, nowMs: number): void {
+    this.#unlink(place);
+    this.#append(place, nowMs);
+  }
+
   /** Removes an open route. */
   close(place: number): void {
-    const { endpoint, older, younger } = this.#columns;
-    const [before, after] = [older[place] as number, younger[place] as number];
-    if (before === none) this.#oldest = after;
-    else younger[before] = after;
-    if (after === none) this.#youngest = before;
-    else older[after] = before;
+    const { endpoint, younger } = this.#columns;
+    this.#unlink(place);
     endpoint[place] = none;
     younger[place] = this.#free;
     this.#free = place;
@@ -136,6 +143,25 @@ export class OpenRoutes {
     this.#fill(columns);
     this.#size = size;
     [this.#free, this.#oldest, this.#youngest] = ends;
+  }
+
+  #append(place: number, nowMs: number): void {
+    const { openedAtMs, older, younger } = this.#columns;
+    openedAtMs[place] = nowMs;
+    older[place] = this.#youngest;
+    younger[place] = none;
+    if (this.#youngest === none) this.#oldest = place;
+    else younger[this.#youngest] = place;
+    this.#youngest = place;
+  }
+
+  #unlink(place: number): void {
+    const { older, younger } = this.#columns;
+    const [before, after] = [older[place] as number, younger[place] as number];
+    if (before === none) this.#oldest = after;
+    else younger[before] = after;
+    if (after === none) this.#youngest = before;
+    else older[after] = before;
   }
 
   #takePlace(): number {
