@@ -1,5 +1,11 @@
 /** @packageDocumentation The balancer on Node, with the system's clock and a random seed. */
-import { startWithSignal, type TraceOptions } from '@cluster/core';
+import {
+  nodeIdIn,
+  splitTelemetry,
+  startWithSignal,
+  type TelemetryOptions,
+  type TraceOptions,
+} from '@cluster/core';
 import { systemClock, systemRandom, withRecording } from '@cluster/core/node';
 import { calls } from './arguments.ts';
 import { Balancer } from './balancer.ts';
@@ -8,7 +14,7 @@ import type { BalancerConfigInput } from './generated/options.ts';
 import type { BalancerPorts } from './ports.ts';
 
 /** The settings of a balancer, and how to start it. */
-export interface StartBalancerOptions extends BalancerConfigInput, TraceOptions {
+export interface StartBalancerOptions extends BalancerConfigInput, TelemetryOptions, TraceOptions {
   /** The initial endpoints, as for {@link Balancer.setEndpoints}. Default: none. */
   readonly endpoints?: readonly (string | EndpointInput)[] | undefined;
   /** Aborts the start, or stops the balancer if it fires later. */
@@ -25,14 +31,15 @@ export async function startBalancer(
   ports: Partial<Omit<BalancerPorts, 'recording'>> = {},
 ): Promise<Balancer> {
   calls.check('startBalancer', { options, ports });
-  const { endpoints = [], signal, trace, inspect, ...config } = options;
-  const { clock = systemClock, seed = systemRandom.u32(), logger, tracer } = ports;
+  const [{ endpoints = [], signal, trace, inspect, ...settings }, all] = splitTelemetry(options, ports);
+  const config = { ...settings, nodeId: settings.nodeId ?? nodeIdIn(trace) };
+  const { clock = systemClock, seed = systemRandom.u32(), logger, tracer } = all;
   const source = { nodeId: config.nodeId, code: 'BALANCER_CONFIG_INVALID', logger, tracer };
   return startWithSignal(
     { signal, abortedCode: 'BALANCER_ABORTED', invalidCode: 'BALANCER_ARGUMENT_INVALID', logger },
     () =>
       withRecording({ trace, inspect }, source, (recording) => {
-        const balancer = new Balancer(config, { ...ports, clock, seed, tracer: recording.tracer, recording });
+        const balancer = new Balancer(config, { ...all, clock, seed, tracer: recording.tracer, recording });
         balancer.setEndpoints(endpoints);
         return balancer;
       }),

@@ -1,4 +1,4 @@
-import type { Clock, Logger, Metrics, Recording, Tracer } from '@cluster/core';
+import type { AnyLogger, Clock, Metrics, Recording, Tracer } from '@cluster/core';
 
 /** The nodes that hold the data of a key, for data locality. */
 export interface ReplicaMap {
@@ -15,7 +15,7 @@ export interface BalancerPorts {
   readonly seed: number;
   readonly replicas?: ReplicaMap | undefined;
   readonly metrics?: Metrics | undefined;
-  readonly logger?: Logger | undefined;
+  readonly logger?: AnyLogger | undefined;
   readonly tracer?: Tracer | undefined;
   /** Backs `dumpTrace()` and `inspectUrl`. Set by `startBalancer`. */
   readonly recording?: Recording | undefined;

@@ -1,5 +1,6 @@
 /** The error codes that all packages share, with their meanings. */
 export const coreErrors = {
+  CORE_ABORTED: 'The signal of `startTrace()` aborted the start.',
   CORE_ARGUMENT_INVALID: 'An argument is invalid. Nothing has changed.',
   CORE_ASSERTION_FAILED: 'An internal invariant was violated. This is a bug.',
   CORE_MACHINE_UNSUPPORTED: 'A machine in a core uses an xstate feature that needs actors, such as `invoke`.',

@@ -1,4 +1,5 @@
 /** @packageDocumentation What all packages share: ports, the stepper, the driver, the trace, errors, configuration, metrics. */
+export type { AnyLogger } from './any-logger.ts';
 export type { CallOptions } from './arguments.ts';
 export type { Clients } from './client-rights.ts';
 export { type ConfigEntry, type ConfigMeta, describeConfig, parseConfig } from './config.ts';
@@ -78,6 +79,7 @@ export {
   type StepAction,
   Stepper,
 } from './stepper.ts';
+export type { TelemetryOptions } from './start-options.ts';
 export { runTask, type Task, toPromise, wait } from './task.ts';
 export type { RateLimit } from './token-buckets.ts';
 export {
@@ -114,6 +116,7 @@ export {
   type DumpTraceOptions,
   noRecording,
   type Recording,
+  type SharedTrace,
   type TraceOptions,
   type TraceSettings,
 } from './tracing/recording.ts';

@@ -1,12 +1,15 @@
 /** Wrappers around a user's logger. */
+import { type AnyLogger, toLogger } from './any-logger.ts';
 import { type Clock, type Logger, silentLogger } from './ports.ts';
 import { callUser } from './user-callback.ts';
 
-/** Ignores the errors of a user's logger, so that a failed log write cannot stop a protocol or become an unhandled rejection. */
-export const guardedLogger = (logger: Logger | undefined): Logger =>
-  logger === undefined
-    ? silentLogger
+/** Adapts a user's logger to the port, and ignores its errors, so that a failed log write cannot stop a protocol or become an unhandled rejection. */
+export function guardedLogger(given: AnyLogger | undefined): Logger {
+  const logger = toLogger(given);
+  return logger === silentLogger
+    ? logger
     : { log: (...line) => callUser(undefined, 'logger', () => logger.log(...line)) };
+}
 
 const periodMs = 60_000;
 

@@ -1,4 +1,5 @@
 /** @packageDocumentation The ports on Node: clocks, entropy, UDP, TCP, files and loggers. */
+export { type FieldsFirstLogger, pinoLogger } from './any-logger.ts';
 export { makeSystemClock, systemClock, type SystemClockOptions, systemWallClock } from './node/clock.ts';
 export { udpDatagrams } from './node/datagrams.ts';
 export { fileDisk } from './node/disk.ts';
@@ -6,13 +7,7 @@ export { checkUnlocked, type FolderLock, type FolderLockOptions, lockFolder } fr
 /** @internal */
 export { HttpConnections } from './node/http-connections.ts';
 export { makeFolder, renameDurably } from './node/make-folder.ts';
-export {
-  type FieldsFirstLogger,
-  jsonLogger,
-  lineLogger,
-  type LineLoggerOptions,
-  pinoLogger,
-} from './node/logger.ts';
+export { jsonLogger, lineLogger, type LineLoggerOptions } from './node/logger.ts';
 export { markShared } from './node/mark-shared.ts';
 export { systemRandom } from './node/random.ts';
 export { createRecording, recordingChannel, type RecordingSource, withRecording } from './node/recording.ts';
@@ -21,6 +16,7 @@ export { resolveAddress } from './node/resolve.ts';
 export { withoutAsyncContext } from './node/async-context.ts';
 /** @internal */
 export { type SocketDirectory, socketDirectory } from './node/socket-directory.ts';
+export { startTrace, type StartTraceOptions } from './node/start-trace.ts';
 export { tcpStreams } from './node/streams.ts';
 export { fromDiskFailure, fromNetworkFailure } from './node/system-error.ts';
 export { decodeText, readJsonFile, readTextFile } from './node/text-file.ts';

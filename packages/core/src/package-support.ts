@@ -1,5 +1,6 @@
 /** Helpers for the other @cluster packages. The main entry exports them, but the users' reference omits them. */
 export { abortable, interruptible, onAbort, withFirstAbort } from './abort.ts';
+export { isLogger } from './any-logger.ts';
 export { argumentCheck, argumentError, callOptions, callOptionSchemas } from './arguments.ts';
 export { fromBase64, toBase64 } from './base64.ts';
 export { BlockCopier } from './block-copier.ts';
@@ -50,10 +51,12 @@ export {
 export { Shares } from './shares.ts';
 export { StallMeter } from './stall-meter.ts';
 export { type StartSignal, startWithSignal } from './start-signal.ts';
+export { splitTelemetry, toAddress } from './start-options.ts';
 export { StatementTimes } from './statement-times.ts';
 export { closestName } from './suggestion.ts';
 export { TokenBuckets } from './token-buckets.ts';
 export { askUser, callUser } from './user-callback.ts';
 export { emptyView, OwnValues } from './view-difference.ts';
+export { isSharedTrace, nodeIdIn } from './tracing/recording.ts';
 export { liveState } from './tracing/live-state.ts';
 export { detached } from './async-context.ts';

@@ -60,11 +60,10 @@ export class RingRecorder implements TraceSink {
   /** The records from this number on, as far as the ring still has them, the oldest first. */
   from(number: number): readonly TraceEvent[] {
     const records: TraceEvent[] = [];
-    for (let at = Math.max(number, this.#dropped); at < this.#count; at++) {
-      const record = this.#ring[at % this.#capacity] as TraceEvent;
-      const packed = this.#packed[at % this.#capacity];
-      records.push(packed == null ? record : { ...record, ...packed.unpack() });
-    }
+    for (let at = Math.max(number, this.#dropped); at < this.#count; at++)
+      records.push(
+        unpacked(this.#ring[at % this.#capacity] as TraceEvent, this.#packed[at % this.#capacity]),
+      );
     return records;
   }
 
@@ -121,23 +120,35 @@ export class RingRecorder implements TraceSink {
     if (checkpoints.size > this.#capacity && oldest !== undefined) checkpoints.delete(oldest);
   }
 
-  /** The records in order, behind a header. */
-  *dump(header: TraceHeader): Generator<TraceRecord> {
-    yield header;
-    yield* this.#evictedCheckpoints.values();
-    const records = this.from(0);
-    const first = records.find((record) => record.kind === 'step');
-    const defining = first && this.withDefinitions(first, 0, this.#dropped);
-    for (const record of records) yield record === first ? (defining as TraceStep) : record;
+  /** The records as they are now, in order behind a header. They are unpacked as they are read, while the ring may move on. */
+  dump(header: TraceHeader): Generator<TraceRecord> {
+    const checkpoints = [...this.#evictedCheckpoints.values()];
+    const [ring, packed, from, to] = [this.#ring.slice(), this.#packed.slice(), this.#dropped, this.#count];
+    const capacity = this.#capacity;
+    const define = (step: TraceStep): TraceStep => this.withDefinitions(step, 0, from);
+    this.#pages.pin();
+    return (function* (): Generator<TraceRecord> {
+      yield header;
+      yield* checkpoints;
+      let hasDefined = false;
+      for (let at = from; at < to; at++) {
+        const record = unpacked(ring[at % capacity] as TraceEvent, packed[at % capacity]);
+        yield record.kind === 'step' && !hasDefined ? define(record) : record;
+        hasDefined ||= record.kind === 'step';
+      }
+    })();
   }
 }
+
+const unpacked = (record: TraceEvent, packed: PackedStep | null | undefined): TraceEvent =>
+  packed == null ? record : { ...record, ...packed.unpack() };
 
 const pageBytes = 1024 * 1024;
 
 /** The memory of packed steps. It is used again, because a buffer for each step would grow old in the ring, and cause full collections. */
 class Pages {
   /** The oldest first, each with the number of the last record that has bytes in it. */
-  readonly #used: { readonly bytes: Uint8Array; length: number; last: number }[] = [];
+  readonly #used: { readonly bytes: Uint8Array; length: number; last: number; isPinned?: true }[] = [];
   #spare: Uint8Array | null = null;
 
   /** @returns a copy, which is valid until the record of this number is dropped. */
@@ -153,11 +164,16 @@ class Pages {
     return page.bytes.subarray(page.length, (page.length += bytes.length));
   }
 
+  /** The pages in use are never reused, because a dump still reads them. */
+  pin(): void {
+    for (const page of this.#used) page.isPinned = true;
+  }
+
   dropBefore(number: number): void {
     const [oldest] = this.#used;
     if (oldest === undefined || oldest.last >= number) return;
     this.#used.shift();
-    this.#spare = oldest.bytes;
+    if (oldest.isPinned !== true) this.#spare = oldest.bytes;
   }
 }
 

@@ -1,7 +1,7 @@
 import { onAbort } from './abort.ts';
+import type { AnyLogger } from './any-logger.ts';
 import { argumentError, isSignal } from './arguments.ts';
 import { ClusterError } from './errors.ts';
-import type { Logger } from './ports.ts';
 import { callUser } from './user-callback.ts';
 
 /** The `signal` option of a `start<Name>()` function, and how to report its effects. */
@@ -12,7 +12,7 @@ export interface StartSignal {
   /** The package's error code for an invalid argument, e.g. `SWIM_ARGUMENT_INVALID`. */
   readonly invalidCode: string;
   /** Receives the error of a `stop()` that the signal triggered. */
-  readonly logger?: Logger | undefined;
+  readonly logger?: AnyLogger | undefined;
 }
 
 /**

@@ -1,7 +1,7 @@
+import { type AnyLogger, toLogger } from './any-logger.ts';
 import { detached } from './async-context.ts';
 import { isPromise } from './complete.ts';
 import { describeError } from './errors.ts';
-import type { Logger } from './ports.ts';
 
 /**
  * Calls a user's callback whose result is not needed. If it throws, or returns a promise that rejects, the error is logged as
@@ -10,7 +10,7 @@ import type { Logger } from './ports.ts';
  * @param name identifies the callback in the log, e.g. `'event listener'` or `'onFailure callback'`.
  */
 export function callUser<Args extends readonly unknown[]>(
-  logger: Logger | undefined,
+  logger: AnyLogger | undefined,
   name: string,
   callback: ((...args: Args) => unknown) | undefined,
   ...args: Args
@@ -25,7 +25,7 @@ export function callUser<Args extends readonly unknown[]>(
 
 /** Like {@link callUser}, for a callback that must answer synchronously. Returns undefined if it throws or returns a promise. */
 export function askUser<Args extends readonly unknown[], Result>(
-  logger: Logger | undefined,
+  logger: AnyLogger | undefined,
   name: string,
   callback: (...args: Args) => Result,
   ...args: Args
@@ -41,9 +41,9 @@ export function askUser<Args extends readonly unknown[], Result>(
   return undefined;
 }
 
-function logFailure(logger: Logger | undefined, name: string, error: unknown): void {
+function logFailure(logger: AnyLogger | undefined, name: string, error: unknown): void {
   try {
-    logger?.log('error', `${name} threw`, { error: describeError(error) });
+    toLogger(logger).log('error', `${name} threw`, { error: describeError(error) });
   } catch {
     // The logger is user code too, and there is nowhere left to report its failure.
   }

@@ -1,3 +1,5 @@
+import { Console } from 'node:console';
+import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
 import { guardedLogger, rateLimitedLogger } from '../src/index.ts';
 
@@ -25,4 +27,35 @@ it('a guarded logger passes lines on, and survives a logger that throws', () => 
   logger.log('info', 'one');
   logger.log('info', 'two');
   expect(messages).toEqual(['one', 'two']);
+});
+
+it('writes to a console at the level of the message, which is not a format string', () => {
+  const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+  const logger = guardedLogger(new Console({ stdout, stderr, colorMode: false }));
+  logger.log('info', 'joined 100%');
+  logger.log('warn', 'lock %s lost', { node: 'a' });
+  expect([String(stdout.read()), String(stderr.read())]).toEqual([
+    'joined 100%\n',
+    "lock %s lost { node: 'a' }\n",
+  ]);
+});
+
+it('passes the fields first to a logger without log(), and prefers log() otherwise', () => {
+  const calls: unknown[] = [];
+  const record =
+    (name: string) =>
+    (...values: unknown[]) =>
+      void calls.push([name, ...values]);
+  const levels = {
+    debug: record('debug'),
+    info: record('info'),
+    warn: record('warn'),
+    error: record('error'),
+  };
+  guardedLogger(levels).log('warn', 'slow', { ms: 5 });
+  guardedLogger({ ...levels, log: record('log') }).log('warn', 'slow', { ms: 5 });
+  expect(calls).toEqual([
+    ['warn', { ms: 5 }, 'slow'],
+    ['log', 'warn', 'slow', { ms: 5 }],
+  ]);
 });

@@ -2,9 +2,17 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { decodeTrace, ListRecorder, type Recording, type TraceOptions, Tracer } from '../src/index.ts';
-import { createRecording, recordingChannel, withRecording } from '../src/node.ts';
+import {
+  decodeTrace,
+  ListRecorder,
+  type PackStep,
+  type Recording,
+  type TraceOptions,
+  Tracer,
+} from '../src/index.ts';
+import { createRecording, recordingChannel, startTrace, withRecording } from '../src/node.ts';
 
 const source = { nodeId: 'a', code: 'RAFT_CONFIG_INVALID' };
 
@@ -79,4 +87,42 @@ it('serves the steps with inspect, and closes the server when the start fails', 
   });
   await expect(start).rejects.toThrow('status 200');
   expect(opened?.inspectUrl).toBeNull();
+});
+
+it('yields to the event loop while it dumps, and dumps the steps as they were at the call', async () => {
+  const recording = createRecording({ trace: { steps: 40 } }, source);
+  const pack: PackStep = (input, _effects, keep) => {
+    const command = keep((input as { readonly command: Uint8Array }).command);
+    return { bytes: command.length, unpack: () => ({ input: { type: 'PROPOSE', command }, effects: [] }) };
+  };
+  const fill = (byte: number): void => {
+    for (let seq = 1; seq <= 40; seq++) {
+      const input = { type: 'PROPOSE', command: new Uint8Array(100_000).fill(byte) };
+      const step = { kind: 'step', seq, t: 1, node: 'a', core: 'raft:0', input, cause: null } as const;
+      recording.tracer?.step({ ...step, machines: [], effects: [] }, { message: null, view: null }, pack);
+    }
+  };
+  fill(1);
+  const dumping = recording.dump(undefined, { values: true });
+  fill(2);
+  let turns = 0;
+  while (await Promise.race([dumping.then(() => false), nextTurn(true)])) turns++;
+  expect(turns).toBeGreaterThan(10);
+  const steps = decodeTrace(await dumping).records as unknown as {
+    readonly input: { readonly command: Uint8Array };
+  }[];
+  expect(steps.map(({ input }) => input.command[0])).toEqual(Array.from({ length: 40 }, () => 1));
+});
+
+it('keeps a shared trace open when one of its packages stops', async () => {
+  await using trace = await startTrace({ nodeId: 'a', inspect: true });
+  const [first, second] = [createRecording({ trace }, source), createRecording({ trace }, source)];
+  propose(first);
+  await first.close();
+  propose(second);
+  expect(second.inspectUrl).toMatch(/^http:/);
+  expect(decodeTrace(await trace.dumpTrace()).records).toMatchObject([{ seq: 1 }, { seq: 2 }]);
+  expect(() => createRecording({ trace, inspect: true }, source)).toThrow('option of startTrace()');
+  await trace.stop();
+  expect(second.inspectUrl).toBeNull();
 });

@@ -1,6 +1,8 @@
 import { packPlain, type TraceRecord, type TraceStep, unpackPlain } from '@cluster/core';
 import { expect, it } from 'vitest';
-import { redactValues } from '../src/tracing/redact-values.ts';
+import { redactValues as redactEach } from '../src/tracing/redact-values.ts';
+
+const redactValues = (records: readonly TraceRecord[]): TraceRecord[] => [...redactEach(records)];
 
 const secret = Uint8Array.of(1, 2, 3);
 const zeros = new Uint8Array(3);

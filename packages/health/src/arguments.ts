@@ -14,9 +14,24 @@ const report: ValueRule = {
   expected: 'the report() of another monitor',
 };
 
+/** An endpoint as the balancer takes it. */
+export const peerOf = (endpoint: string | { readonly nodeId: string }): string =>
+  typeof endpoint === 'string' ? endpoint : endpoint?.nodeId;
+
+const endpoints: ValueRule = {
+  accepts: (value) => Array.isArray(value) && value.map(peerOf).every(rules.name.accepts),
+  expected: 'an array of non-empty strings or { nodeId }',
+};
+
+const path: ValueRule = {
+  accepts: (value) => typeof value === 'string' && /^\/[!-~]*$/.test(value),
+  expected: 'a URL-encoded path that starts with a slash',
+};
+
 export const calls = new CallChecks('HEALTH_ARGUMENT_INVALID', {
   arguments: {
     clock: rules.supplied('nowMs', 'setTimer'),
+    endpoints,
     hosts: rules.list,
     options: object,
     peer: rules.name,
@@ -25,5 +40,9 @@ export const calls = new CallChecks('HEALTH_ARGUMENT_INVALID', {
     report,
     seed: { accepts: Number.isSafeInteger, expected: 'an integer' },
   },
-  options: { measureBandwidth: { signal: rules.signal }, settled: { signal: rules.signal } },
+  options: {
+    httpProber: { path, headers: object, tls: object, timeoutMs: rules.timeoutMs },
+    measureBandwidth: { signal: rules.signal },
+    settled: { signal: rules.signal },
+  },
 });

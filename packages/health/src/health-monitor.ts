@@ -21,7 +21,7 @@ import {
   type TimerHandle,
   type Tracer,
 } from '@cluster/core';
-import { calls } from './arguments.ts';
+import { calls, peerOf } from './arguments.ts';
 import { type HealthConfig, parseHealthConfig } from './config.ts';
 import type { HealthConfigInput } from './generated/options.ts';
 import { HealthCore } from './core/health-core.ts';
@@ -139,6 +139,14 @@ export class HealthMonitor {
     this.#probeErrors.delete(peer);
     this.#traffic.forget(peer);
     this.#metrics?.forget(peer);
+  }
+
+  /** Watches exactly these peers, as `setEndpoints` of a balancer does. Peers that stay keep their measurements. */
+  setEndpoints(endpoints: readonly (string | { readonly nodeId: string })[]): void {
+    calls.check('setEndpoints', { endpoints });
+    const wanted = new Set(endpoints.map(peerOf));
+    for (const { peer } of this.#core.links()) if (!wanted.has(peer)) this.unwatch(peer);
+    for (const peer of wanted) if (!this.#core.has(peer)) this.watch(peer);
   }
 
   /** Probes a peer immediately, unless a probe is in flight. Call it if you suspect that the peer is down. */

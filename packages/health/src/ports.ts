@@ -1,4 +1,4 @@
-import type { Clock, Done, Logger, Metrics, Recording, Tracer } from '@cluster/core';
+import type { AnyLogger, Clock, Done, Metrics, Recording, Tracer } from '@cluster/core';
 import type { ReportedLink } from './core/link.ts';
 
 /** The result of a probe. */
@@ -39,7 +39,7 @@ export interface HealthPorts {
    */
   readonly tell?: ((report: HealthReport) => void) | undefined;
   readonly metrics?: Metrics | undefined;
-  readonly logger?: Logger | undefined;
+  readonly logger?: AnyLogger | undefined;
   readonly tracer?: Tracer | undefined;
   /** Backs `dumpTrace()` and `inspectUrl`. Set by `startHealth`. */
   readonly recording?: Recording | undefined;

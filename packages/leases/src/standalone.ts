@@ -6,7 +6,7 @@
  * record has not changed for longer than the TTL. That commit is conditional on the revision, so it cannot expire a
  * lease that was renewed meanwhile.
  */
-import { type Clock, guardedLogger, type Logger, type TimerHandle, type WallClock } from '@cluster/core';
+import { type AnyLogger, type Clock, guardedLogger, type TimerHandle, type WallClock } from '@cluster/core';
 import { formatVersion } from './coordination.ts';
 import { Leases } from './locks/leases.ts';
 import { LeaseKeeper } from './node-lease/lease-keeper.ts';
@@ -25,7 +25,7 @@ export interface StandaloneOptions {
   readonly controlStore: ControlStore;
   /** How long an unresponsive process keeps its locks. Must be equal in all processes; default 4000 ms. */
   readonly ttlMs?: number;
-  readonly logger?: Logger;
+  readonly logger?: AnyLogger;
 }
 
 const randomId = (): string => Math.random().toString(36).slice(2, 14).padEnd(12, '0');
@@ -84,6 +84,10 @@ export class StandaloneLeases extends Leases {
   override stop(): void {
     super.stop();
     this.#stopParts();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.stop();
   }
 }
 

@@ -2,7 +2,7 @@
 export { ClusterError, type ClusterErrorCode } from './cluster-error.ts';
 export { askRunning, queryRunning, restartRunning, type RestartCalls } from './node/admin-client.ts';
 export { ClusterClient, type ConnectOptions } from './node/connect.ts';
-export { ClusterNetworkManager, type CreateOptions } from './node/create.ts';
+export { ClusterNetworkManager, type CreateOptions, type SimpleCreateOptions } from './node/create.ts';
 export type { BackupOptions } from './replication/backup.ts';
 export { backupOfRunning, type RunningBackupOptions, writeBackupFile } from './node/backup-file.ts';
 export { dataFolderAt } from './node/data-folder.ts';

@@ -48,6 +48,7 @@ export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {
   options: {
     // The replica checks the session, and has an error code of its own for it.
     propose: { ...waitRules, session: rules.any },
+    proposeExactlyOnce: waitRules,
     openSession: { ...waitRules, owner: rules.text },
     channelOver: { typeId: rules.whole(1) },
     barrier: waitRules,

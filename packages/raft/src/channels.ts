@@ -7,7 +7,7 @@
  * waiting ones, in the order in which they were made. The answers to messages that arrived together are sent together
  * as well.
  */
-import { callUser, type Clock, type Logger, silentLogger, type TimerHandle } from '@cluster/core';
+import { type AnyLogger, callUser, type Clock, guardedLogger, type TimerHandle } from '@cluster/core';
 import { calls } from './arguments.ts';
 import { guardedSend } from './guarded-ports.ts';
 import type { RaftChannel } from './ports.ts';
@@ -24,7 +24,7 @@ export interface GroupChannelsOptions {
   /** Receives messages for unknown groups, and invalid messages. */
   readonly onUnknown?: ((from: string, bytes: Uint8Array) => void) | undefined;
   /** Receives the errors of `onUnknown` and of the channel's `send`. */
-  readonly logger?: Logger | undefined;
+  readonly logger?: AnyLogger | undefined;
 }
 
 /** Messages that wait to be sent to one peer. */
@@ -63,15 +63,12 @@ class GroupChannels {
   // The peer whose messages are being handled. Answers to it wait until all of them are.
   #answering: string | null = null;
 
-  constructor(
-    channel: RaftChannel,
-    { clock, lingerMs = 20, onUnknown, logger = silentLogger }: GroupChannelsOptions,
-  ) {
+  constructor(channel: RaftChannel, { clock, lingerMs = 20, onUnknown, logger }: GroupChannelsOptions) {
     this.#channel = channel;
     this.#clock = clock;
     this.#lingerMs = lingerMs;
     this.#onUnknown = (from, bytes) => callUser(logger, 'onUnknown callback', onUnknown, from, bytes);
-    this.#transmit = guardedSend(channel, logger);
+    this.#transmit = guardedSend(channel, guardedLogger(logger));
     channel.onMessage((from, bytes) => this.#receive(from, bytes));
     channel.onPeerLost?.((peer) => this.#losses.forEach((lost) => lost(peer)));
   }

@@ -324,6 +324,18 @@ export const outcomeUnknown = (groupId: number, retry: 'safe' | 'unsafe'): Clust
     retry,
   });
 
+/** The error of a call that the caller cannot retry with the same session and sequence. */
+export const asUnsafe = ({ code, fault, message, cause }: ClusterError): ClusterError =>
+  new ClusterError({
+    code,
+    fault,
+    message,
+    advice: 'The command may have been applied, or may still be. Check before you propose it again.',
+    stateChanged: true,
+    retry: 'unsafe',
+    cause,
+  });
+
 const adviceFor = (retry: 'safe' | 'unsafe'): string =>
   retry === 'safe'
     ? 'It is safe to retry (with the same session and sequence, if it had them).'

@@ -1,12 +1,14 @@
 /** @packageDocumentation Raft on Node: a durable log in a data directory, and the system clock. */
 import {
+  type AnyLogger,
   type Disk,
-  type Logger,
   type Metrics,
   type Recording,
   runTask,
+  splitTelemetry,
   startWithSignal,
   type Task,
+  type TelemetryOptions,
   toPromise,
   type TraceOptions,
   type Tracer,
@@ -67,18 +69,19 @@ export interface StartRaftConfig extends ReplicaOptions {
 export interface StartRaftPorts {
   readonly channel: RaftChannel;
   readonly stateMachine: StateMachine;
-  readonly logger?: Logger | undefined;
+  readonly logger?: AnyLogger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;
 }
 
 /** Everything that {@link startRaft} needs, in one object. */
-export interface StartRaftOptions extends StartRaftConfig, Pick<StartRaftPorts, 'logger' | 'metrics'> {
+export interface StartRaftOptions extends StartRaftConfig, TelemetryOptions {
   readonly stateMachine: SimpleStateMachine;
   /** Connects the replicas, e.g. `channelOver(transport)`. Optional if this node is the only voter. */
   readonly channel?: RaftChannel | undefined;
 }
 
+type OptionalChannel<Ports> = Omit<Ports, 'channel'> & Pick<StartRaftOptions, 'channel'>;
 type AnyPorts = StartRaftPorts | WithSimpleStateMachine<StartRaftPorts>;
 
 /** Reports which parts of the write-ahead log in a data directory are intact or corrupt. The replica must be stopped. It writes nothing. */
@@ -113,40 +116,40 @@ async function alone<T>(
 
 /**
  * Starts a replica with a durable Raft log and snapshots in `dataDir`. It resolves before a leader is elected and before
- * the log is replayed, so await `read()` before you read the state machine.
+ * the log is replayed, so await `read()` before you read the state machine. Each port may be in either argument.
  *
  * @throws ClusterError `RAFT_ARGUMENT_INVALID`, `RAFT_DATA_LOCKED`, `RAFT_ABORTED`, or as `Raft.start` does.
  */
-export function startRaft(options: StartRaftOptions): Promise<Raft>;
 export function startRaft(
-  options: StartRaftConfig,
-  ports: WithSimpleStateMachine<StartRaftPorts>,
+  options: StartRaftOptions,
+  ports?: Partial<Omit<StartRaftPorts, 'stateMachine'>>,
 ): Promise<Raft>;
-export function startRaft(options: StartRaftConfig, ports: StartRaftPorts): Promise<Raft>;
-export async function startRaft(options: StartRaftConfig, ports?: AnyPorts): Promise<Raft> {
-  if (ports === undefined) return startRaft(...splitOptions(options as StartRaftOptions));
-  calls.check('startRaft', {
-    dataDir: options?.dataDir,
-    channel: ports?.channel,
-    stateMachine: ports?.stateMachine,
-  });
-  const { dataDir, wal, ...replicaOptions } = options;
-  return startReplica(replicaOptions, ports, () =>
-    openLogFolder({ dataDir, nodeId: options.nodeId, wal, metrics: ports.metrics }),
-  );
-}
-
-function splitOptions(options: StartRaftOptions): [StartRaftConfig, WithSimpleStateMachine<StartRaftPorts>] {
+export function startRaft(
+  options: StartRaftConfig & TelemetryOptions,
+  ports: OptionalChannel<WithSimpleStateMachine<StartRaftPorts>>,
+): Promise<Raft>;
+export function startRaft(
+  options: StartRaftConfig & TelemetryOptions,
+  ports: OptionalChannel<StartRaftPorts>,
+): Promise<Raft>;
+export async function startRaft(
+  options: StartRaftConfig & Partial<StartRaftOptions>,
+  given: Partial<OptionalChannel<AnyPorts>> = {},
+): Promise<Raft> {
   calls.check('startRaft', { dataDir: options?.dataDir });
+  const [{ dataDir, wal, channel, stateMachine, ...config }, others] = splitTelemetry(options, { ...given });
   // The port has no `snapshot`, and its `apply` takes a callback.
-  if (options.stateMachine?.apply?.length !== 2)
-    calls.check('startRaft', { 'options.stateMachine': options.stateMachine });
-  const { channel, stateMachine, logger, metrics, ...config } = options;
-  const isAlone = config.voters?.length === 1;
-  return [
-    config,
-    { channel: channel ?? ((isAlone ? noChannel : undefined) as RaftChannel), stateMachine, logger, metrics },
-  ];
+  if (others.stateMachine === undefined && stateMachine?.apply?.length !== 2)
+    calls.check('startRaft', { 'options.stateMachine': stateMachine });
+  const ports = {
+    ...others,
+    channel: others.channel ?? channel ?? (config.voters?.length === 1 ? noChannel : undefined),
+    stateMachine: others.stateMachine ?? stateMachine,
+  } as AnyPorts;
+  calls.check('startRaft', { channel: ports.channel, stateMachine: ports.stateMachine });
+  return startReplica(config, ports, () =>
+    openLogFolder({ dataDir, nodeId: config.nodeId, wal, metrics: ports.metrics }),
+  );
 }
 
 /** For a single voter. If members are added later, the replica logs why it cannot reach them. */

@@ -1,5 +1,14 @@
 /** What a replica needs from outside. Ports use callbacks, so that the simulator can control the order of events. */
-import type { Clock, Done, Logger, MarkShared, Metrics, Recording, Tracer, WallClock } from '@cluster/core';
+import type {
+  AnyLogger,
+  Clock,
+  Done,
+  MarkShared,
+  Metrics,
+  Recording,
+  Tracer,
+  WallClock,
+} from '@cluster/core';
 import type {
   AppliedEntry,
   Entry,
@@ -258,7 +267,7 @@ export interface RaftPorts {
   readonly markShared?: MarkShared | undefined;
   /** Detects that the process was suspended. Lease reads and stale reads need it. */
   readonly wallClock?: WallClock | undefined;
-  readonly logger?: Logger | undefined;
+  readonly logger?: AnyLogger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;
   /** Backs `dumpTrace()` and `inspectUrl`. `startRaft` creates it from the options `trace` and `inspect`. */

@@ -16,6 +16,7 @@ import type { RaftConfigInput } from './generated/options.ts';
 import { type Backup, backupOf, type HeldState } from './backup/backup.ts';
 import type { BackupLabel } from './backup/format.ts';
 import { aborted } from './errors.ts';
+import { ExactlyOnceProposer } from './exactly-once.ts';
 import type { ProposalResult } from './calls.ts';
 import type { MemberChange } from './core/configuration-changes.ts';
 import type { ChangeOptions, ProposeOptions, RaftEvent, RaftStatus, ReadOptions } from './api.ts';
@@ -41,10 +42,16 @@ export class Raft {
   readonly #onStop: () => Promise<void>;
   readonly #applied: AppliedLog;
   readonly #recording: Recording;
+  readonly #exactlyOnce: ExactlyOnceProposer;
   #stopped: Promise<void> | undefined;
 
-  private constructor(replica: RaftReplica, recording: Recording, onStop: () => Promise<void>) {
+  private constructor(
+    replica: RaftReplica,
+    { clock, recording = noRecording }: Pick<RaftPorts, 'clock' | 'recording'>,
+    onStop: () => Promise<void>,
+  ) {
     this.#recording = recording;
+    this.#exactlyOnce = new ExactlyOnceProposer(replica, clock);
     this.#replica = replica;
     this.#onStop = onStop;
     const { groupId } = replica.config;
@@ -75,7 +82,7 @@ export class Raft {
     onStop: () => Promise<void> = async () => undefined,
   ): Promise<Raft> {
     const replica = new RaftReplica(config, ports);
-    const raft = new Raft(replica, ports.recording ?? noRecording, onStop);
+    const raft = new Raft(replica, ports, onStop);
     await toPromise<void>((done) => replica.start(done));
     return raft;
   }
@@ -100,6 +107,19 @@ export class Raft {
       return toPromise((done) => this.#replica.propose(command, options, done));
     return this.#call(calls.mistake('propose', { command }, options), options, (done) =>
       this.#replica.propose(command, options, done),
+    );
+  }
+
+  /**
+   * Like {@link Raft.propose}, but retries through leader changes and lost messages until the command has been applied exactly once. It
+   * manages the client session and its sequence numbers. Concurrent commands may be applied in any order.
+   *
+   * @param options there is no default timeout: without a majority, the call waits.
+   * @throws ClusterError as `propose`. With `retry: 'unsafe'`, the command may have been applied once.
+   */
+  proposeExactlyOnce(command: Uint8Array, options: WaitOptions = noOptions): Promise<ProposalResult> {
+    return this.#call(calls.mistake('proposeExactlyOnce', { command }, options), options, (done) =>
+      this.#exactlyOnce.propose(command, options.timeoutMs ?? Infinity, done),
     );
   }
 

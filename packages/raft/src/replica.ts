@@ -9,12 +9,12 @@ import {
   type ClusterError,
   type Done,
   Driver,
+  guardedLogger,
   type Logger,
   type LogLevel,
   parseConfig,
   Prng,
   runTask,
-  silentLogger,
   type Task,
   wait,
 } from '@cluster/core';
@@ -119,7 +119,7 @@ export class RaftReplica {
     this.#storage = guardedLog(storage);
     this.#send = guardedSend(channel, { log: (level, message, more) => this.#log(level, message, more) });
     this.#afterTurn = ports.afterTurn ?? ((run) => run());
-    this.logger = ports.logger ?? silentLogger;
+    this.logger = guardedLogger(ports.logger);
     this.#metrics = raftMetrics(ports.metrics, this.config.groupId);
     this.#meter = new Meter(this.#metrics, ports.clock);
     this.#stateMachine = new StateMachineCaller({
@@ -727,7 +727,7 @@ export class RaftReplica {
 
   #log(level: LogLevel, message: string, more: Readonly<Record<string, unknown>> = {}): void {
     const fields = { node: this.config.nodeId, group: this.config.groupId, ...more };
-    callUser(undefined, 'logger', () => this.logger.log(level, message, fields));
+    this.logger.log(level, message, fields);
   }
 
   #fail(what: FailureCause, error: ClusterError): void {

@@ -14,6 +14,10 @@ export const isSimple = (given: StateMachine | SimpleStateMachine): given is Sim
   given.apply.length < 2 &&
   !('images' in given);
 
+/** Converts `{ apply, snapshot, restore }` to the port, for one start of a replica. A port is returned unchanged. */
+export const toStateMachine = (given: StateMachine | SimpleStateMachine, groupId = 0): StateMachine =>
+  isSimple(given) ? new SimpleStateMachineAdapter(given, groupId) : given;
+
 const chunkBytes = 1024 * 1024;
 const empty = new Uint8Array(0);
 

@@ -1,4 +1,4 @@
-import type { Clock, Logger, WallClock } from '@cluster/core';
+import { type AnyLogger, type Clock, guardedLogger, type WallClock } from '@cluster/core';
 import { localCoordination } from '@cluster/leases';
 import { sessionsConfigSchema } from './config.ts';
 import { SessionEngine } from './engine.ts';
@@ -14,7 +14,7 @@ export function localSessions({
   readonly clock: Clock;
   readonly wallClock: WallClock;
   /** Receives the errors of `close()` handlers. */
-  readonly logger?: Logger;
+  readonly logger?: AnyLogger;
 }): {
   readonly sessions: Sessions;
   readonly stop: () => void;
@@ -30,7 +30,7 @@ export function localSessions({
   const engine = new SessionEngine({
     ...shared,
     wallClock,
-    logger,
+    logger: guardedLogger(logger),
     tracer: undefined,
     limits: { ownMax, bytesMax, idleMs, copySilenceMs: 100 },
     afterTurn: (run) => void clock.setTimer(0, run),

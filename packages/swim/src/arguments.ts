@@ -13,9 +13,8 @@ const address: ValueRule = {
   expected: 'an address, { host, port }',
 };
 const seeds: ValueRule = {
-  accepts: (value) =>
-    typeof value === 'string' || (Array.isArray(value) && value.every((one) => typeof one === 'string')),
-  expected: '"host:port", or an array of them',
+  accepts: (value) => [value].flat().every((one) => typeof one === 'string' || address.accepts(one)),
+  expected: '"host:port", { host, port }, or an array of them',
 };
 const tags: ValueRule = {
   accepts: (value) =>
@@ -36,6 +35,7 @@ export const calls = new CallChecks('SWIM_ARGUMENT_INVALID', {
     address,
     change: rules.oneOf(['install', 'use', 'remove']),
     handler: rules.callable,
+    join: seeds,
     key: rules.text,
     member: rules.name,
     name: rules.text,
@@ -43,12 +43,15 @@ export const calls = new CallChecks('SWIM_ARGUMENT_INVALID', {
     payload,
     ports: object,
     seeds,
+    swim: rules.supplied('members'),
+    tag: rules.name,
+    target: rules.supplied('setEndpoints'),
     tags,
     to: address,
     value: payload,
   },
   options: {
-    join: signal,
+    join: { ...signal, retry: rules.flag },
     changeKey: signal,
     changePoolKey: signal,
     leave: signal,

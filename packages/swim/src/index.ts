@@ -14,6 +14,7 @@ export {
   parseDatacenterConfig,
 } from './datacenter/config.ts';
 export { Datacenter, type DatacenterPorts } from './datacenter/datacenter.ts';
+export { type EndpointList, type MemberDirectory, memberDirectory, syncEndpoints } from './discovery.ts';
 export type { Query, QueryAnswer, QueryHandler, QuerySink } from './engine/serf-layer.ts';
 export { diskIncarnations, diskKeys, diskPeers } from './stores.ts';
 export type {
@@ -47,10 +48,12 @@ export type { KeyChange } from './engine/gossip-keys.ts';
 export type { PingTrain } from './engine/path-pings.ts';
 export {
   type Cancellable,
+  type JoinOptions,
   type PingOptions,
   type PoolKeyChange,
   type QueryOptions,
   type QueryReply,
+  type Seeds,
   Swim,
 } from './swim.ts';
 export { parseQuorumConfig, type QuorumConfig, quorumConfigSchema } from './quorum/config.ts';

@@ -1,5 +1,16 @@
 /** @packageDocumentation Membership on Node, with UDP and TCP sockets, AES-GCM encryption and a data directory. */
-import { type Logger, type Metrics, startWithSignal, type TraceOptions, type Tracer } from '@cluster/core';
+import {
+  type AnyLogger,
+  type Metrics,
+  splitTelemetry,
+  startWithSignal,
+  type Address,
+  argumentError,
+  type TelemetryOptions,
+  toAddress,
+  type TraceOptions,
+  type Tracer,
+} from '@cluster/core';
 import {
   fileDisk,
   resolveAddress,
@@ -16,18 +27,31 @@ import { Datacenter } from './datacenter/datacenter.ts';
 import { keyring } from './node/keyring.ts';
 import type { Admission, IncarnationStore, KeyStore, PeerStore, SwimDelegate, SwimPorts } from './ports.ts';
 import { diskIncarnations, diskKeys, diskPeers } from './stores.ts';
-import { type Cancellable, Swim } from './swim.ts';
+import { type Cancellable, joinInBackground, parseSeeds, type Seeds, Swim } from './swim.ts';
 
 export { keyring } from './node/keyring.ts';
 
 /** The settings of a member, and how to start it. `signal` aborts the start, or stops the member, without leaving, if it fires later. */
 export type StartSwimOptions = SwimConfigInput & TraceOptions & Cancellable;
 
+/** {@link StartSwimOptions}, with the names and forms that the other packages use. */
+export interface SwimOptions extends Omit<StartSwimOptions, 'name' | 'bind' | 'advertise'>, TelemetryOptions {
+  /** The member's name, unique in the pool. Either it or `name` is required. */
+  readonly nodeId?: string | undefined;
+  readonly name?: string | undefined;
+  /** The gossip address, such as `'10.0.0.1:7946'`. Default: a free loopback port. */
+  readonly bind?: string | Address | undefined;
+  /** The address that others dial. Default: the bound one. */
+  readonly advertise?: string | Address | undefined;
+  /** Seeds that the member joins in the background. It retries until one responds, so members can start in any order. */
+  readonly join?: Seeds | undefined;
+}
+
 const signalCodes = { abortedCode: 'SWIM_ABORTED', invalidCode: 'SWIM_ARGUMENT_INVALID' };
 
 /** Optional ports of a member on Node. */
 export interface SwimExtras {
-  readonly logger?: Logger | undefined;
+  readonly logger?: AnyLogger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;
   /** Replaces the file for the incarnation in `dataDir`. */
@@ -68,23 +92,30 @@ export function swimPorts(config: SwimConfigInput, extras: SwimExtras = {}): Swi
  */
 export async function startDatacenter(
   { signal, ...config }: DatacenterConfigInput & Cancellable,
-  extras: { readonly lan?: SwimExtras; readonly wan?: SwimExtras } = {},
+  extras: Pick<SwimExtras, 'logger'> & { readonly lan?: SwimExtras; readonly wan?: SwimExtras } = {},
 ): Promise<Datacenter> {
   const { lan, wan } = parseDatacenterConfig(config);
-  return startWithSignal({ ...signalCodes, signal, logger: extras.lan?.logger }, () =>
-    Datacenter.start(config, { lan: swimPorts(lan, extras.lan), wan: swimPorts(wan, extras.wan) }),
+  const { logger } = extras;
+  return startWithSignal({ ...signalCodes, signal, logger: extras.lan?.logger ?? logger }, () =>
+    Datacenter.start(config, {
+      lan: swimPorts(lan, { logger, ...extras.lan }),
+      wan: swimPorts(wan, { logger, ...extras.wan }),
+    }),
   );
 }
 
 /**
- * Starts a member. It is alone until it joins, or rejoins the members stored in `dataDir`.
+ * Starts a member. It resolves before the member has joined its seeds, or rejoined the members stored in `dataDir`.
  * @throws ClusterError `SWIM_CONFIG_INVALID`, `SWIM_KEY_INVALID`, `SWIM_PORT_IN_USE`, `SWIM_ABORTED`, or a disk or network error.
  */
-export async function startSwim(options: StartSwimOptions, extras: SwimExtras = {}): Promise<Swim> {
-  calls.check('startSwim', { options, ports: extras });
-  const { signal, trace, inspect, ...config } = options;
+export async function startSwim(options: SwimOptions, ports: SwimExtras = {}): Promise<Swim> {
+  calls.check('startSwim', { options, ports });
+  const [{ signal, trace, inspect, join = [], ...settings }, extras] = splitTelemetry(options, ports);
+  calls.check('startSwim', { join });
+  const seeds = parseSeeds(join);
+  const config = toConfig(settings);
   const { logger, tracer } = extras;
-  return startWithSignal({ ...signalCodes, signal, logger }, () =>
+  const swim = await startWithSignal({ ...signalCodes, signal, logger }, () =>
     withRecording(
       { trace, inspect },
       { nodeId: config.name, code: 'SWIM_CONFIG_INVALID', logger, tracer },
@@ -92,4 +123,16 @@ export async function startSwim(options: StartSwimOptions, extras: SwimExtras = 
         Swim.start(config, { ...swimPorts(config, extras), tracer: recording.tracer, recording }),
     ),
   );
+  if (seeds.length > 0) joinInBackground(swim, seeds);
+  return swim;
+}
+
+/** The schema validates the result. */
+function toConfig({ nodeId, name = nodeId, bind, advertise, ...settings }: SwimOptions): SwimConfigInput {
+  if (nodeId !== undefined && nodeId !== name)
+    throw argumentError(
+      'SWIM_CONFIG_INVALID',
+      'nodeId and name are the same setting, so they must not differ',
+    );
+  return { ...settings, name, bind: toAddress(bind), advertise: toAddress(advertise) } as SwimConfigInput;
 }

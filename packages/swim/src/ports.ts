@@ -1,12 +1,12 @@
 /** The ports of membership, besides those of `@cluster/core`. */
 import type {
+  AnyLogger,
   Address,
   Clock,
   ClusterError,
   DatagramPort,
   Done,
   DuplexPort,
-  Logger,
   Metrics,
   Recording,
   Tracer,
@@ -122,7 +122,7 @@ export interface SwimPorts {
   readonly admission?: Admission | undefined;
   /** Called once if this member stops by itself: it lost a name conflict (`SWIM_NAME_LOST`), or hit an internal error (`SWIM_BUG`). */
   readonly onFailure?: ((error: ClusterError) => void) | undefined;
-  readonly logger?: Logger | undefined;
+  readonly logger?: AnyLogger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;
   /** Backs `dumpTrace()` and `inspectUrl`. Set by `startSwim`. */

@@ -2,14 +2,18 @@
 import {
   abortable,
   type Address,
+  type Clock,
+  describeError,
   type Done,
   type DumpTraceOptions,
   EventHub,
   fromBase64,
   guardedLogger,
+  type Logger,
   noRecording,
   onAbort,
   type Recording,
+  withFirstAbort,
   withReason,
 } from '@cluster/core';
 import { calls } from './arguments.ts';
@@ -19,7 +23,8 @@ import { SwimEngine } from './engine.ts';
 import type { KeyChange } from './engine/gossip-keys.ts';
 import type { PingTrain } from './engine/path-pings.ts';
 import type { Query, QueryAnswer } from './engine/serf-layer.ts';
-import { aborted, throwIfAborted } from './errors.ts';
+import { aborted, hasLeft, notRunning, throwIfAborted } from './errors.ts';
+import { joinWithRetry } from './join-retry.ts';
 import { Metadata } from './metadata.ts';
 import { coalescing, type Member, type MembershipEvent } from './member.ts';
 import type { SwimPorts } from './ports.ts';
@@ -36,6 +41,15 @@ import { decodeKeyAnswer, encodeKeyRequest } from './wire/serf.ts';
 /** Options of a call that can be cancelled. */
 export interface Cancellable {
   readonly signal?: AbortSignal | undefined;
+}
+
+/** One seed or several: each `host:port` or an address. Names are resolved, and IPv6 is written `[::1]:7000`. */
+export type Seeds = string | Address | readonly (string | Address)[];
+
+/** How a member joins. */
+export interface JoinOptions extends Cancellable {
+  /** Retries unreachable seeds with backoff, until one responds or `signal` aborts. Default: one attempt. */
+  readonly retry?: boolean | undefined;
 }
 
 /** How a member is pinged. */
@@ -75,8 +89,27 @@ const answersMax = 200_000;
 const bytesOf = (payload: Uint8Array | string): Uint8Array =>
   typeof payload === 'string' ? new TextEncoder().encode(payload) : payload;
 
+/** @throws ClusterError `SWIM_SEED_INVALID` */
+export const parseSeeds = (seeds: Seeds): readonly Address[] =>
+  [seeds].flat().map((seed) => (typeof seed === 'string' ? parseAddress(seed) : seed));
+
+/** Implements the option `join` of `startSwim`. */
+export let joinInBackground: (swim: Swim, seeds: readonly Address[]) => void;
+
 /** A member of a gossip pool. Calls validate their arguments first, and throw `SWIM_ARGUMENT_INVALID` without changing anything. */
 export class Swim {
+  static {
+    joinInBackground = (swim, seeds) =>
+      void swim.#joinWithRetry(seeds, undefined, true).catch((error: unknown) => {
+        if (!swim.#ending.signal.aborted)
+          swim.#logger.log('error', 'stopped joining', { error: describeError(error) });
+      });
+  }
+
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  /** Aborts when this member leaves or stops. */
+  readonly #ending = new AbortController();
   readonly #engine: SwimEngine;
   readonly #events: EventHub<MembershipEvent>;
   readonly #recording: Recording;
@@ -91,13 +124,15 @@ export class Swim {
     eventsMax: number,
     { clock, logger, recording = noRecording }: SwimPorts,
   ) {
+    this.#clock = clock;
+    this.#logger = guardedLogger(logger);
     this.#engine = engine;
     this.#recording = recording;
     this.#events = new EventHub<MembershipEvent>({
       capacity: eventsMax,
       coalesce: coalescing,
       onOverflow: (dropped) => ({ type: 'Overflow', member: null, dropped, atMs: clock.nowMs() }),
-      logger: guardedLogger(logger),
+      logger: this.#logger,
     });
     this.metadata = new Metadata(engine.metadata, engine.self().name);
     engine.onEvent((event) => {
@@ -131,16 +166,37 @@ export class Swim {
 
   /**
    * Joins a pool through seed members. One that responds is enough.
-   * @param seeds one `host:port` or several; names are resolved, and IPv6 is written `[::1]:7000`.
    * @returns the number of seeds that responded.
    * @throws ClusterError `SWIM_JOIN_FAILED`, `SWIM_KEY_MISMATCH` or `SWIM_LABEL_MISMATCH` when none did, naming each and why;
    * `SWIM_SEED_INVALID`; `SWIM_LEFT` after `leave`.
    */
-  async join(seeds: string | readonly string[], options: Cancellable = {}): Promise<number> {
+  async join(seeds: Seeds, options: JoinOptions = {}): Promise<number> {
     calls.check('join', { seeds }, options);
-    const { signal } = options;
+    const { signal, retry = false } = options;
     throwIfAborted(signal);
-    const addresses = (typeof seeds === 'string' ? [seeds] : seeds).map(parseAddress);
+    const addresses = parseSeeds(seeds);
+    return retry ? this.#joinWithRetry(addresses, signal, false) : this.#joinOnce(addresses, signal);
+  }
+
+  #joinWithRetry(
+    seeds: readonly Address[],
+    signal: AbortSignal | undefined,
+    retriesMismatch: boolean,
+  ): Promise<number> {
+    const ending = this.#ending.signal;
+    return withFirstAbort([signal, ending], (first) =>
+      joinWithRetry({
+        clock: this.#clock,
+        logger: this.#logger,
+        join: () => (ending.aborted ? Promise.reject(ending.reason as Error) : this.#joinOnce(seeds, signal)),
+        isAlone: () => this.alive().length <= 1,
+        signal: first,
+        retriesMismatch,
+      }),
+    );
+  }
+
+  #joinOnce(addresses: readonly Address[], signal: AbortSignal | undefined): Promise<number> {
     const before = this.#joining;
     const turn = before === null ? Promise.resolve() : abortable(signal, aborted, () => before);
     const joined = turn.then(() => cancellable<number>((done) => this.#engine.join(addresses, done), signal));
@@ -395,6 +451,7 @@ export class Swim {
     calls.check('leave', {}, options);
     const { signal } = options;
     throwIfAborted(signal);
+    this.#ending.abort(hasLeft());
     await cancellable<void>((done) => this.#engine.leave(done), signal);
   }
 
@@ -415,6 +472,7 @@ export class Swim {
   }
 
   #close(done: () => void = () => undefined): void {
+    this.#ending.abort(notRunning());
     for (const quorum of this.#quorums) quorum.stop();
     this.#engine.stop(done);
     this.#events.close();

@@ -75,11 +75,12 @@ export class LocalNode {
     this.config = parseTransportConfig(config);
     this.limits = limitsOf(this.config);
     this.ports = ports;
-    this.directory = guardDirectory(ports.directory, ports.logger);
+    const logger = guardedLogger(ports.logger);
+    this.directory = guardDirectory(ports.directory, logger);
     this.clock = ports.clock;
     this.metrics = new TransportMetrics(ports.metrics);
-    this.log = new EventLog(ports.clock, this.metrics, guardedLogger(ports.logger));
-    this.handlers = new Handlers(this.config, ports.logger);
+    this.log = new EventLog(ports.clock, this.metrics, logger);
+    this.handlers = new Handlers(this.config, logger);
     this.payloads = new PayloadPool(ports.allocate);
     this.compression = new Compression(compressionUse(config), this.config, ports.compressor, this.metrics);
     this.deadlines = callDeadlines(ports);

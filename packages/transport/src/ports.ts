@@ -1,5 +1,6 @@
 /** The ports of the transport. */
 import type {
+  AnyLogger,
   Address,
   Clock,
   ClusterError,
@@ -7,7 +8,6 @@ import type {
   Duplex,
   DuplexHandlers,
   DuplexListener,
-  Logger,
   MarkShared,
   Metrics,
   Recording,
@@ -106,7 +106,7 @@ export interface TransportPorts {
   readonly compressor?: Compressor | undefined;
   /** Called once if the transport stops because of a bug (`TRANSPORT_BUG`). */
   readonly onFailure?: ((error: ClusterError) => void) | undefined;
-  readonly logger?: Logger | undefined;
+  readonly logger?: AnyLogger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;
   /** Backs `dumpTrace()` and `inspectUrl`. `startTransport` provides it. */

@@ -69,7 +69,7 @@ export class Transport {
     this.#logger = guardedLogger(ports.logger);
     this.#recording = ports.recording ?? noRecording;
     this.#events = new EventHub({
-      logger: ports.logger,
+      logger: this.#logger,
       onOverflow: (dropped) => ({ type: 'Overflow', dropped }),
     });
     this.#engine.onPeer((event) => {
@@ -390,7 +390,8 @@ function checkType(typeId: number, isHandled: boolean, { limit }: HandlerOptions
       code: 'TRANSPORT_TYPE_INVALID',
       fault: 'caller',
       message: `Cannot register message type ${typeId}: ${isHandled ? 'it already has a handler' : 'it must be an integer from 1 to 65535'}.`,
-      advice: 'Register one handler per type. Use types from 64: Raft uses 1-15, and the manager 16-63.',
+      advice:
+        'Register one handler per type. Use types from 65: the manager uses 1 to 63, and channelOver() of @cluster/raft uses 64.',
     });
   }
   if (limit === undefined || (limit.perSecond > 0 && (limit.burst ?? 1) >= 1)) return;

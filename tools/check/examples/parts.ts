@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { failureOf, formatAddress, Workers } from '@cluster/core';
-import { pinoLogger, systemClock } from '@cluster/core/node';
+import { systemClock } from '@cluster/core/node';
 import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
 import { ClusterClient, ClusterError, ClusterNetworkManager } from '@cluster/manager/node';
 import { openTelemetry } from '@cluster/manager/opentelemetry';
@@ -196,7 +196,7 @@ await Promise.all(nodes.map((node) => node.stop()));
   const said: unknown[] = [];
   const say = (_fields: unknown, message: string): void => void said.push(message);
   const pino = () => ({ debug: say, info: say, warn: say, error: say });
-  const manager = await ClusterNetworkManager.create({ logger: pinoLogger(pino()) }); // of '@cluster/core/node'
+  const manager = await ClusterNetworkManager.create({ logger: pino() });
   await manager.start();
   console.log(said.length > 0); // → true
   await manager.stop();

@@ -52,11 +52,3 @@ export function jsonLogger(
     },
   };
 }
-
-/** A logger whose methods take the fields first, as those of pino and bunyan do. */
-export type FieldsFirstLogger = Readonly<Record<LogLevel, (fields: object, message: string) => void>>;
-
-/** Writes to a logger of pino or bunyan: `create({ logger: pinoLogger(pino()) })`. */
-export const pinoLogger = (logger: FieldsFirstLogger): Logger => ({
-  log: (level, message, fields = {}) => logger[level](fields, message),
-});

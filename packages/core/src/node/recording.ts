@@ -1,25 +1,31 @@
 /** Implements `trace`, `inspect` and `dumpTrace()` on Node: a ring of recent steps, a trace file and the inspection server. */
 import { channel } from 'node:diagnostics_channel';
-import { writeFile } from 'node:fs/promises';
 import * as z from 'zod';
+import type { AnyLogger } from '../any-logger.ts';
 import { argumentCheck, argumentError } from '../arguments.ts';
-import { type Logger, silentLogger } from '../ports.ts';
+import { guardedLogger } from '../loggers.ts';
 import { RingRecorder } from '../recorder.ts';
-import { encodeTrace, traceHeader, type TraceSink } from '../trace.ts';
+import { traceHeader, type TraceSink } from '../trace.ts';
 import { Tracer } from '../tracer.ts';
-import { noRecording, type Recording, type TraceOptions, type TraceSettings } from '../tracing/recording.ts';
+import {
+  isSharedTrace,
+  noRecording,
+  type Recording,
+  type TraceOptions,
+  type TraceSettings,
+} from '../tracing/recording.ts';
 import { redactValues } from '../tracing/redact-values.ts';
 import { callUser } from '../user-callback.ts';
 import { systemClock, systemWallClock } from './clock.ts';
 import type { InspectServer } from './inspect-server.ts';
-import { fromDiskFailure } from './system-error.ts';
+import { dumpRecords } from './trace-dump.ts';
 
 /** The node that is recorded. */
 export interface RecordingSource {
   readonly nodeId: string | undefined;
   /** The package's error code for an invalid option, e.g. `RAFT_CONFIG_INVALID`. */
   readonly code: string;
-  readonly logger?: Logger | undefined;
+  readonly logger?: AnyLogger | undefined;
   /** A tracer that the caller supplied. It is passed through, and cannot be combined with `trace` or `inspect`. */
   readonly tracer?: Tracer | undefined;
   /** For the trace header, in addition to the Node version. */
@@ -66,11 +72,37 @@ function stepsOf({ trace, inspect }: TraceOptions, { code, tracer }: RecordingSo
   return steps;
 }
 
+/** One package's view of a shared trace, which stays open when that package stops. */
+function borrow(shared: Recording, { inspect }: TraceOptions, { code, tracer }: RecordingSource): Recording {
+  if (inspect === true || tracer !== undefined)
+    throw argumentError(
+      code,
+      'A shared trace cannot be combined with a custom tracer or with inspect, which is an option of startTrace()',
+    );
+  let isClosed = false;
+  return {
+    tracer: shared.tracer,
+    get isClosed() {
+      return isClosed;
+    },
+    get inspectUrl() {
+      return shared.inspectUrl;
+    },
+    dump: (path, options) => shared.dump(path, options),
+    open: () => Promise.resolve(),
+    async close() {
+      isClosed = true;
+    },
+  };
+}
+
 /** Creates the recording that the options ask for. The caller calls `open()` on start and `close()` on stop. */
 export function createRecording(options: TraceOptions, source: RecordingSource): Recording {
+  if (isSharedTrace(options.trace)) return borrow(options.trace.recording, options, source);
   const steps = stepsOf(options, source);
   if (steps === 0) return { ...noRecording, tracer: source.tracer };
-  const { nodeId = 'local', logger = silentLogger, config = {} } = source;
+  const { nodeId = 'local', config = {} } = source;
+  const logger = guardedLogger(source.logger);
   const versions = { node: process.version, ...source.versions };
   const ring = new RingRecorder(steps);
   const { onStep } = typeof options.trace === 'object' ? options.trace : {};
@@ -101,13 +133,8 @@ export function createRecording(options: TraceOptions, source: RecordingSource):
       const schema = z.strictObject({ values: z.boolean().optional() }).optional();
       const { values = false } = checkArgument(schema, dumpOptions, 'dumpTrace(options)') ?? {};
       const note = `live node ${nodeId}; ${ring.dropped} older records were dropped`;
-      const records = [...ring.dump(traceHeader({ versions, config, note }))];
-      const text = encodeTrace(values ? records : redactValues(records));
-      if (path === undefined) return text;
-      await writeFile(path, text, { mode: 0o600 }).catch((error: unknown) => {
-        throw fromDiskFailure(error, `Cannot write the trace to ${path}`);
-      });
-      return path;
+      const records = ring.dump(traceHeader({ versions, config, note }));
+      return dumpRecords(values ? records : redactValues(records), path);
     },
     async open() {
       if (options.inspect !== true) return;

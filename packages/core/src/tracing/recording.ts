@@ -7,9 +7,9 @@ import type { Tracer } from '../tracer.ts';
 export interface TraceOptions {
   /**
    * Keeps the most recent steps in memory for `dumpTrace()`. `true` keeps 4,096, which takes about 12 MB. `{ steps: 0 }` is the same as
-   * `false`. Default: off, unless `inspect` is set or `@cluster/lab/vitest` is loaded.
+   * `false`. The result of `startTrace()` makes several packages share one trace. Default: off, unless `inspect` is set or `@cluster/lab/vitest` is loaded.
    */
-  readonly trace?: boolean | TraceSettings | undefined;
+  readonly trace?: boolean | TraceSettings | SharedTrace | undefined;
   /**
    * Streams the steps at `inspectUrl`, for `cluster-lab --live`. The server listens on 127.0.0.1 and requires the token in the URL.
    * Payloads and keys are redacted. Default: false.
@@ -24,6 +24,27 @@ export interface TraceSettings {
   /** Is called with every step, unredacted, and must not modify it. `xstateInspector` of `@cluster/lab` creates such a function. */
   readonly onStep?: ((step: TraceStep) => void) | undefined;
 }
+
+/** A trace that several packages share. `startTrace()` of `@cluster/core/node` creates it. */
+export interface SharedTrace extends Pick<TraceSettings, 'steps'>, AsyncDisposable {
+  readonly nodeId: string;
+  /** What the packages record into. */
+  readonly recording: Recording;
+  /** The URL for `cluster-lab --live`; null unless started with `inspect: true`. */
+  readonly inspectUrl: string | null;
+  /** Writes the recent steps of all packages to a file and returns its path. Without a path, returns the trace as text. */
+  dumpTrace(path?: string, options?: DumpTraceOptions): Promise<string>;
+  /** Stops the inspection server. Idempotent. */
+  stop(): Promise<void>;
+}
+
+/** Whether the option `trace` is the result of `startTrace()`. */
+export const isSharedTrace = (trace: unknown): trace is SharedTrace =>
+  typeof (trace as Partial<SharedTrace> | null | undefined)?.recording?.dump === 'function';
+
+/** The node ID of a shared trace: the default for packages that need none otherwise. */
+export const nodeIdIn = (trace: TraceOptions['trace']): string | undefined =>
+  isSharedTrace(trace) ? trace.nodeId : undefined;
 
 /** What `dumpTrace()` includes. */
 export interface DumpTraceOptions {

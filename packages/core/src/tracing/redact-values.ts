@@ -8,20 +8,21 @@ import type { TraceRecord } from '../trace.ts';
 /** @returns the replacement, or undefined to descend into the value. */
 type Replace = (value: unknown, field: string) => unknown;
 
-export function redactValues(records: readonly TraceRecord[]): readonly TraceRecord[] {
+export function* redactValues(records: Iterable<TraceRecord>): Generator<TraceRecord> {
   const byCore: Readonly<Record<string, Replace>> = {
     balancer: numberingStatements(),
     swim: inGossip,
     serf: inGossip,
     metadata: inGossip,
   };
-  return records.map((record) => {
+  const redact = (record: TraceRecord): TraceRecord => {
     if (record.kind === 'header') return record;
     const replace = record.core.startsWith('raft:') ? inLog : byCore[record.core];
     if (replace === undefined) return record;
     if (record.kind !== 'checkpoint') return replaced(record, replace) as TraceRecord;
     return { ...record, state: packPlain(replaced(unpackPlain(record.state), replace)) };
-  });
+  };
+  for (const record of records) yield redact(record);
 }
 
 /** Blanks all bytes, whatever their field is called, so that a new field leaks nothing. */

@@ -2,7 +2,13 @@
 import { randomInt } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { parseBalancerConfig } from '@cluster/balancer';
-import { type Address, type ClusterError, guardedLogger, type Logger, MetricsRegistry } from '@cluster/core';
+import {
+  type AnyLogger,
+  type Address,
+  type ClusterError,
+  guardedLogger,
+  MetricsRegistry,
+} from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
 import { startTransport } from '@cluster/transport/node';
 import { MemberDirectory } from '../membership/directory.ts';
@@ -47,7 +53,7 @@ export interface ConnectOptions {
   readonly queryTimeoutMs?: number;
   /** How long a node may be unresponsive before a query is retried on another one. Default 2,000 ms. */
   readonly attemptTimeoutMs?: number;
-  readonly logger?: Logger;
+  readonly logger?: AnyLogger;
 }
 
 /** Delay before the nodes are retried. */
@@ -60,11 +66,15 @@ export class ClusterClient extends PortableClient {
    * @throws ClusterError `MANAGER_CONNECT_FAILED`, `MANAGER_CERTIFICATE_UNREADABLE`, `MANAGER_CERTIFICATE_MISMATCH`, or
    * the error with which all nodes rejected the client.
    */
-  static async connect(options: ConnectOptions): Promise<ClusterClient> {
+  static async connect(
+    options: ConnectOptions,
+    ports?: Pick<ConnectOptions, 'logger'>,
+  ): Promise<ClusterClient> {
     calls.check('connect', { clusterName: options?.clusterName, nodes: options?.nodes }, options);
     const { clusterName, connectTimeoutMs = 5000 } = options;
-    checkParts('connect', { logger: options.logger });
-    const logger = guardedLogger(options.logger);
+    const givenLogger = ports?.logger ?? options.logger;
+    checkParts('connect', { logger: givenLogger });
+    const logger = guardedLogger(givenLogger);
     const { datacenter, rack, strategy, queryTimeoutMs = 10_000, attemptTimeoutMs = 2000 } = options;
     const given = Object.entries({ datacenter, rack, strategy }).filter(
       ([, value]) => value !== undefined && value !== '',

@@ -3,7 +3,15 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { BalancerConfigInput } from '@cluster/balancer';
-import { type Address, guardedLogger, type Logger, MetricsRegistry } from '@cluster/core';
+import {
+  type AnyLogger,
+  type Address,
+  guardedLogger,
+  isSharedTrace,
+  type Logger,
+  MetricsRegistry,
+  type SharedTrace,
+} from '@cluster/core';
 import {
   createRecording,
   jsonLogger,
@@ -13,7 +21,12 @@ import {
   withoutAsyncContext,
 } from '@cluster/core/node';
 import type { HealthConfigInput } from '@cluster/health';
-import type { RaftConfigInput, WalConfigInput } from '@cluster/raft';
+import {
+  type RaftConfigInput,
+  type SimpleStateMachine,
+  toStateMachine,
+  type WalConfigInput,
+} from '@cluster/raft';
 import type { SwimConfigInput } from '@cluster/swim';
 import type { Database, StateMachine } from '@cluster/transactions';
 import type { TransportConfigInput } from '@cluster/transport';
@@ -58,59 +71,89 @@ interface SectionOptions {
 
 /** The options of `create()`. None is required for a node on loopback. */
 export interface CreateOptions
-  extends Omit<ManagerConfigInput, keyof SectionOptions>, SectionOptions, DatabasesInput {
+  extends Omit<ManagerConfigInput, keyof SectionOptions | 'trace'>, SectionOptions, DatabasesInput {
   /** Executes queries and applies writes. */
   readonly database?: Database;
   /** Applies proposed commands if there is no database. Default: commands are committed and have an empty result. */
   readonly stateMachine?: StateMachine;
   /** Maps keys to replicas: a query with a `key` is routed to them first. */
   readonly replicas?: ReplicaMap;
-  /** Default: warnings and errors to standard error. */
-  readonly logger?: Logger;
+  /** `console`, a pino or bunyan logger, or a `Logger`. Default: warnings and errors to standard error. */
+  readonly logger?: AnyLogger;
   /** Default: a new registry. */
   readonly metrics?: MetricsRegistry;
   /** Records a span for each query, message, transaction and session call: see `openTelemetry()`. */
   readonly tracing?: Tracing;
+  /** The steps to keep for `dumpTrace()`, or a trace of `startTrace()` that other packages share. */
+  readonly trace?: ManagerConfigInput['trace'] | SharedTrace;
 }
+
+/** {@link CreateOptions} with a state machine in the form that `startRaft` takes: `{ apply, snapshot, restore }`. */
+export interface SimpleCreateOptions extends Omit<CreateOptions, 'stateMachine'> {
+  readonly stateMachine: SimpleStateMachine;
+}
+
+type AnyOptions = CreateOptions | SimpleCreateOptions;
+
+/** The second argument of `create(options)`, as in the start functions of the other packages. */
+type CreatePorts = Pick<CreateOptions, 'logger' | 'metrics'>;
 
 /**
  * One cluster node: `create()` it, `start()` it, and `joinCluster()` through any other node. Every method validates its
  * arguments first, in any lifecycle state: `MANAGER_ARGUMENT_INVALID` names the invalid one, and no state has changed.
  */
 export class ClusterNetworkManager extends PortableManager {
+  /** A node at `address` whose state machine is `{ apply, snapshot, restore }`. */
+  static create(address: string, options: Omit<SimpleCreateOptions, 'bind'>): Promise<ClusterNetworkManager>;
   /**
    * A node that gossips at `address` (`host:port`). It works alone immediately, and the cluster grows to three voters once three such nodes
    * have joined. It is short for `{ bind: address, voters: { expect: 3 }, bootstrap: 'alone' }`.
    * @param options any other setting. With `voters`, `bootstrap` has its usual default.
    */
   static create(address: string, options?: Omit<CreateOptions, 'bind'>): Promise<ClusterNetworkManager>;
+  /** A node whose state machine is `{ apply, snapshot, restore }`. It is rebuilt from the Raft log at every start. */
+  static create(options: SimpleCreateOptions, ports?: CreatePorts): Promise<ClusterNetworkManager>;
   /**
    * Checks the configuration and the certificates; opens nothing yet. Without arguments: a node on loopback with free ports, a
    * generated id, a certificate of this user's development authority, and a log in memory.
    * @throws ClusterError `MANAGER_CONFIG_INVALID`, `MANAGER_TLS_REQUIRED`, `MANAGER_CERTIFICATE_UNREADABLE`,
    * `MANAGER_AUTHORITY_UNREADABLE`, or of a section's package, e.g. `RAFT_CONFIG_INVALID`.
    */
-  static create(options?: CreateOptions): Promise<ClusterNetworkManager>;
+  static create(options?: CreateOptions, ports?: CreatePorts): Promise<ClusterNetworkManager>;
   static async create(
-    first: CreateOptions | string = {},
-    more: CreateOptions = {},
+    first: AnyOptions | string = {},
+    more: AnyOptions = {},
   ): Promise<ClusterNetworkManager> {
     const options = typeof first === 'string' ? optionsAt(first, more) : first;
     if (typeof options !== 'object' || options === null)
       throw managerError('MANAGER_CONFIG_INVALID', 'create(options) must be an object.');
     const {
       database,
-      stateMachine,
+      stateMachine: givenMachine,
       shards: shardInputs,
       participants,
       replicas,
       logger: givenLogger,
       metrics = new MetricsRegistry(),
       tracing,
+      trace,
       ...input
-    } = options;
-    const given = parseManagerConfig(input);
-    checkParts('create', { database, stateMachine, replicas, logger: givenLogger ?? undefined, metrics });
+    } = {
+      ...options,
+      ...(more?.logger && { logger: more.logger }),
+      ...(more?.metrics && { metrics: more.metrics }),
+    };
+    const given = parseManagerConfig(
+      trace === undefined || isSharedTrace(trace) ? input : { ...input, trace },
+    );
+    checkParts('create', {
+      database,
+      stateMachine: givenMachine,
+      replicas,
+      logger: givenLogger ?? undefined,
+      metrics,
+    });
+    const stateMachine = givenMachine && toStateMachine(givenMachine);
     const logger = guardedLogger(givenLogger ?? standardErrorLogger(given.log));
     const onDisk = [database, ...(shardInputs ?? []).map((shard) => shard?.database)].find(
       (one) => one?.logDir !== undefined,
@@ -140,7 +183,7 @@ export class ClusterNetworkManager extends PortableManager {
       clock: systemClock,
       logger,
     });
-    const recording = createRecording(config, {
+    const recording = createRecording(isSharedTrace(trace) ? { ...config, trace } : config, {
       nodeId,
       code: 'MANAGER_CONFIG_INVALID',
       logger,
@@ -206,7 +249,7 @@ const withoutSecrets = ({ coordination, ...config }: ManagerConfig): object => (
 });
 
 /** What `create(address, options)` is short for. Invalid options are passed on, for `create` to refuse. */
-function optionsAt(bind: string, options: CreateOptions): CreateOptions {
+function optionsAt(bind: string, options: AnyOptions): AnyOptions {
   if (typeof options !== 'object' || options === null) return options;
   if (options.voters !== undefined) return { ...options, bind };
   return { ...options, bind, voters: { expect: 3 }, bootstrap: options.bootstrap ?? 'alone' };

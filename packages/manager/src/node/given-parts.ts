@@ -1,5 +1,5 @@
 /** Validates the objects that an application passes to the manager, before anything is opened. */
-import { CallChecks, rules } from '@cluster/core';
+import { CallChecks, isLogger, rules } from '@cluster/core';
 
 const stateMachine = rules.supplied('restore', 'apply');
 const parts = {
@@ -8,7 +8,10 @@ const parts = {
     'database.stateMachine': stateMachine,
     stateMachine,
     replicas: rules.supplied('replicasOf'),
-    logger: rules.supplied('log'),
+    logger: {
+      accepts: isLogger,
+      expected: 'an object with log(), or with debug(), info(), warn() and error()',
+    },
     metrics: rules.supplied('counter', 'gauge', 'histogram', 'prometheus'),
   },
   options: {},

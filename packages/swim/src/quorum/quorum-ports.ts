@@ -1,5 +1,5 @@
 /** The ports of quorum. */
-import type { Clock, Done, Logger, Metrics, Tracer } from '@cluster/core';
+import type { AnyLogger, Clock, Done, Metrics, Tracer } from '@cluster/core';
 import type { Member } from '../member.ts';
 import type { LeaseAnswer, LeaseRequest } from './lease-ledger.ts';
 import type { StandDownReason } from './partition.machine.ts';
@@ -50,7 +50,7 @@ export interface QuorumPorts {
   readonly lease?: LeasePort | undefined;
   /** Required by lease-majority and keep-majority. */
   readonly membership?: MembershipView | undefined;
-  readonly logger?: Logger | undefined;
+  readonly logger?: AnyLogger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;
 }

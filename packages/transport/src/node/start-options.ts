@@ -1,13 +1,21 @@
 /** The options of `startTransport`, and how their short forms expand to settings, credentials and a directory. */
 import { isIP } from 'node:net';
-import { type Address, ClusterError, parseConfig, type TraceOptions } from '@cluster/core';
+import {
+  type Address,
+  ClusterError,
+  parseConfig,
+  type TelemetryOptions,
+  toAddress,
+  type TraceOptions,
+} from '@cluster/core';
 import * as z from 'zod';
 import type { TransportConfigInput } from '../generated/options.ts';
 import type { PeerDirectory } from '../ports.ts';
 import type { TlsCredentials } from './credentials.ts';
 
 /** The options of `startTransport`: every setting, plus certificates, peer addresses, tracing and a signal. */
-export interface TransportOptions extends Omit<TransportConfigInput, 'bind' | 'clusterName'>, TraceOptions {
+export interface TransportOptions
+  extends Omit<TransportConfigInput, 'bind' | 'clusterName'>, TelemetryOptions, TraceOptions {
   /**
    * The CA, certificate and key as PEM text. `'development'` issues a certificate from a CA that all processes of this OS user share.
    * It is allowed only on loopback addresses.
@@ -32,12 +40,6 @@ interface ExpandedOptions {
   readonly directory: PeerDirectory;
 }
 
-/** Converts `host:port`. Other values are left for the schema to reject. */
-function toAddress(value: unknown): unknown {
-  const match = typeof value === 'string' ? /^(?:\[([^\]]+)\]|([^:[\]\s]+)):(\d+)$/.exec(value) : null;
-  return match === null ? value : { host: match[1] ?? match[2], port: Number(match[3]) };
-}
-
 function parsePeers(peers: unknown): ReadonlyMap<string, Address> {
   if (peers === undefined) return new Map();
   const shape = { host: z.string().min(1), port: z.int().min(1).max(65_535) };
@@ -51,7 +53,7 @@ function parsePeers(peers: unknown): ReadonlyMap<string, Address> {
  * @throws ClusterError `TRANSPORT_CONFIG_INVALID` for an invalid entry in `peers`.
  */
 export function expandOptions(
-  { tls, peers, ...settings }: Omit<TransportOptions, 'signal' | keyof TraceOptions>,
+  { tls, peers, ...settings }: Omit<TransportOptions, 'signal' | keyof TelemetryOptions | keyof TraceOptions>,
   directory: PeerDirectory | undefined,
 ): ExpandedOptions {
   const addresses = parsePeers(peers);

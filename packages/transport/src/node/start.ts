@@ -1,10 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import {
+  type AnyLogger,
   ClusterError,
   type Clock,
-  type Logger,
   type Metrics,
   type Recording,
+  splitTelemetry,
   startWithSignal,
   type Tracer,
   type WallClock,
@@ -36,7 +37,7 @@ export interface StartOptions extends TransportConfigInput {
 /** The dependencies of a transport on Node. `startTransport` accepts any subset. */
 export interface StartPorts {
   readonly directory: PeerDirectory;
-  readonly logger?: Logger | undefined;
+  readonly logger?: AnyLogger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;
   /** Whether the trace includes every frame. Default: only retransmitted and dropped frames. */
@@ -59,17 +60,17 @@ export async function startTransport(
   options: TransportOptions,
   ports: { readonly [Port in keyof StartPorts]?: StartPorts[Port] | undefined } = {},
 ): Promise<NodeTransport> {
-  const { signal, trace, inspect, ...settings } = options ?? {};
-  const { input, directory } = expandOptions(settings, ports?.directory);
+  const [{ signal, trace, inspect, ...settings }, all] = splitTelemetry(options ?? {}, ports ?? {});
+  const { input, directory } = expandOptions(settings, all.directory);
   const config = parseTransportConfig(input);
-  if (ports?.directory !== undefined) calls.check('startTransport', { directory: ports.directory });
-  const { logger, tracer } = ports ?? {};
+  if (all.directory !== undefined) calls.check('startTransport', { directory: all.directory });
+  const { logger, tracer } = all;
   const source = { nodeId: config.nodeId, code: 'TRANSPORT_CONFIG_INVALID', logger, tracer };
   const codes = { abortedCode: 'TRANSPORT_ABORTED', invalidCode: 'TRANSPORT_ARGUMENT_INVALID' };
   return startWithSignal({ signal, logger, ...codes }, async () => {
     const tls = settings.tls === 'development' ? await developmentCredentials(config) : settings.tls;
     return withRecording({ trace, inspect }, source, (recording) =>
-      open(input, config, tls, { ...ports, directory, recording }),
+      open(input, config, tls, { ...all, directory, recording }),
     );
   });
 }

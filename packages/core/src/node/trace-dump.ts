@@ -1,0 +1,35 @@
+/** Encodes a trace in short slices, because a blocked event loop misses heartbeats and causes an election. */
+import { writeFile } from 'node:fs/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { encodeTraceRecord, type TraceRecord } from '../trace.ts';
+import { systemClock } from './clock.ts';
+import { fromDiskFailure } from './system-error.ts';
+
+const sliceMs = 4;
+const sliceCharactersMax = 256 * 1024;
+
+async function* slicesOf(records: Iterable<TraceRecord>): AsyncGenerator<string> {
+  let text = '';
+  let endMs = systemClock.nowMs() + sliceMs;
+  for (const record of records) {
+    text += encodeTraceRecord(record);
+    if (text.length < sliceCharactersMax && systemClock.nowMs() < endMs) continue;
+    yield text;
+    await nextTurn();
+    [text, endMs] = ['', systemClock.nowMs() + sliceMs];
+  }
+  yield text;
+}
+
+/** @returns the path, or the trace as text if there is none. */
+export async function dumpRecords(records: Iterable<TraceRecord>, path: string | undefined): Promise<string> {
+  if (path === undefined) {
+    let text = '';
+    for await (const slice of slicesOf(records)) text += slice;
+    return text;
+  }
+  await writeFile(path, slicesOf(records), { mode: 0o600 }).catch((error: unknown) => {
+    throw fromDiskFailure(error, `Cannot write the trace to ${path}`);
+  });
+  return path;
+}

@@ -1,0 +1,76 @@
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { toPromise } from '@cluster/core';
+import { rejection, until } from '@cluster/sim/testing';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { httpProber, type HttpProberOptions, startHealth } from '../src/node.ts';
+
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+const probe = (peer: string, options: HttpProberOptions = {}): Promise<unknown> =>
+  toPromise((done) => httpProber({ timeoutMs: 60_000, ...options }).probe(peer, done));
+
+describe('httpProber', () => {
+  it('requests the URL, or the given path with the given headers', async () => {
+    const seen: unknown[] = [];
+    const host = await serve(({ url, headers }, response) => {
+      seen.push([url, headers.authorization]);
+      response.end();
+    });
+    expect(await probe(`http://${host}/api?x=1`)).toBeGreaterThan(0);
+    await probe(host);
+    await probe(`http://${host}/api`, { path: '/healthz', headers: { authorization: 'token' } });
+    expect(seen).toEqual([
+      ['/api?x=1', undefined],
+      ['/', undefined],
+      ['/healthz', 'token'],
+    ]);
+  });
+
+  it('accepts a redirect without following it, and an endless body', async () => {
+    const redirect = await serve((_, response) => response.writeHead(302, { location: '/' }).end());
+    const endless = await serve((_, response) => response.write(Buffer.alloc(100_000)));
+    for (const host of [redirect, endless]) expect(await probe(host)).toBeGreaterThan(0);
+  });
+
+  it.each<[string, RequestListener, HttpProberOptions?]>([
+    ['status 503', (_, response) => response.writeHead(503).end()],
+    ['body was truncated', (_, response) => response.write('half', () => response.destroy())],
+    ['request timed out after 20 ms', () => undefined, { timeoutMs: 20 }],
+    ['header', () => undefined, { headers: { bad: '\n' } }],
+  ])('fails with "%s"', async (reason, listener, options) => {
+    const error = await rejection(probe(await serve(listener), options));
+    expect(error).toMatchObject({
+      code: 'HEALTH_UNREACHABLE',
+      message: expect.stringContaining(reason) as string,
+    });
+  });
+
+  it('rejects an invalid path and an unsupported scheme', async () => {
+    expect(() => httpProber({ path: 'healthz' })).toThrow('starts with a slash');
+    expect(await rejection(startHealth({ endpoints: ['ftp://127.0.0.1'] }))).toMatchObject({
+      code: 'HEALTH_HOST_INVALID',
+    });
+  });
+});
+
+it('probes URLs with HTTP and other endpoints with TCP, and follows setEndpoints', async () => {
+  const host = await serve((_, response) => response.writeHead(500).end());
+  const url = `http://${host}`;
+  await using monitor = await startHealth({
+    endpoints: [url, { nodeId: host }],
+    jitter: 0,
+    intervalMs: 60_000,
+    timeoutMs: 30_000,
+    retryMs: 1,
+  });
+  await until(() => monitor.quality(url)?.state === 'down' && monitor.quality(host)?.samples === 1);
+  monitor.setEndpoints([host, `${url}/other`]);
+  expect(monitor.paths()).toMatchObject([{ peer: host, samples: 1 }, { peer: `${url}/other` }]);
+});
