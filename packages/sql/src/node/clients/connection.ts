@@ -189,7 +189,9 @@ export class Connection {
       }
     };
     const result = this.#last === null ? run() : this.#last.then(run, run);
-    this.#last = result;
+    // An idle connection must not keep its last result in memory.
+    const forget = (): void => undefined;
+    this.#last = result.then(forget, forget);
     return result;
   }
 
