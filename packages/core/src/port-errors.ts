@@ -22,7 +22,7 @@ const disk = {
   },
   DISK_FULL: {
     fault: 'environment',
-    advice: 'Free space on the volume (or raise its quota), then restart the node.',
+    advice: 'Free space on the volume, or raise its quota. Restart the node if it does not resume.',
   },
   DISK_PERMISSION: {
     fault: 'environment',

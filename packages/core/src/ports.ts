@@ -140,6 +140,8 @@ export interface Disk {
   /** Removes a file. */
   remove(path: string, done: Done<void>): void;
   syncDirectory(path: string, done: Done<void>): void;
+  /** The bytes that can still be written; Infinity if the file system does not tell. */
+  freeBytes?(done: Done<number>): void;
 }
 
 /** The severity of a log line. */

@@ -58,6 +58,7 @@ export type { AppliedCommands } from './applied-commands.ts';
 export { Raft, type WaitOptions } from './raft.ts';
 export type { ProposalResult } from './calls.ts';
 export { toStateMachine } from './simple-state-machine.ts';
+export type { DiskWatch } from './disk-retry.ts';
 export { SnapshotFiles, type SnapshotFilesOptions } from './snapshots/snapshot-files.ts';
 export { channelOver, type ChannelOverOptions, type ChannelTransport } from './transport-channel.ts';
 export { WriteAheadLog, type WriteAheadLogOptions } from './wal/write-ahead-log.ts';

@@ -35,6 +35,7 @@ import type {
 } from './ports.ts';
 import { Raft } from './raft.ts';
 import { cutWal, inspectWal, type WalReport } from './wal/repair.ts';
+import type { DiskWatch } from './disk-retry.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
 import { WriteAheadLog } from './wal/write-ahead-log.ts';
 
@@ -193,6 +194,8 @@ export interface GroupStoreOptions {
   readonly wal?: WalConfigInput | undefined;
   /** Metrics of the write-ahead log. Each group has its own metrics too. */
   readonly metrics?: Metrics | undefined;
+  /** With it, the log waits for disk space and file descriptors, and does not fail. */
+  readonly onDiskProblem?: DiskWatch['onProblem'] | undefined;
 }
 
 /** The durable log and the snapshots of all groups of one process. */
@@ -263,6 +266,7 @@ export async function openLogFolder({
   nodeId,
   wal,
   metrics,
+  onDiskProblem,
 }: GroupStoreOptions): Promise<LogFolder> {
   const lock = await lockFolder(dataDir, { name: 'raft', owner: `replica ${nodeId}` }).catch(
     (error: unknown) => {
@@ -270,10 +274,11 @@ export async function openLogFolder({
     },
   );
   const disk = fileDisk(dataDir);
+  const watch = onDiskProblem && { clock: systemClock, onProblem: onDiskProblem };
   // The messages of a turn are sent before its entries are written, because the followers have to write the entries
   // too.
-  const storage = new WriteAheadLog({ ...wal, disk, metrics, afterTurn: queueMicrotask });
-  const snapshots = new SnapshotFiles({ disk });
+  const storage = new WriteAheadLog({ ...wal, disk, metrics, watch, afterTurn: queueMicrotask });
+  const snapshots = new SnapshotFiles({ disk, watch });
   const system = {
     clock: systemClock,
     wallClock: systemWallClock,

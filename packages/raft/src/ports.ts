@@ -117,6 +117,8 @@ export interface SimpleStateMachine {
 
 /** A stream of bytes, read one chunk at a time. */
 export interface ByteSource {
+  /** The total size, if it is known. A snapshot is then refused if it would take the disk space that writes need. */
+  readonly sizeBytes?: number;
   /** Returns the next chunk, of any length; null at the end. After an error, discard the earlier chunks. */
   next(done: Done<Uint8Array | null>): void;
   /** Releases the stream. Called once, also after the end and after an error. */

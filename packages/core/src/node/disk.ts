@@ -65,6 +65,11 @@ export function fileDisk(root: string): Disk {
 
     syncDirectory: (path, done) =>
       inside(path, done, (full) => syncFolder(full, finish(done, `Cannot sync the directory ${full}`))),
+
+    freeBytes: (done) =>
+      fs.statfs(base, (error, stats) =>
+        done({ ok: true, value: error || stats.blocks === 0 ? Infinity : stats.bavail * stats.bsize }),
+      ),
   };
 }
 

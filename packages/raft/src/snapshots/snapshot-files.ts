@@ -7,18 +7,21 @@ import { type Disk, type DiskFile, type Done, runTask, type Task, wait } from '@
 import { calls } from '../arguments.ts';
 import type { SnapshotId, SnapshotMeta } from '../core/types.ts';
 import { crc32c } from '../crc32c.ts';
+import { DiskRetry, type DiskWatch, isShortage } from '../disk-retry.ts';
 import { groupInUse, snapshotDamaged, storageClosed } from '../errors.ts';
 import type { ByteSource, CompactionMeta, SnapshotStorage, StoredSnapshot } from '../ports.ts';
 import type { Flush } from '../wal/flushing.ts';
 import { encodeHead, encodeTrailer, trailerBytes } from './format.ts';
 import { encodeMeta, metaNames, readMeta } from './meta-files.ts';
 import { checkWhole, imageOf, inspect } from './reading.ts';
+import { checkSpace } from './space-check.ts';
 
 /** The disk for the snapshots. */
 export interface SnapshotFilesOptions {
   readonly disk: Disk;
   /** Default: `snapshots`. */
   readonly directory?: string | undefined;
+  readonly watch?: DiskWatch | undefined;
   /** Called just before each flush, for tests and tools. */
   readonly onFlush?: Flush | undefined;
 }
@@ -46,6 +49,8 @@ export class SnapshotFiles implements SnapshotStorage {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #flush: Flush;
+  readonly #watch: DiskWatch | undefined;
+  readonly #retry: DiskRetry;
   readonly #recovered = new Set<number>();
   readonly #incoming = new Map<number, Incoming>();
   // Number of calls that use the disk at the moment.
@@ -57,7 +62,10 @@ export class SnapshotFiles implements SnapshotStorage {
   /** @throws ClusterError `RAFT_ARGUMENT_INVALID` */
   constructor(options: SnapshotFilesOptions) {
     calls.check('SnapshotFiles', { disk: options?.disk });
-    const { disk, directory = 'snapshots', onFlush } = options;
+    const { disk, directory = 'snapshots', onFlush, watch } = options;
+    this.#watch = watch;
+    this.#retry = new DiskRetry(watch, 'snapshot');
+    this.#retry.start();
     this.#disk = disk;
     this.#directory = directory;
     this.#flush = (purpose, path) => onFlush?.(purpose, path);
@@ -72,7 +80,7 @@ export class SnapshotFiles implements SnapshotStorage {
   save(groupId: number, meta: SnapshotMeta, image: ByteSource, done: Done<StoredSnapshot>): void {
     this.#run(this.#save(groupId, meta, image), (outcome) => {
       image.close();
-      done(outcome);
+      this.#reporting(done)(outcome);
     });
   }
 
@@ -86,13 +94,16 @@ export class SnapshotFiles implements SnapshotStorage {
   }
 
   open(groupId: number, id: SnapshotId, done: Done<ByteSource>): void {
-    this.#disk.open(this.#path(groupId, id), { create: false }, (opened) =>
+    // A replica stops if it cannot install the snapshot that it has received.
+    const open = (): Task<DiskFile> =>
+      wait((opened) => this.#disk.open(this.#path(groupId, id), { create: false }, opened));
+    runTask(this.#retry.run(open), (opened) =>
       done(opened.ok ? { ok: true, value: imageOf(opened.value, groupId, id) } : opened),
     );
   }
 
   receive(groupId: number, id: SnapshotId, offset: number, bytes: Uint8Array, done: Done<void>): void {
-    this.#run(this.#receive(groupId, id, offset, bytes), done);
+    this.#run(this.#receive(groupId, id, offset, bytes), this.#reporting(done));
   }
 
   accept(groupId: number, id: SnapshotId, done: Done<StoredSnapshot>): void {
@@ -121,8 +132,17 @@ export class SnapshotFiles implements SnapshotStorage {
    */
   close(done: Done<void>): void {
     this.#isClosing = true;
+    this.#retry.stop();
     this.#closers.push(done);
     this.#endWhenIdle();
+  }
+
+  /** Tells the watch how an attempt has ended. Raft makes the next one. */
+  #reporting<T>(done: Done<T>): Done<T> {
+    return (outcome) => {
+      this.#watch?.onProblem('snapshot', !outcome.ok && isShortage(outcome.error) ? outcome.error : null);
+      done(outcome);
+    };
   }
 
   #run<T>(task: Task<T>, done: Done<T>): void {
@@ -216,6 +236,8 @@ export class SnapshotFiles implements SnapshotStorage {
 
   *#fill(file: DiskFile, groupId: number, meta: SnapshotMeta, image: ByteSource): Task<SnapshotId> {
     yield* wait<void>((done) => file.truncate(0, done));
+    const { sizeBytes = 0 } = image;
+    yield* checkSpace(this.#disk, sizeBytes, sizeBytes);
     let bytes = 0;
     let crc = 0;
     let piece: Uint8Array | null = encodeHead(groupId, meta);
@@ -223,7 +245,10 @@ export class SnapshotFiles implements SnapshotStorage {
       const written: Uint8Array = piece;
       crc = crc32c(written, crc);
       yield* wait<void>((done) => file.write(bytes, written, done));
-      if (isSyncDue(bytes, written.length)) yield* this.#sync(file);
+      if (isSyncDue(bytes, written.length)) {
+        yield* this.#sync(file);
+        yield* checkSpace(this.#disk, sizeBytes, sizeBytes - bytes - written.length);
+      }
       bytes += written.length;
       piece = yield* this.#nextOf(image);
     }
@@ -254,8 +279,19 @@ export class SnapshotFiles implements SnapshotStorage {
       yield* wait<void>((done) => file.truncate(0, done));
     }
     const { file } = this.#incomingOf(groupId, id);
-    yield* wait<void>((done) => file.write(offset, bytes, done));
-    if (isSyncDue(offset, bytes.length)) yield* this.#sync(file);
+    const isDue = isSyncDue(offset, bytes.length);
+    try {
+      if (offset === 0 || isDue) yield* checkSpace(this.#disk, id.bytes, id.bytes - offset);
+      yield* wait<void>((done) => file.write(offset, bytes, done));
+    } catch (error) {
+      // The transfer starts again anyway, and until then writes can use the space.
+      if (isShortage(error)) {
+        yield* this.#forgetIncoming(groupId);
+        yield* this.#tryRemove(this.#incomingPath(groupId));
+      }
+      throw error;
+    }
+    if (isDue) yield* this.#sync(file);
   }
 
   *#accept(groupId: number, id: SnapshotId): Task<StoredSnapshot> {

@@ -4,7 +4,7 @@
  * Only one frame is written at a time. Writes that arrive meanwhile are queued and share the next frame, so the number
  * of flushes does not depend on the number of writers. A frame is durable as a whole once its sync is done, and only
  * then are its writes reported as complete. After any error nothing more is written, because the state of the disk
- * after a failed sync is unknown.
+ * after a failed sync is unknown. With `watch`, a step before the sync waits for disk space or a file descriptor instead.
  *
  * When a write has moved a group's base, segments whose entries are all covered by snapshots are removed, oldest first.
  * Some of them are kept to become the next segments.
@@ -26,6 +26,7 @@ import { ByteWriter } from '../bytes.ts';
 import { type WalConfig, walConfigSchema } from '../config.ts';
 import type { WalConfigInput } from '../generated/options.ts';
 import { type LogLoss, worstLoss } from '../core/storages.ts';
+import { DiskRetry, type DiskWatch } from '../disk-retry.ts';
 import { groupInUse, storageClosed, storageFailed } from '../errors.ts';
 import type { LogStorage, LogWrite, RecoveredLog } from '../ports.ts';
 import { ObsoleteSegments, type GroupWrite, type HighestIndexes } from './obsolete-segments.ts';
@@ -49,6 +50,7 @@ import { SpareSegments } from './spare.ts';
 export interface WriteAheadLogOptions extends WalConfigInput {
   readonly disk: Disk;
   readonly metrics?: Metrics | undefined;
+  readonly watch?: DiskWatch | undefined;
   /** Called just before each flush, for tests and tools. */
   readonly onFlush?: Flush | undefined;
   /**
@@ -73,6 +75,7 @@ export class WriteAheadLog implements LogStorage {
   readonly #flush: Flush;
   readonly #afterTurn: (run: () => void) => void;
   readonly #spares: SpareSegments;
+  readonly #retry: DiskRetry;
   readonly #bytesWritten: Counter | undefined;
   readonly #flushes: Counter | undefined;
   #writer = new ByteWriter(64 * 1024);
@@ -99,7 +102,8 @@ export class WriteAheadLog implements LogStorage {
   /** Reads nothing before the first `recover`. @throws ClusterError `RAFT_ARGUMENT_INVALID`, `RAFT_CONFIG_INVALID` */
   constructor(options: WriteAheadLogOptions) {
     calls.check('WriteAheadLog', { disk: options?.disk });
-    const { disk, metrics, onFlush, afterTurn, ...config } = options;
+    const { disk, metrics, onFlush, afterTurn, watch, ...config } = options;
+    this.#retry = new DiskRetry(watch, 'log');
     this.#disk = disk;
     this.#afterTurn = afterTurn ?? ((run) => run());
     this.#config = parseConfig(walConfigSchema, config, 'RAFT_CONFIG_INVALID');
@@ -168,7 +172,8 @@ export class WriteAheadLog implements LogStorage {
     this.#closers.push(done);
     if (this.#isClosing) return;
     this.#isClosing = true;
-    if (!this.#writing) this.#finishClosing();
+    if (this.#writing) this.#retry.stop();
+    else this.#finishClosing();
   }
 
   #whenOpen(done: Done<void>): void {
@@ -224,6 +229,7 @@ export class WriteAheadLog implements LogStorage {
     // The next frame lowers the high-water mark, and a group may not start before the next restart.
     if (isMarked) yield* this.#commit(this.#obsolete.groupStates());
     this.#groups = recovered.groups;
+    this.#retry.start();
   }
 
   #writeQueue(): void {
@@ -257,11 +263,17 @@ export class WriteAheadLog implements LogStorage {
     if (count === 0) return;
     yield* this.#commit(this.#obsolete.groupStates());
     for (const { path } of this.#segments.splice(0, count)) {
-      yield* this.#spares.keep(path);
+      yield* this.#retry.run(() => this.#spares.keep(path));
       this.#flush('removedName', this.#config.directory);
-      yield* wait<void>((done) => this.#disk.syncDirectory(this.#config.directory, done));
+      yield* this.#syncNames();
     }
     this.#spares.prepare();
+  }
+
+  #syncNames(): Task<void> {
+    return this.#retry.flush(() =>
+      wait<void>((done) => this.#disk.syncDirectory(this.#config.directory, done)),
+    );
   }
 
   /** The queued writes that share the next frame: all of them, up to the size limit. */
@@ -297,10 +309,12 @@ export class WriteAheadLog implements LogStorage {
     const markFile = this.#mark as HighWaterMark;
     const { mark, mustFlush } = this.#markAfter(group, chain.sequence, isFirst);
     const next = mustFlush ? undefined : markFile.asNextWrite(mark);
-    yield* writeDurably(segment.file, segment.end, bytes, () => this.#flush('commit', segment.path), next);
+    yield* this.#retry.flush(() =>
+      writeDurably(segment.file, segment.end, bytes, () => this.#flush('commit', segment.path), next),
+    );
     if (isFirst) {
       this.#flush('segmentName', this.#config.directory);
-      yield* wait<void>((done) => this.#disk.syncDirectory(this.#config.directory, done));
+      yield* this.#syncNames();
     }
     if (mustFlush) yield* markFile.writeDurably(mark);
     else markFile.write(mark);
@@ -340,8 +354,10 @@ export class WriteAheadLog implements LogStorage {
 
   *#makeSegment(number: number): Task<OpenSegment> {
     const path = `${this.#config.directory}/${segmentName(number)}`;
-    const size = (yield* this.#spares.become(path)) ?? 0;
-    const file = yield* wait<DiskFile>((done) => this.#disk.open(path, { create: true }, done));
+    const size = (yield* this.#retry.run(() => this.#spares.become(path))) ?? 0;
+    const file = yield* this.#retry.run(() =>
+      wait<DiskFile>((done) => this.#disk.open(path, { create: true }, done)),
+    );
     const highest: HighestIndexes = new Map();
     this.#segments.push({ number, path, highest });
     return { number, path, highest, file, end: 0, size };
@@ -352,7 +368,7 @@ export class WriteAheadLog implements LogStorage {
     if (needed <= segment.size) return;
     const { growthBytes, segmentBytes } = this.#config;
     const size = Math.max(needed, Math.min(segment.size + growthBytes, segmentBytes), segmentHeaderBytes);
-    yield* wait<void>((done) => segment.file.allocate(size, done));
+    yield* this.#retry.run(() => wait<void>((done) => segment.file.allocate(size, done)));
     this.#flush('allocation', segment.path);
     yield* wait<void>((done) => segment.file.sync(done));
     segment.size = size;

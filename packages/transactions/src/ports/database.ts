@@ -69,6 +69,8 @@ export interface StateMachine {
 
 /** A stream of bytes, read one chunk at a time. */
 export interface ByteSource {
+  /** The total size, if it is known. A snapshot is then refused if it would take the disk space that writes need. */
+  readonly sizeBytes?: number;
   /** The next chunk; null at the end. An error also invalidates the earlier chunks. */
   next(done: Done<Uint8Array | null>): void;
   /** The remaining chunks are not needed. Called once, also after the end and after an error. */
@@ -215,6 +217,11 @@ export interface DatabaseWriting {
 export interface DatabaseMonitoring {
   /** Load that the manager cannot see, such as the queue of a worker pool. */
   load?(): DatabaseLoad;
+  /**
+   * Calls the listener with `DISK_FULL` or `DISK_TOO_MANY_FILES` while this replica is paused for that reason, and with null when it resumes.
+   * @returns a function that removes the listener.
+   */
+  onDiskProblem?(listener: (error: ClusterError | null) => void): () => void;
   /**
    * The last entry whose changes a read sees now, even if `apply` has not completed yet. No read may have seen a later one. Null: it is unknown.
    * With this method and `load().applying`, nodes stay ready and serve reads while all replicas apply a long entry.

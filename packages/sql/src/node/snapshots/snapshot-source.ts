@@ -32,6 +32,10 @@ export class SnapshotSource {
     this.#options = options;
   }
 
+  get sizeBytes(): number {
+    return this.#options.checksums.length * this.#options.pageBytes;
+  }
+
   next(done: Done<Uint8Array | null>): void {
     void settle(this.#next(), done);
   }
