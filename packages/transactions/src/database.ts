@@ -1,7 +1,13 @@
 /**
  * @packageDocumentation The `Database` port, and the SQL helpers for code that implements or calls it: parameter validation, named parameters, a
- * tokenizer, and a queue for interactive write transactions.
+ * tokenizer, and the engine of interactive transactions.
  */
+export type { InteractiveTransaction, TransactionExecution } from './interactive/interactive-transaction.ts';
+export {
+  type DatabaseLock,
+  InteractiveTransactions,
+  type InteractiveTransactionsOptions,
+} from './interactive/interactive-transactions.ts';
 export { turnOf } from './outcome/transaction-id.ts';
 export { partName } from './participant/participation-core.ts';
 export {
@@ -20,8 +26,8 @@ export type {
   StateMachine,
   WriteSharing,
 } from './ports/database.ts';
-export type { DatabaseChannel, DatabaseHost } from './ports/database-host.ts';
-export type { DatabaseTransactions } from './ports/held-data.ts';
+export type { DatabaseChannel, DatabaseHost, DatabaseManager } from './ports/database-host.ts';
+export { type DatabaseTransactions, type LockOutcome, lockOutcomeOf } from './ports/held-data.ts';
 export { mainParticipant } from './ports/participant.ts';
 export { givenName, withCapturedParams, withNumbers } from './sql/sql-text.ts';
 export { type SqlToken, sqlTokens } from './sql/sql-tokens.ts';

@@ -17,6 +17,11 @@ describe('planted bugs of the write queue are found', () => {
     { mutant: mutants.releasedBeforeDrained, invariant: invariants.noConflicts },
     { mutant: mutants.timeSliceEndless, invariant: invariants.shortLocks },
     { mutant: mutants.abandonedKeepsLock, invariant: invariants.ends },
+    { mutant: mutants.errorsUnconfirmed, invariant: invariants.noDirtyReads },
+    { mutant: mutants.barrierSkipped, invariant: invariants.noStaleReads },
+    { mutant: mutants.writersIgnored, invariant: invariants.fair },
+    { mutant: mutants.lockNeverKept, invariant: invariants.oneEntry },
+    { mutant: mutants.contendedLockKept, invariant: invariants.noConflicts },
   ])(
     '$mutant.name',
     ({ mutant, invariant }) => {

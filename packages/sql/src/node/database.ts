@@ -19,7 +19,12 @@ import type {
   WriteAdmission,
   WriteSharing,
 } from '@cluster/transactions';
-import { type DatabaseHost, withCapturedParams, withNumbers } from '@cluster/transactions/database';
+import {
+  type DatabaseHost,
+  type LockOutcome,
+  withCapturedParams,
+  withNumbers,
+} from '@cluster/transactions/database';
 import { calls } from '../arguments.ts';
 import { encodeCommand, newestRules, type Write } from '../commands.ts';
 import { accepted, diskFull, waiting } from '../errors.ts';
@@ -190,6 +195,8 @@ export class SqliteDatabase implements Database {
   #hasAppliedElsewhere: (index: number) => Promise<boolean> = () => Promise.resolve(false);
   readonly #disk: DiskSpace;
   #obstacle: ClusterError | null = null;
+  /** Of the batch that was applied last. */
+  #lockOutcomes: readonly LockOutcome[] = [];
 
   /** @throws ClusterError `SQL_ARGUMENT_INVALID` */
   constructor(options: SqliteOptions) {
@@ -476,6 +483,7 @@ export class SqliteDatabase implements Database {
               },
       }),
     holder: () => this.#open?.writer.holder ?? null,
+    lockOutcomes: () => this.#lockOutcomes,
   };
 
   /** @returns a ClusterError `SQL_WRITES_WAIT` or `SQL_DISK_FULL` while writes would block, or fill the disk */
@@ -528,6 +536,7 @@ export class SqliteDatabase implements Database {
     const { rules } = await toPromise<{ readonly rules: number }>((done) =>
       this.#write('installed', [index], done),
     );
+    this.#local.applied(['write']);
     this.#rules = this.#appliedRules = rules;
   }
 
@@ -622,7 +631,8 @@ export class SqliteDatabase implements Database {
     this.#schemaEpoch = schemaEpoch;
     this.rules.raise(rules);
     this.#appliedRules = rules;
-    this.#local.applied();
+    this.#lockOutcomes = applied.lockOutcomes;
+    this.#local.applied(applied.lockOutcomes);
     this.#checksums.applied(applied);
   }
 

@@ -5,7 +5,12 @@
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ClusterError, packPlain, unpackPlain } from '@cluster/core/thread';
-import { applyTransactionEntry, type Holder } from '@cluster/transactions/thread';
+import {
+  applyTransactionEntry,
+  type Holder,
+  type LockOutcome,
+  lockOutcomeOf,
+} from '@cluster/transactions/thread';
 import {
   checkRules,
   type CopyMark,
@@ -59,6 +64,8 @@ export interface ApplyOptions {
 /** The result of a batch. */
 export interface Applied {
   readonly results: readonly Uint8Array[];
+  /** How each entry has met the database lock. */
+  readonly lockOutcomes: readonly LockOutcome[];
   /** The block in which this replica was found to diverge from the node that accepted a write; null: none. */
   readonly differsIn: number | null;
   readonly mark: CopyMark | null;
@@ -108,6 +115,8 @@ export class SqlEngine {
   readonly #appliedParts = new Map<number, Applied>();
   /** The result of the `VACUUM` that has run for the current part. */
   #vacuumed: SqlResult | null = null;
+  /** Of the current entry. If several writes share it, a refusal counts. */
+  #lockOutcome: LockOutcome = null;
   readonly #skipped: ReadonlySet<number>;
   readonly #currentEntry: Float64Array;
   /** Results are removed up to this sequence, by client. */
@@ -193,6 +202,7 @@ export class SqlEngine {
       applied = {
         ...next,
         results: applied === undefined ? next.results : [...applied.results, ...next.results],
+        lockOutcomes: [...(applied?.lockOutcomes ?? []), ...next.lockOutcomes],
         checksums: [...(applied?.checksums ?? []), ...next.checksums],
         differsIn: next.differsIn ?? applied?.differsIn ?? null,
       };
@@ -314,6 +324,7 @@ export class SqlEngine {
     let at = 0;
     let differsIn: number | null = null;
     const checksums: CopyMark[] = [];
+    const lockOutcomes: LockOutcome[] = [];
     const perform = (index: number, command: SingleCommand | null): SqlResult => {
       const mark = command !== null && 'copy' in command ? command.copy : undefined;
       if (mark !== undefined && !this.#divergence.agrees(mark)) differsIn = mark.block;
@@ -326,12 +337,14 @@ export class SqlEngine {
     const results = part.entries.map(({ entry, command }) => {
       const { index } = entry;
       this.#currentEntry[0] = index;
+      this.#lockOutcome = null;
       const completed = this.#divergence.reach(index);
       if (completed !== null) checksums.push(completed);
       const bytes =
         command !== null && 'writes' in command
           ? packResults(command.writes.map((write) => perform(index, write)))
           : (isPacked(entry.command) ? packResult : packPlain)(perform(index, command));
+      lockOutcomes.push(this.#lockOutcome);
       this.#divergence.count(bytes);
       this.#keepResult(entry, bytes);
       return bytes;
@@ -341,7 +354,15 @@ export class SqlEngine {
     setMetaValue(this.#connection, 'applied', part.lastIndex);
     this.#connection.run('COMMIT');
     const { schemaEpoch } = this.#connection;
-    return { results, differsIn, checksums, mark: this.#divergence.newest, rules: this.#rules, schemaEpoch };
+    return {
+      results,
+      lockOutcomes,
+      differsIn,
+      checksums,
+      mark: this.#divergence.newest,
+      rules: this.#rules,
+      schemaEpoch,
+    };
   }
 
   /** @throws Restart */
@@ -355,6 +376,7 @@ export class SqlEngine {
     const ending = endings.get(at);
     if (ending !== undefined) {
       this.#setVersion(index);
+      if (this.#holder === null) this.#lockOutcome = 'write';
       // Otherwise the transaction would hold the lock forever.
       if ('transaction' in command) this.#setHolder(null);
       return ending;
@@ -380,6 +402,7 @@ export class SqlEngine {
   #transact(command: TransactionCommand, index: number, write: (write: Write) => SqlResult): SqlResult {
     const { rules = 0 } = command.transaction.kind === 'finish' ? (this.#holder ?? {}) : command;
     let result: SqlResult = noRows;
+    this.#lockOutcome = lockOutcomeOf(command.transaction, this.#holder);
     applyTransactionEntry(
       {
         holder: () => this.#holder,
@@ -406,8 +429,11 @@ export class SqlEngine {
         holder === null || (holder === precondition.lock && this.#holder?.statements.length === 0);
       if (!mayWrite || precondition.after !== this.#version)
         return packOutcome({ status: 'conflict', results: [], counters: script.counters });
-    } else if (holder !== null)
+    } else if (holder !== null) {
+      this.#lockOutcome = 'writeRefused';
       return { ok: false, error: `the database is locked by transaction ${holder}`, held: true };
+    }
+    this.#lockOutcome ??= holder === null ? 'write' : 'commit';
     this.#setVersion(index);
     return writeOnce(this.#connection, command, () => write(command));
   }

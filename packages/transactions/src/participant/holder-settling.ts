@@ -17,9 +17,13 @@ export interface HolderSettlingOptions {
   readonly isCoordinated: (id: string) => boolean;
 }
 
+/** A commit restarts the time limit of the lock, at most this often. */
+const renewalMs = 100;
+
 /** Resolves a transaction that holds the database lock for too long. */
 export class HolderSettling {
   readonly #options: HolderSettlingOptions;
+  #renewedMs = -Infinity;
 
   constructor(options: HolderSettlingOptions) {
     this.#options = options;
@@ -28,6 +32,7 @@ export class HolderSettling {
       if (before !== null) participations.gone({ id: before, participant });
       this.look();
     });
+    watch.onRenewed(() => this.#renew());
   }
 
   /** Checks the present holder. To be called when this node has become the leader, and at its start. */
@@ -40,5 +45,14 @@ export class HolderSettling {
       { id, participant },
       isCoordinated(transactionOfTurn(id) ?? id) ? timeoutMs : participations.coordinatorLostMs,
     );
+  }
+
+  #renew(): void {
+    const { watch, participations, participant } = this.#options;
+    const { holderId: id, renewedMs } = watch;
+    if (id === null || renewedMs === null || renewedMs < this.#renewedMs + renewalMs) return;
+    this.#renewedMs = renewedMs;
+    participations.gone({ id, participant });
+    this.look();
   }
 }

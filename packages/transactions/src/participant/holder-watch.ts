@@ -20,6 +20,10 @@ export class HolderWatch {
   readonly #listeners = new Set<(id: string | null, before: string | null) => void>();
   readonly #entryListeners = new Set<EntryListener>();
   readonly #waiting = new Set<() => void>();
+  readonly #writerListeners = new Set<() => void>();
+  readonly #renewalListeners = new Set<() => void>();
+  #waitingWriters = 0;
+  #renewal: { readonly id: string | null; readonly atMs: number } | null = null;
   #last: string | null = null;
   #appliedIndex = 0;
   #appliedEntries = 0;
@@ -43,6 +47,26 @@ export class HolderWatch {
     return id === null || transactionOfTurn(id) !== null ? null : id;
   }
 
+  /** Whether the lock is held after `BEGIN IMMEDIATE`, by a transaction that is not prepared. @internal */
+  get isTurn(): boolean {
+    return this.holderId !== null && this.preparedId === null;
+  }
+
+  /** Number of calls of {@link released} that wait. @internal */
+  get waitingWriters(): number {
+    return this.#waitingWriters;
+  }
+
+  /** When the holder last committed under its lock; null: it has not. @internal */
+  get renewedMs(): number | null {
+    return this.#renewal?.id === this.holderId ? this.#renewal.atMs : null;
+  }
+
+  /** @internal */
+  get clock(): Clock {
+    return this.#clock;
+  }
+
   /** Number of entries that this process has applied. While this number stays the same, the data stays the same. */
   get appliedEntries(): number {
     return this.#appliedEntries;
@@ -56,6 +80,22 @@ export class HolderWatch {
   /** The listener is called after each batch that was applied here. */
   onEntries(listener: EntryListener): void {
     this.#entryListeners.add(listener);
+  }
+
+  /** The listener is called when a writer begins to wait in {@link released}. @internal */
+  onWriterWaiting(listener: () => void): void {
+    this.#writerListeners.add(listener);
+  }
+
+  /** The listener is called when the holder has committed under its lock. @internal */
+  onRenewed(listener: () => void): void {
+    this.#renewalListeners.add(listener);
+  }
+
+  /** To be called when the holder has committed under its lock, which shows that it is alive. @internal */
+  renewed(): void {
+    this.#renewal = { id: this.holderId, atMs: this.#clock.nowMs() };
+    for (const listener of this.#renewalListeners) listener();
   }
 
   /** The state machine to give to the log instead of the database's own. */
@@ -107,6 +147,17 @@ export class HolderWatch {
 
   /** Completes when the current holder has released the lock, or immediately if there is none. Another transaction may hold it by then. */
   released(timeoutMs: number, done: Done<void>): void {
+    if (this.holderId === null) return done({ ok: true, value: undefined });
+    this.#waitingWriters++;
+    this.changed(timeoutMs, (outcome) => {
+      this.#waitingWriters--;
+      done(outcome);
+    });
+    for (const listener of this.#writerListeners) listener();
+  }
+
+  /** As {@link released}, for a caller that does not wait in order to write. @internal */
+  changed(timeoutMs: number, done: Done<void>): void {
     const id = this.holderId;
     this.#waitUntil(
       () => id === null || this.holderId !== id,
@@ -119,7 +170,7 @@ export class HolderWatch {
   /** Completes when the transaction that is being decided has its outcome, or immediately if there is none. */
   decided(timeoutMs: number, done: Done<void>): void {
     if (this.preparedId === null) done({ ok: true, value: undefined });
-    else this.released(timeoutMs, done);
+    else this.changed(timeoutMs, done);
   }
 
   /** Completes when the condition holds after a batch, or with an error at the timeout. */

@@ -10,8 +10,7 @@
  *
  * A program that cannot repeat its transaction begins it with `BEGIN IMMEDIATE`. Then it takes its **turn**: it holds the data from now on, so that all
  * other writers of the cluster wait, and no result that it sees is changed by them. Readers do not wait. A turn is short. Whoever takes longer goes on
- * without it, and only risks a no. The log refuses the entries of other nodes meanwhile, and so tells that they wait: a node that has had its turn lets them go
- * first.
+ * without it, and only risks a no. Those who wait meanwhile are served in order: see `lock-queue.ts`.
  *
  * Only this replica decides the vote, and the others follow the log. If every replica compared results itself, a query whose rows have another order
  * at some replica would leave the data held at some replicas and free at others.
@@ -19,11 +18,13 @@
 import { type ClusterError, type Done, runTask, type Task, wait } from '@cluster/core';
 import { transactionsError } from '../errors.ts';
 import { turnOf } from '../outcome/transaction-id.ts';
-import type { DatabaseTransactions, TransactionEntry } from '../ports/held-data.ts';
+import type { AppliedEntry } from '../ports/database.ts';
+import { type DatabaseTransactions, placeholderEntry, type TransactionEntry } from '../ports/held-data.ts';
 import type { Participant, Statement, TransactionOutcome, Vote } from '../ports/participant.ts';
 import { digestOf } from '../sql/digest.ts';
 import type { StatementResult } from '../sql/sql.ts';
 import type { HolderWatch } from './holder-watch.ts';
+import { LockQueue } from './lock-queue.ts';
 
 /** The part of a replicated log that this participant needs. */
 export interface ParticipantLog {
@@ -69,10 +70,11 @@ interface OpenWork {
 }
 
 const statementsDefault = 10_000;
-/** How long a turn may last. The leader of the log ends one that is forgotten a little later. */
-const turnMs = { longest: 2000, forgotten: 3000 };
-/** How long a node that has had its turn waits for one that was refused meanwhile, and may have given up. */
-const othersMs = 250;
+/**
+ * How long a turn may last. After a commit under it, the write queue may keep it for half a second and then start another transaction. The leader of
+ * the log ends one that is forgotten a little later.
+ */
+const turnMs = { longest: 2000, afterCommit: 2500, forgotten: 3000 };
 const beginsTurn = /^\s*BEGIN\s+IMMEDIATE[\s;]*$/i;
 const nothing: StatementResult = { columns: [], rows: [], rowsAffected: 0, lastInsertRowid: null };
 
@@ -82,20 +84,17 @@ export class LogParticipant implements Participant {
   readonly #work = new Map<string, OpenWork>();
   /** Transactions of this node hold the data one after the other: for their turns, and for their votes. The first one does. */
   readonly #queue: (() => void)[] = [];
-  /** Writers of the log whose last entry was refused, because a transaction held the data. */
-  readonly #refused = new Set<number>();
+  readonly #waiters: LockQueue;
+  /** The last turn that this node has ended. */
+  #endedTurn: string | null = null;
+  #hasPlaceholder = false;
 
   constructor(options: LogParticipantOptions) {
     this.#options = options;
-    const { watch } = options;
-    watch.onEntries((entries, wereRefused) => {
-      if (!wereRefused && this.#refused.size === 0) return;
-      for (const { session } of entries) {
-        if (session === null) continue;
-        if (wereRefused) this.#refused.add(session.clientId);
-        else this.#refused.delete(session.clientId);
-      }
-    });
+    const { watch, log } = options;
+    this.#waiters = new LockQueue((clientId) => log.isOwn?.(clientId));
+    watch.onEntries((entries, wereRefused) => this.#applied(entries, wereRefused));
+    watch.onWriterWaiting(() => this.#showWaiters());
   }
 
   work(id: string, statement: Statement, done: Done<StatementResult>): void {
@@ -200,33 +199,95 @@ export class LogParticipant implements Participant {
     yield* this.#enter(work);
     let isTaken = false;
     try {
-      yield* this.#letOthersWrite();
+      let askedUnder: string | null | undefined;
       while (watch.holderId !== turn && !work.isOver) {
-        // Also while another one holds the data, to tell its node that somebody waits.
-        yield* this.#write({ kind: 'prepare', id: turn, statements: [], timeoutMs: turnMs.forgotten });
-        if (watch.holderId !== turn) yield* wait<void>((done) => watch.released(callTimeoutMs, done));
+        const holder = watch.holderId;
+        const hasAsked = askedUnder !== undefined;
+        // A request right behind this node's own release would overtake the queue.
+        const hasPlace = holder === this.#endedTurn || holder === askedUnder || this.#waiters.hasOwnRequest;
+        if (holder !== null && hasPlace) yield* wait<void>((done) => watch.changed(callTimeoutMs, done));
+        else if (holder === null && !this.#waiters.isNext(hasAsked))
+          yield* this.#waitForWaiters(() => this.#waiters.isNext(hasAsked));
+        else {
+          // While another transaction holds the data, the refused request is this node's place in the queue.
+          yield* this.#write({ kind: 'prepare', id: turn, statements: [], timeoutMs: turnMs.forgotten });
+          askedUnder = holder;
+        }
       }
       isTaken = !work.isOver;
     } finally {
       work.turn = turn;
       if (!isTaken) this.#leave(work);
     }
-    watch.released(turnMs.longest, () => {
-      if (!work.isVoting) this.#leave(work);
+    this.#limitTurn(work, turn, turnMs.longest);
+  }
+
+  #limitTurn(work: OpenWork, turn: string, forMs: number): void {
+    const { watch } = this.#options;
+    watch.changed(forMs, () => {
+      const renewedMs = watch.holderId === turn ? watch.renewedMs : null;
+      const leftMs = (renewedMs ?? -Infinity) + turnMs.afterCommit - watch.clock.nowMs();
+      if (leftMs >= 1) this.#limitTurn(work, turn, leftMs);
+      else if (!work.isVoting) this.#leave(work);
     });
   }
 
-  *#letOthersWrite(): Task<void> {
-    const { watch, log } = this.#options;
-    for (const clientId of this.#refused) if (log.isOwn?.(clientId) === true) this.#refused.delete(clientId);
+  /** Waits while the lock is free, until the condition holds or the waiters have had their time. */
+  *#waitForWaiters(condition: () => boolean): Task<void> {
+    const { watch } = this.#options;
+    const { dueMs } = this.#waiters;
+    // The queue has not seen a release that a snapshot has brought.
+    const waitMs = dueMs === Infinity ? 0 : Math.max(0, dueMs - watch.clock.nowMs());
     yield* wait<void>((done) =>
       watch.until(
-        () => this.#refused.size === 0,
-        othersMs,
-        () => done({ ok: true, value: undefined }),
+        () => watch.holderId !== null || this.#waiters.dueMs !== dueMs || condition(),
+        waitMs,
+        ({ ok }) => {
+          if (!ok) this.#waiters.expire(dueMs);
+          done({ ok: true, value: undefined });
+        },
       ),
     );
-    this.#refused.clear();
+  }
+
+  #applied(entries: readonly AppliedEntry[], wereRefused: boolean): void {
+    const { watch, transactions } = this.#options;
+    const { holderId } = watch;
+    const outcomes =
+      transactions.lockOutcomes?.() ?? entries.map(() => (wereRefused ? 'lockRefused' : 'grant'));
+    if (!this.#waiters.isEmpty || outcomes.includes('writeRefused') || outcomes.includes('lockRefused')) {
+      const clientIds = entries.map(({ session }) => session?.clientId);
+      this.#waiters.applied(clientIds, outcomes, holderId === null, watch.clock.nowMs());
+    }
+    if (holderId === null || outcomes.lastIndexOf('commit') <= outcomes.lastIndexOf('grant')) return;
+    watch.renewed();
+    this.#showWaiters();
+  }
+
+  /** Whether callers at this node wait for a turn without an entry in the log. Its transactions do only if the turn is kept after a commit. */
+  get #hasHiddenWaiters(): boolean {
+    const { watch } = this.#options;
+    const isKeptHere = this.#queue.length > 1 && watch.renewedMs !== null;
+    return (watch.waitingWriters > 0 || isKeptHere) && watch.isTurn && watch.holderId !== this.#endedTurn;
+  }
+
+  /** Gives the hidden waiters a place in the queue, which also makes the holder release an idle lock. */
+  #showWaiters(): void {
+    if (this.#hasPlaceholder || this.#options.transactions.lockOutcomes === undefined) return;
+    if (!this.#hasHiddenWaiters || this.#waiters.hasOwnWrite) return;
+    this.#hasPlaceholder = true;
+    runTask(this.#holdPlace(), () => (this.#hasPlaceholder = false));
+  }
+
+  /** The placeholder is refused and retried like a write. Its retry follows the writes that it stands for. */
+  *#holdPlace(): Task<void> {
+    const { watch, callTimeoutMs } = this.#options;
+    do {
+      yield* this.#write(placeholderEntry);
+      if (!this.#waiters.hasOwnWrite && !this.#hasHiddenWaiters) return;
+      yield* wait<void>((done) => watch.changed(callTimeoutMs, done));
+      yield* wait<void>((done) => void watch.clock.setTimer(0, () => done({ ok: true, value: undefined })));
+    } while (this.#waiters.hasOwnWrite || this.#hasHiddenWaiters);
   }
 
   /** @returns whether the transaction holds the data, and the results that its caller saw are still correct. */
@@ -235,10 +296,22 @@ export class LogParticipant implements Participant {
     const { statements } = work;
     let { ranAfter } = work;
     let ownEntries = 1;
+    // Among transactions that queue for the lock, a vote needs a place too.
+    let mayQueue = this.#options.transactions.lockOutcomes !== undefined;
     const isHeld = (): boolean => watch.holderId !== null && watch.holderId !== work.turn;
     while (watch.holderId !== id) {
+      if (mayQueue && work.turn === null && (watch.isTurn || this.#waiters.hasRequests)) {
+        mayQueue = false;
+        yield* this.#takeTurn(id, work);
+        if (work.isOver) return false;
+        continue;
+      }
       if (isHeld()) {
-        yield* wait<void>((done) => watch.released(callTimeoutMs, done));
+        yield* wait<void>((done) => watch.changed(callTimeoutMs, done));
+        continue;
+      }
+      if (mayQueue && work.turn === null && !this.#waiters.isEmpty) {
+        yield* this.#waitForWaiters(() => this.#waiters.isEmpty || this.#waiters.hasRequests);
         continue;
       }
       // Checked before the transaction holds the data, because holding it in vain would delay others.
@@ -273,6 +346,7 @@ export class LogParticipant implements Participant {
     yield* wait<void>((done) => {
       this.#queue.push(() => done({ ok: true, value: undefined }));
       if (this.#queue.length === 1) this.#queue[0]?.();
+      else this.#showWaiters();
     });
     work.isFirst = true;
   }
@@ -291,6 +365,7 @@ export class LogParticipant implements Participant {
     const { turn } = work;
     if (turn === null) return;
     work.turn = null;
+    this.#endedTurn = turn;
     runTask(this.#finish(turn, 'aborted'), () => undefined);
   }
 

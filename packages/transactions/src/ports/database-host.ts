@@ -1,4 +1,30 @@
-import type { Tracer } from '@cluster/core';
+import type { Clients, Tracer } from '@cluster/core';
+import type { TransactionManager } from '../service.ts';
+import type { QueryResult, QueryRows, SqlParams, SqlValue } from '../sql/sql.ts';
+
+/** The calls of a `ClusterNetworkManager` through which a database serves its own clients. */
+export interface DatabaseManager {
+  readonly nodeId?: string;
+  query(
+    sql: string,
+    options?: {
+      readonly params?: SqlParams;
+      readonly consistency?: 'linearizable' | 'read-your-writes' | 'stale';
+      readonly timeoutMs?: number;
+    },
+  ): Promise<QueryResult>;
+  /** A linearizable read on this node's replica. Without it, transactions run at another node, or use two-phase commit. */
+  read?(sql: string): Promise<QueryRows>;
+  /** Without it, cursors have the size limit of a query. */
+  rows?(sql: string, options?: { readonly params?: SqlParams }): AsyncIterable<readonly SqlValue[]>;
+  readonly transactions: Pick<TransactionManager, 'begin'>;
+  /** The permissions of named clients. */
+  readonly clients?: Clients | undefined;
+  /** Runs work that counts against a client's fair share. */
+  forClient?<T>(name: string, work: () => Promise<T>): Promise<T>;
+  /** The database of this node. */
+  readonly database?: unknown;
+}
 
 /** Carries requests between the databases of different nodes. Clients cannot send on it. */
 export interface DatabaseChannel {
@@ -13,7 +39,7 @@ export interface DatabaseChannel {
 /** The node that a database belongs to. With it, a gateway's database can run interactive transactions on the replica of another node. */
 export interface DatabaseHost {
   /** The `ClusterNetworkManager`. */
-  readonly manager: object;
+  readonly manager: DatabaseManager;
   readonly channel: DatabaseChannel;
   readonly tracer: Tracer | undefined;
   /** Reports that another node may have committed a write for this one, so that this node's next reads see it. */

@@ -5,6 +5,7 @@
  * outcome is in the log, too. The database itself stores the holder together with the applied index, so a restart or a snapshot does not lose it.
  */
 import type { ClusterError, Done } from '@cluster/core';
+import { transactionOfTurn } from '../outcome/transaction-id.ts';
 import type { StatementResult } from '../sql/sql.ts';
 import type { Statement, TransactionOutcome } from './participant.ts';
 
@@ -20,6 +21,17 @@ export interface Holder {
 export type TransactionEntry =
   | ({ readonly kind: 'prepare' } & Holder)
   | { readonly kind: 'finish'; readonly id: string; readonly outcome: TransactionOutcome };
+
+/**
+ * How a Raft log entry has met the database lock:
+ *
+ * - `write`: it has written while the lock was free.
+ * - `commit`: the holder has written under its lock.
+ * - `grant`: it has taken the lock.
+ * - `writeRefused`, `lockRefused`: another transaction held the lock, so its sender waits.
+ * - `null`: none of these.
+ */
+export type LockOutcome = 'write' | 'commit' | 'grant' | 'writeRefused' | 'lockRefused' | null;
 
 /** The methods through which a database participates in two-phase commit. */
 export interface DatabaseTransactions {
@@ -39,6 +51,11 @@ export interface DatabaseTransactions {
   encode(entry: TransactionEntry): Uint8Array;
   /** The transaction that holds the lock of this replica. It must be known when `restore`, `apply` or `install` of the state machine completes. */
   holder(): Pick<Holder, 'id' | 'timeoutMs'> | null;
+  /**
+   * One outcome for each entry of the batch that was applied last; see {@link lockOutcomeOf}. With it, writes that have waited for the lock run before
+   * it is granted again. Without it, only the nodes that wait are served in order.
+   */
+  lockOutcomes?(): readonly LockOutcome[];
 }
 
 /** The database while a batch is applied. All changes belong to the database transaction that also stores the applied index. */
@@ -47,6 +64,18 @@ export interface HoldingStore {
   setHolder(holder: Holder | null): void;
   /** Runs a statement as an ordinary write. It cannot fail, because the same statements have run on the same state before. */
   execute(statement: Statement): void;
+}
+
+/** An entry that changes nothing in any release. It waits in the queue of the lock for writes that cannot, because a refusal would be their result. */
+export const placeholderEntry = { kind: 'finish', id: 'placeholder', outcome: 'aborted' } as const;
+
+/** How an entry of a transaction meets the lock. @param holder before the entry is applied. */
+export function lockOutcomeOf(entry: TransactionEntry, holder: Pick<Holder, 'id'> | null): LockOutcome {
+  if (entry.id === placeholderEntry.id) return holder === null ? 'write' : 'writeRefused';
+  if (entry.kind === 'finish' || entry.id === holder?.id) return null;
+  if (holder === null) return 'grant';
+  // A refused vote may never come back, because its results may be outdated by then.
+  return transactionOfTurn(entry.id) === null ? null : 'lockRefused';
 }
 
 /** Applies an entry of a transaction. While there is a holder, ordinary writes must be rejected with `MANAGER_DATA_HELD` as their result. */

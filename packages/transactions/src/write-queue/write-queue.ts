@@ -22,6 +22,8 @@ export interface WriteQueueOptions<Lock> {
   readonly release: (lock: Lock) => void;
   /** How long a transaction waits before it fails with `MANAGER_DATA_HELD`, in milliseconds. */
   readonly waitMaxMs: number;
+  /** Whether the node may keep the lock after a commit. Then report every other writer that waits with `contended()`. Default: never. */
+  readonly mayKeep?: (() => boolean) | undefined;
   /** A machine with an injected bug, for testing the invariant checkers. */
   readonly machine?: typeof writeQueueMachine | undefined;
 }
@@ -33,8 +35,10 @@ export interface WriteGrant<Lock> {
   executed(): void;
   /** Calls `propose` when the commit should go into the Raft log: with its group, in the order of these calls. */
   commit(propose: () => void): void;
+  /** It waits for the commits before it, so they are proposed now. */
+  flush(): void;
   /** It is rolled back, or its commit has a result. */
-  end(outcome?: 'conflict'): void;
+  end(outcome?: 'conflict' | 'committed'): void;
 }
 
 interface Waiter<Lock> {
@@ -49,9 +53,18 @@ interface Tenure<Lock> {
   readonly active: Set<Waiter<Lock>>;
   running: Waiter<Lock> | null;
   isAdmitting: boolean;
+  isKept: boolean;
+  /** Whether the transaction that ended last has committed, which renews the lock. */
+  isRenewed: boolean;
+  readonly sinceMs: number;
   /** The commits that are being delayed. */
   readonly group: (() => void)[];
 }
+
+/** A lock is not kept beyond this age, so that it ends within the default timeout of the transaction that holds it. */
+const keptMaxMs = 5000;
+/** A writer that meets a kept lock waits for two more Raft round trips. Then no lock is kept for a pause, which doubles while that recurs. */
+const pauseMs = { first: 250, longest: 8000, forgottenAfter: 16_000 };
 
 /** Lets the write transactions of one node run one after another, while their commits overlap. */
 export class WriteQueue<Lock> {
@@ -61,6 +74,9 @@ export class WriteQueue<Lock> {
   /** Inputs that arrive while another is handled. */
   readonly #inputs: (() => void)[] = [];
   #isAcquiring = false;
+  /** Whether a writer has waited, or a commit has failed, since the lock was requested. */
+  #isContended = false;
+  #pause = { sinceMs: -Infinity, forMs: 0 };
   #tenure: Tenure<Lock> | null = null;
   #failFirst: ((waiter: Waiter<Lock>) => void) | null = null;
 
@@ -108,6 +124,27 @@ export class WriteQueue<Lock> {
     this.#handle(() => this.#waiting.push(client, waiter));
   }
 
+  /** To be called when the lock has refused a write or a request, of any node. */
+  contended(): void {
+    this.#handle(() => {
+      this.#isContended = true;
+      if (this.#tenure?.isKept !== true) return;
+      const nowMs = this.#options.clock.nowMs();
+      const lastMs = nowMs - this.#pause.sinceMs < pauseMs.forgottenAfter ? this.#pause.forMs : 0;
+      this.#pause = { sinceMs: nowMs, forMs: Math.min(Math.max(2 * lastMs, pauseMs.first), pauseMs.longest) };
+      this.#driver.dispatch({ type: 'CONTENDED' });
+    });
+  }
+
+  /** To be called when this node may no longer hold the lock, so that it is not kept. */
+  lost(lock: Lock): void {
+    if (this.#tenure?.lock !== lock) return;
+    this.#handle(() => {
+      this.#isContended = true;
+      if (this.#tenure?.isKept === true) this.#driver.dispatch({ type: 'CONTENDED' });
+    });
+  }
+
   /** Handles inputs one at a time, so that callbacks may call back. */
   #handle(input: () => void): void {
     if (this.#inputs.push(input) > 1) return;
@@ -123,17 +160,32 @@ export class WriteQueue<Lock> {
 
   #advance(): void {
     const tenure = this.#tenure;
-    if (tenure?.running === null) {
-      const [next] = this.#waiting.heads();
-      const [last] = tenure.active;
-      if (tenure.isAdmitting && next !== undefined && (last === undefined || last.kind === next.kind))
-        this.#admit(tenure, next);
-      else if (last === undefined) this.#driver.dispatch({ type: 'DRAINED' });
+    if (tenure?.running === null && !tenure.isKept) this.#admitOrDrain(tenure);
+    if (tenure?.isKept === true && tenure === this.#tenure && this.#waiting.size > 0) {
+      this.#driver.dispatch({ type: 'REQUESTED' });
+      this.#admitOrDrain(tenure);
     }
     if (tenure !== null && tenure.group.length > 0 && this.#isComplete(tenure, tenure.group.length))
       this.#driver.dispatch({ type: 'GROUP_COMPLETE' });
     if (this.#tenure === null && !this.#isAcquiring && this.#waiting.size > 0)
       this.#driver.dispatch({ type: 'REQUESTED' });
+  }
+
+  #admitOrDrain(tenure: Tenure<Lock>): void {
+    const [next] = this.#waiting.heads();
+    const [last] = tenure.active;
+    if (tenure.isAdmitting && next !== undefined && (last === undefined || last.kind === next.kind))
+      this.#admit(tenure, next);
+    else if (last === undefined) this.#driver.dispatch({ type: 'DRAINED', mayKeep: this.#mayKeep(tenure) });
+  }
+
+  #mayKeep({ isRenewed, sinceMs }: Tenure<Lock>): boolean {
+    const { clock, mayKeep } = this.#options;
+    const nowMs = clock.nowMs();
+    const isPaused = nowMs < this.#pause.sinceMs + this.#pause.forMs;
+    return (
+      isRenewed && !this.#isContended && !isPaused && nowMs < sinceMs + keptMaxMs && mayKeep?.() === true
+    );
   }
 
   /** A group is as large as the queue at most. Then the queued transactions keep the database busy while the group is replicated. */
@@ -154,15 +206,21 @@ export class WriteQueue<Lock> {
       tenure.group.push(propose);
       if (isFirst) this.#driver.dispatch({ type: 'COMMIT_DELAYED' });
     };
-    const end = (outcome?: 'conflict'): void => {
+    const end = (outcome?: 'conflict' | 'committed'): void => {
       yieldToNext();
-      tenure.active.delete(waiter);
-      if (outcome === 'conflict' && tenure === this.#tenure) this.#driver.dispatch({ type: 'CONFLICT' });
+      if (tenure.active.delete(waiter)) tenure.isRenewed = outcome === 'committed';
+      if (outcome !== 'conflict' || tenure !== this.#tenure) return;
+      this.#isContended = true;
+      this.#driver.dispatch({ type: 'CONFLICT' });
+    };
+    const flush = (): void => {
+      if (tenure.group.length > 0) this.#driver.dispatch({ type: 'GROUP_COMPLETE' });
     };
     const grant: WriteGrant<Lock> = {
       lock: tenure.lock,
       executed: () => this.#handle(yieldToNext),
       commit: (propose) => this.#handle(() => commit(propose)),
+      flush: () => this.#handle(flush),
       end: (outcome) => this.#handle(() => end(outcome)),
     };
     waiter.done({ ok: true, value: grant });
@@ -173,6 +231,7 @@ export class WriteQueue<Lock> {
     switch (type) {
       case 'acquireLock':
         this.#isAcquiring = true;
+        this.#isContended = false;
         return this.#options.acquire((outcome) =>
           this.#handle(() => {
             this.#isAcquiring = false;
@@ -182,6 +241,9 @@ export class WriteQueue<Lock> {
                 active: new Set(),
                 running: null,
                 isAdmitting: true,
+                isKept: false,
+                isRenewed: false,
+                sinceMs: this.#options.clock.nowMs(),
                 group: [],
               };
             else this.#failFirst = ({ done }) => done(outcome);
@@ -193,6 +255,12 @@ export class WriteQueue<Lock> {
         if (first !== undefined) this.#failFirst?.(first);
         return;
       }
+      case 'keepLock':
+        if (tenure !== null) tenure.isKept = true;
+        return;
+      case 'startAdmitting':
+        if (tenure !== null) Object.assign(tenure, { isAdmitting: true, isKept: false });
+        return;
       case 'stopAdmitting':
         if (tenure !== null) tenure.isAdmitting = false;
         return;

@@ -1,5 +1,5 @@
-/** Planted bugs of the write queue, and of the validation of its commits. */
-import { writeQueueMachine } from '@cluster/transactions/machines';
+/** Planted bugs of interactive transactions, their write queue and the database lock. */
+import { interactiveMachine, writeQueueMachine } from '@cluster/transactions/machines';
 import type { WriteQueueMutant } from './write-queue-world.ts';
 
 const neverMs = 1e9;
@@ -11,15 +11,40 @@ export const lockTrusted: WriteQueueMutant = {
 
 export const releasedBeforeDrained: WriteQueueMutant = {
   name: 'the lock is released at the end of the time slice, while commits are in flight',
-  machine: writeQueueMachine.provide({ delays: { lockTimeout: 100 } }),
+  machines: { writeQueue: writeQueueMachine.provide({ delays: { lockTimeout: 100 } }) },
 };
 
 export const timeSliceEndless: WriteQueueMutant = {
   name: 'a node keeps the lock while it has transactions',
-  machine: writeQueueMachine.provide({ delays: { timeSlice: neverMs } }),
+  machines: { writeQueue: writeQueueMachine.provide({ delays: { timeSlice: neverMs } }) },
 };
 
 export const abandonedKeepsLock: WriteQueueMutant = {
   name: 'an abandoned transaction blocks the queue forever',
-  machine: writeQueueMachine.provide({ delays: { lockTimeout: neverMs } }),
+  machines: { writeQueue: writeQueueMachine.provide({ delays: { lockTimeout: neverMs } }) },
+};
+
+export const errorsUnconfirmed: WriteQueueMutant = {
+  name: 'errors and rollbacks do not wait for the pending commits',
+  machines: { interactive: interactiveMachine.provide({ guards: { sawUnconfirmed: () => false } }) },
+};
+
+export const barrierSkipped: WriteQueueMutant = {
+  name: 'a rollback trusts the lock, and needs no read barrier',
+  isBarrierSkipped: true,
+};
+
+export const writersIgnored: WriteQueueMutant = {
+  name: 'the lock is granted without regard to waiting writes',
+  areWritersIgnored: true,
+};
+
+export const lockNeverKept: WriteQueueMutant = {
+  name: 'an uncontended node releases the lock after each commit',
+  machines: { writeQueue: writeQueueMachine.provide({ guards: { isUncontended: () => false } }) },
+};
+
+export const contendedLockKept: WriteQueueMutant = {
+  name: 'a node keeps the lock although others wait',
+  machines: { writeQueue: writeQueueMachine.provide({ guards: { isUncontended: () => true } }) },
 };

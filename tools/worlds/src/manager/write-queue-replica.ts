@@ -11,6 +11,7 @@ import {
   type StateMachine,
   type TransactionEntry,
 } from '@cluster/transactions';
+import { type LockOutcome, lockOutcomeOf } from '@cluster/transactions/database';
 import type { SimulatedReplica } from './log-simulation.ts';
 
 /** The commit of a transaction that has read the last element, and appends its own id. */
@@ -26,35 +27,48 @@ export type Entry =
   /** A write outside a transaction. */
   | { readonly kind: 'append'; readonly id: string };
 
+/** Planted bugs. */
+export interface ReplicaBugs {
+  /** Commits are not validated. */
+  readonly isLockTrusted?: boolean;
+  /** The queue of the lock does not learn of refused writes. */
+  readonly areWritersIgnored?: boolean;
+}
+
 interface State {
   holder: Holder | null;
-  /** The list, in order. */
-  readonly ids: Set<string>;
+  /** The positions of the elements, from 1. */
+  readonly ids: Map<string, number>;
   last: string;
   /** Of the commands so far: a retry is not applied again. */
   readonly marks: Set<string>;
 }
 
 export class ListReplica implements SimulatedReplica {
-  state: State = { holder: null, ids: new Set(), last: '', marks: new Set() };
+  state: State = { holder: null, ids: new Map(), last: '', marks: new Set() };
   /** Called before a script is applied. */
   onCommit: (script: Script) => void = () => undefined;
-  readonly #isLockTrusted: boolean;
+  /** Called after an entry is applied. */
+  onEntry: (entry: Entry, outcome: LockOutcome) => void = () => undefined;
+  readonly #bugs: ReplicaBugs;
+  #outcome: LockOutcome = null;
   readonly #machine: StateMachine = {
     restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
     apply: (_batch, done) => done({ ok: true, value: [] }),
   };
   #watched = this.#machine;
 
-  /** @param isLockTrusted a planted bug: commits are not validated. */
-  constructor(isLockTrusted: boolean) {
-    this.#isLockTrusted = isLockTrusted;
+  constructor(bugs: ReplicaBugs) {
+    this.#bugs = bugs;
   }
 
   readonly transactions: DatabaseTransactions = {
     rehearse: (_statements, done) => done({ ok: true, value: [] }),
     encode: (entry) => packPlain(entry),
     holder: () => this.state.holder,
+    lockOutcomes: () => [
+      this.#outcome === 'writeRefused' && this.#bugs.areWritersIgnored === true ? null : this.#outcome,
+    ],
   };
 
   watch(clock: Clock): HolderWatch {
@@ -66,8 +80,9 @@ export class ListReplica implements SimulatedReplica {
 
   apply(index: number, command: Uint8Array): Uint8Array {
     const { mark, entry } = unpackPlain(command) as { readonly mark: string; readonly entry: Entry };
-    if (!this.state.marks.has(mark)) this.#perform(entry);
+    this.#outcome = this.state.marks.has(mark) ? null : this.#perform(entry);
     this.state.marks.add(mark);
+    this.onEntry(entry, this.#outcome);
     const entries = [{ index, term: 1, command, session: { clientId: clientIdOf(mark), sequence: index } }];
     this.#watched.apply({ entries, sessions: [], lastIndex: index }, () => undefined);
     return packPlain([this.state.last, this.state.holder?.id ?? null]);
@@ -83,27 +98,32 @@ export class ListReplica implements SimulatedReplica {
     this.state = unpackPlain(image) as State;
   }
 
-  #perform(entry: Entry): void {
+  #perform(entry: Entry): LockOutcome {
     const { state } = this;
-    if (entry.kind === 'append') return state.holder === null ? this.#append(entry.id) : undefined;
-    if (entry.kind !== 'commits') {
-      const setHolder = (holder: Holder | null): void => void (state.holder = holder);
-      return applyTransactionEntry(
-        { holder: () => state.holder, setHolder, execute: () => undefined },
-        entry,
-      );
+    const { holder } = state;
+    if (entry.kind === 'append') {
+      if (holder === null) this.#append(entry.id);
+      return holder === null ? 'write' : 'writeRefused';
     }
+    if (entry.kind !== 'commits') {
+      const setHolder = (next: Holder | null): void => void (state.holder = next);
+      applyTransactionEntry({ holder: () => state.holder, setHolder, execute: () => undefined }, entry);
+      return lockOutcomeOf(entry, holder);
+    }
+    let outcome: LockOutcome = null;
     for (const script of entry.scripts) {
-      const mayWrite = (state.holder?.id ?? script.lock) === script.lock;
-      if (!mayWrite || (script.read !== state.last && !this.#isLockTrusted)) continue;
+      const mayWrite = (holder?.id ?? script.lock) === script.lock;
+      if (!mayWrite || (script.read !== state.last && this.#bugs.isLockTrusted !== true)) continue;
       this.onCommit(script);
       this.#append(script.id);
+      outcome = holder === null ? 'write' : 'commit';
     }
+    return outcome;
   }
 
   #append(id: string): void {
     const { state } = this;
-    state.ids.add(id);
+    state.ids.set(id, state.ids.size + 1);
     state.last = id;
   }
 }

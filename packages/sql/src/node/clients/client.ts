@@ -207,11 +207,12 @@ class InProcessTransaction implements LibsqlTransaction {
 
   async rollback(): Promise<void> {
     this.closed = true;
-    await this.#connection.close();
+    await this.#connection.rollbackAndClose();
   }
 
   close(): void {
-    void this.rollback();
+    this.closed = true;
+    void this.#connection.close();
   }
 
   async #use<T>(work: (connection: Connection) => Promise<T>): Promise<T> {

@@ -1,16 +1,13 @@
-/** How all SQL connections of one manager reach the cluster: scripts, the local replica and the write queue. */
-import { type Clients, type Clock, ClusterError, complete, toPromise } from '@cluster/core';
+/** How all SQL connections of one manager reach the cluster: scripts, the local replica and the database lock. */
+import { type Clock, ClusterError, complete } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
+import { type QueryResult, transactionsError } from '@cluster/transactions';
 import {
-  type QueryResult,
-  type QueryRows,
-  type SqlParams,
-  type SqlValue,
-  type Transaction,
-  type TransactionManager,
-  transactionsError,
-} from '@cluster/transactions';
-import { turnOf, type WriteGrant, WriteQueue } from '@cluster/transactions/database';
+  type DatabaseLock,
+  type DatabaseManager,
+  InteractiveTransactions,
+  turnOf,
+} from '@cluster/transactions/database';
 import { mayShareEntry } from '../../packed.ts';
 import { noRows, type SqlColumn } from '../../results.ts';
 import {
@@ -31,45 +28,19 @@ import { Gateway } from './gateway.ts';
 export type ReadConsistency = 'linearizable' | 'read-your-writes' | 'stale';
 
 /** What the SQL clients need of a `ClusterNetworkManager`. */
-export interface SqlCluster {
-  readonly nodeId?: string;
-  query(
-    sql: string,
-    options?: {
-      readonly params?: SqlParams;
-      readonly consistency?: ReadConsistency;
-      readonly timeoutMs?: number;
-    },
-  ): Promise<QueryResult>;
-  /** A linearizable read on this node's replica. Without it, transactions run at another node, or use two-phase commit. */
-  read?(sql: string): Promise<QueryRows>;
-  /** Without it, cursors have the size limit of a query. */
-  rows?(sql: string, options?: { readonly params?: SqlParams }): AsyncIterable<readonly SqlValue[]>;
-  readonly transactions: Pick<TransactionManager, 'begin'>;
-  /** The permissions of named clients. */
-  readonly clients?: Clients | undefined;
-  /** Runs work that counts against a client's fair share. */
-  forClient?<T>(name: string, work: () => Promise<T>): Promise<T>;
+export interface SqlCluster extends DatabaseManager {
   /** Carries requests between the SQL servers of different nodes. Without it, a transaction continues only at its own node. */
   readonly sqlStreams?: {
     serve(handler: (request: Uint8Array) => Promise<Uint8Array>): void;
     forward(nodeId: string, request: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
   };
-  /** The database of this node. */
-  readonly database?: unknown;
 }
-
-/** The database lock. It is held by a transaction of the manager that has no statements, so the leader releases it if this node dies. */
-interface Lock {
-  readonly id: string;
-  readonly transaction: Transaction;
-}
-
-export type LockGrant = WriteGrant<Lock>;
 
 const lockWaitMaxMs = 30_000;
 const lockAttemptMs = 10_000;
 const replicaCheckedMs = 1000;
+/** Nodes of earlier command versions may wait for the lock without an entry in the Raft log, so its holder would not know of them. */
+const keptLockRules = 4;
 
 const accesses = new WeakMap<SqlCluster, ClusterAccess>();
 
@@ -77,11 +48,9 @@ const accesses = new WeakMap<SqlCluster, ClusterAccess>();
 export class ClusterAccess {
   readonly cluster: SqlCluster;
   readonly clock: Clock;
+  readonly transactions: InteractiveTransactions;
   readonly #local: LocalReplica | undefined;
   readonly #scripts: ScriptSupport;
-  readonly #queue: WriteQueue<Lock>;
-  readonly #commits = new Set<Promise<unknown>>();
-  #lastLock: string | null = null;
   #replicaSeenMs = -Infinity;
 
   /** @param clock counts only in the first call for a cluster. */
@@ -96,14 +65,19 @@ export class ClusterAccess {
     this.clock = clock;
     this.#local = localReplicas.get(cluster.database as object);
     this.#scripts = new ScriptSupport(cluster, this.#local, clock);
-    this.#queue = new WriteQueue({
+    const local = this.#local;
+    this.transactions = new InteractiveTransactions({
       nodeId: cluster.nodeId ?? '',
       clock,
-      tracer: this.#local?.host?.tracer,
+      tracer: local?.host?.tracer,
       waitMaxMs: lockWaitMaxMs,
       acquire: (done) => void complete(() => this.#acquire(), done),
-      release: ({ transaction }) => void transaction.abort('the node released the database lock'),
+      lockHolder: () => local?.lockHolder ?? null,
+      barrier: (done) => void complete(() => this.barrier(), done),
+      mayKeepLock: () => (local?.rules ?? 0) >= keptLockRules,
     });
+    local?.onApplied((outcomes) => this.transactions.applied(outcomes));
+    local?.onClosed(() => this.transactions.close());
   }
 
   /** Whether the cluster has reached the command version of scripts. It never goes back. */
@@ -183,29 +157,16 @@ export class ClusterAccess {
     return (this.#local?.supportsScripts === true ? send() : whenUpToDate(send)).then(readOutcome);
   }
 
-  /** Writes the script of an interactive transaction, together with those of its group. */
-  commit(script: Script, grant: LockGrant): Promise<ScriptOutcome> {
-    const written = new Promise<void>((resolve) => grant.commit(resolve)).then(() =>
-      this.#writeScript(script),
-    );
-    const forget = (): void => void this.#commits.delete(settled);
-    const settled = written.then(forget, forget);
-    this.#commits.add(settled);
-    return written;
+  /** Writes the script of an interactive transaction. */
+  async commit(script: Script): Promise<ScriptOutcome> {
+    const outcome = await this.#writeScript(script);
+    // It ran on this node's data, which was therefore up to date.
+    if (outcome.status === 'done') this.#replicaSeenMs = this.clock.nowMs();
+    return outcome;
   }
 
-  /** Resolves when the commits of interactive transactions that are in flight now have their results. */
-  async commitsSettled(): Promise<void> {
-    await Promise.all(this.#commits);
-  }
-
-  /** Waits until a write transaction may run. @throws ClusterError */
-  lock(client: string | null, kind: string): Promise<LockGrant> {
-    return toPromise((done) => this.#queue.enter(client ?? '', kind, done));
-  }
-
-  async #acquire(): Promise<Lock> {
-    await this.#lastLockReleased();
+  /** The lock is held by a transaction of the manager that has no statements, so the leader releases it if this node dies. */
+  async #acquire(): Promise<DatabaseLock> {
     const transaction = await this.cluster.transactions.begin({ timeoutMs: lockAttemptMs });
     try {
       await transaction.query('BEGIN IMMEDIATE');
@@ -217,25 +178,9 @@ export class ClusterAccess {
         cause: error,
       });
     }
-    this.#lastLock = turnOf(transaction.id) ?? '';
-    if (this.#local?.lockHolder === this.#lastLock) this.#replicaSeenMs = this.clock.nowMs();
-    return { id: this.#lastLock, transaction };
-  }
-
-  /** This node's other writes wait for the release, and have to get into the Raft log before the next lock does. */
-  #lastLockReleased(): Promise<void> | undefined {
-    const local = this.#local;
-    const isHeld = (): boolean => local?.lockHolder === this.#lastLock && this.#lastLock !== null;
-    if (local === undefined || !isHeld()) return undefined;
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        stopListening();
-        this.clock.setTimer(0, resolve);
-      };
-      const timer = this.clock.setTimer(lockAttemptMs / 10, end);
-      const stopListening = local.onApplied(() => isHeld() || end());
-    });
+    const id = turnOf(transaction.id) ?? '';
+    if (this.#local?.lockHolder === id) this.#replicaSeenMs = this.clock.nowMs();
+    return { id, release: () => void transaction.abort('the node released the database lock') };
   }
 }
 

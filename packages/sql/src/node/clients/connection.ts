@@ -88,6 +88,8 @@ export class Connection {
   readonly state: ConnectionState;
   /** Whether statements are rejected outside a transaction, so that none runs in autocommit mode after an unexpected rollback. */
   requiresTransaction = false;
+  /** Replaces the limit of 10,000 statements in a transaction. */
+  statementsMax: number | undefined;
   readonly #access: ClusterAccess;
   readonly #transactionMaxMs: number;
   readonly #consistency: ReadConsistency;
@@ -177,7 +179,13 @@ export class Connection {
   /** Rolls back an open transaction, and rejects further statements. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#rollback();
+    this.#abandon();
+  }
+
+  /** As `close`, with the guarantee of `ROLLBACK`. It does not wait for a statement that is running. @throws SqliteError */
+  async rollbackAndClose(): Promise<void> {
+    this.#isClosed = true;
+    await this.#rollback().catch((error: unknown) => Promise.reject(SqliteError.from(error)));
   }
 
   #inOrder<T>(work: () => Promise<T>): Promise<T> {
@@ -278,7 +286,7 @@ export class Connection {
       // After an error of SQLite itself, such as that of `OR ROLLBACK`, the connection is in autocommit mode.
       const isLost =
         failure.code === 'SQLITE_BUSY' || (!open.transaction.isOpen && !failure.code.startsWith('SQLITE_'));
-      if (isLost || !open.transaction.isOpen) await this.#rollback();
+      if (isLost || !open.transaction.isOpen) this.#abandon();
       if (isLost) this.#loss = failure;
       throw failure;
     }
@@ -380,7 +388,8 @@ export class Connection {
       await this.#commit();
       return { results };
     } catch (error) {
-      if (hasBegun) await this.#rollback();
+      // A failed statement has already waited for the writes that the batch saw.
+      if (hasBegun) this.#abandon();
       return { results, failure: { at: hasBegun ? results.length : -1, error: SqliteError.from(error) } };
     }
   }
@@ -397,6 +406,7 @@ export class Connection {
       state,
       foreignKeys: this.#foreignKeys(isRebuild),
       timeoutMs: this.#transactionMaxMs,
+      statementsMax: this.statementsMax,
     };
     const replica = await this.#access.localReplica();
     const gateway = replica === null ? await this.#access.gateway() : null;
@@ -411,7 +421,7 @@ export class Connection {
     }
     this.#open = { transaction, isReadOnly: mode === 'readonly', savepoints: [], isSavepoint };
     if (this.#isClosed) {
-      await this.#rollback();
+      this.#abandon();
       throw closed();
     }
     for (const step of this.#flagSteps()) await transaction.run(step);
@@ -434,6 +444,11 @@ export class Connection {
     const transaction = this.#open?.transaction;
     this.#forget();
     await transaction?.rollback();
+  }
+
+  #abandon(): void {
+    this.#open?.transaction.abandon();
+    this.#forget();
   }
 
   #forget(): void {

@@ -21,7 +21,7 @@ interface Served extends Pick<TransactionOptions, 'client' | 'state'> {
 const unavailable: GatewayResponse = { isUnavailable: true };
 
 export function serveGateways({ channel, manager }: DatabaseHost): void {
-  const service = new GatewayService(manager as SqlCluster);
+  const service = new GatewayService(manager);
   channel.serve(async (bytes) =>
     packResponse(await service.answer(readRequest(bytes)).catch(failureResponse)),
   );

@@ -45,7 +45,7 @@ export class Gateway {
       id = randomUUID();
       return { type: 'begin', id, script, isImmediate, client, timeoutMs };
     });
-    return new ForwardedTransaction(this.#host, nodeId, id, state);
+    return new ForwardedTransaction(this.#host, nodeId, id, state, isImmediate);
   }
 
   /** @throws SqliteError if the statement does not compile */
@@ -77,8 +77,18 @@ class ForwardedTransaction implements OpenTransaction {
   readonly #id: string;
   readonly #state: TransactionOptions['state'];
   #hasWritten = false;
+  readonly #isImmediate: boolean;
+  /** Whether its client may have seen writes that are not committed. */
+  #isProvisional = false;
 
-  constructor(host: DatabaseHost, nodeId: string, id: string, state: TransactionOptions['state']) {
+  constructor(
+    host: DatabaseHost,
+    nodeId: string,
+    id: string,
+    state: TransactionOptions['state'],
+    isImmediate: boolean,
+  ) {
+    this.#isImmediate = isImmediate;
     this.#host = host;
     this.#nodeId = nodeId;
     this.#id = id;
@@ -87,6 +97,7 @@ class ForwardedTransaction implements OpenTransaction {
 
   async run(step: Step): Promise<SqlSuccess> {
     this.#hasWritten ||= isWrite(step);
+    this.#isProvisional ||= this.#hasWritten || (this.#isImmediate && step.kind === 'sql');
     const script = packScript({ steps: [step], counters: initialCounters, foreignKeys: 'on' });
     return (await this.#call({ type: 'run', id: this.#id, script })).result ?? noRows;
   }
@@ -100,6 +111,12 @@ class ForwardedTransaction implements OpenTransaction {
   }
 
   async rollback(): Promise<void> {
+    if (!this.isOpen || !this.#isProvisional) return this.abandon();
+    this.isOpen = false;
+    await this.#call({ type: 'rollback', id: this.#id });
+  }
+
+  abandon(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
     // Without this call, the replica rolls it back at its time limit. So the client need not wait.
@@ -111,7 +128,7 @@ class ForwardedTransaction implements OpenTransaction {
     try {
       response = await call(this.#host, this.#nodeId, request);
     } catch (cause) {
-      await this.rollback();
+      this.abandon();
       throw this.#lost(request, cause);
     }
     this.isOpen &&= response.isOpen === true;

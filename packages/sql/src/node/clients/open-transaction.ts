@@ -9,13 +9,18 @@ export interface OpenTransaction {
   readonly isOpen: boolean;
   run(step: Step): Promise<SqlSuccess>;
   commit(): Promise<void>;
+  /** Resolves once the writes that it saw are committed. Fails if one of them was discarded. Either way it is rolled back. */
   rollback(): Promise<void>;
+  /** Rolls it back for a client that does not wait for that. */
+  abandon(): void;
 }
 
 export interface TransactionOptions {
   readonly client: string | null;
   readonly foreignKeys: ForeignKeys;
   readonly timeoutMs: number;
+  /** Default 10,000. Only a transaction on this node's replica can have more. */
+  readonly statementsMax?: number | undefined;
   /** Of the connection. The transaction updates them. */
   readonly state: { counters: Counters };
 }

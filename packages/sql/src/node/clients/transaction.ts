@@ -1,44 +1,49 @@
 /**
  * An interactive transaction on this node's replica.
  *
- * It reads from a snapshot until its first write. Then it joins the write queue, and runs speculatively on the writer thread. Its commit is one
- * conditional script in the Raft log: see `speculation.ts`.
+ * It reads from a snapshot until its first write. Then it runs speculatively on the writer thread, and its commit is one conditional script in the Raft
+ * log: see `speculation.ts`. `interactiveMachine` of `@cluster/transactions` decides when it takes the lock, commits, retries and fails.
  */
-import { ClusterError, type TimerHandle } from '@cluster/core';
+import { ClusterError, complete, type TimerHandle, toPromise } from '@cluster/core';
 import { transactionsError } from '@cluster/transactions';
-import { noRows, type SqlSuccess } from '../../results.ts';
-import type { Counters, ScriptOutcome, SqlStep, Step } from '../../script.ts';
+import type { InteractiveTransaction } from '@cluster/transactions/database';
+import { accepted } from '../../errors.ts';
+import { noRows, type SqlFailure, type SqlSuccess } from '../../results.ts';
+import type { Counters, Script, SqlStep, Step } from '../../script.ts';
 import { type LocalReplica, timeAndSeed } from '../transactions/local-replica.ts';
-import type { SeenStep, SpeculationCall } from '../transactions/worker/speculation.ts';
-import type { ClusterAccess, LockGrant } from './cluster.ts';
+import { toSeen } from '../transactions/seen-results.ts';
+import type { Sealed, SeenStep, SpeculationCall } from '../transactions/worker/speculation.ts';
+import type { ClusterAccess } from './cluster.ts';
 import { isRead, isWrite, type OpenTransaction, type TransactionOptions } from './open-transaction.ts';
 import { SqliteError, succeeded } from './sqlite-error.ts';
 
-const statementsMax = 10_000;
+const statementsDefault = 10_000;
 /** While a statement runs, the time limit is checked at most this often. */
 const busyCheckMs = 20;
 
 export class LocalTransaction implements OpenTransaction {
-  isOpen = true;
   readonly #access: ClusterAccess;
   readonly #replica: LocalReplica;
   readonly #options: TransactionOptions;
+  readonly #control: InteractiveTransaction;
   readonly #id: number;
   readonly #counters: Counters;
   #timer: TimerHandle | null = null;
-  readonly #cancel = new AbortController();
-  /** Why it was rolled back without the client asking; null: it was not. */
-  #loss: SqliteError | null = null;
+  /** Made on demand, because most transactions need no child process. */
+  #cancel: AbortController | null = null;
   #isCommitting = false;
+  #isAbandoned = false;
   /** The data version of its snapshot; null: it has not read from one. */
   #version: number | null = null;
   #hasSnapshot = false;
-  #grant: LockGrant | null = null;
   /** Whether the writer thread knows it. */
   #isSpeculating = false;
   /** Steps that the writer thread has not seen. */
   #unsent: SeenStep[] = [];
   #statements = 0;
+  #script: Script | null = null;
+  /** The deferred constraint that has failed its last commit. */
+  #violation: SqlFailure | null = null;
   /** How long its writes have run, which does not count against its time limit. */
   #busyMs = 0;
   #busySinceMs: number | null = null;
@@ -47,8 +52,22 @@ export class LocalTransaction implements OpenTransaction {
     this.#access = access;
     this.#replica = replica;
     this.#options = options;
-    this.#id = replica.newTransaction(() => this.#abort('its node has stopped or installed a snapshot'));
     this.#counters = options.state.counters;
+    this.#id = replica.newTransaction(() =>
+      this.#control.abort('its node has stopped or installed a snapshot'),
+    );
+    this.#control = access.transactions.begin({
+      client: options.client ?? '',
+      kind: options.foreignKeys,
+      seal: (lockId, done) => void complete(() => this.#seal(lockId), done),
+      propose: (done) => void complete(() => this.#propose(), done),
+      withdraw: () => replica.withdraw(this.#id),
+      close: (isCommitted) => this.#close(isCommitted),
+    });
+  }
+
+  get isOpen(): boolean {
+    return this.#control.isOpen;
   }
 
   /** Starts the time limit. @param isImmediate whether it first waits for the write lock. */
@@ -57,7 +76,7 @@ export class LocalTransaction implements OpenTransaction {
       if (isImmediate) await this.#lock();
       this.#checkOpen();
     } catch (error) {
-      this.#end(false);
+      this.abandon();
       throw error;
     }
     this.#limitTime(this.#access.clock.nowMs(), this.#options.timeoutMs);
@@ -65,48 +84,62 @@ export class LocalTransaction implements OpenTransaction {
 
   async run(step: Step): Promise<SqlSuccess> {
     this.#checkOpen();
+    const { statementsMax = statementsDefault } = this.#options;
     if (++this.#statements > statementsMax)
       throw transactionsError(
         'MANAGER_TRANSACTION_TOO_LARGE',
         `Transaction exceeds the limit of ${statementsMax} statements.`,
       );
+    if (step.kind !== 'sql' && !isWrite(step)) {
+      this.#unsent.push({ step, result: noRows });
+      return noRows;
+    }
     try {
-      if (step.kind !== 'sql' && !isWrite(step)) {
-        this.#unsent.push({ step, result: noRows });
-        return noRows;
+      if (!this.#control.hasLock) {
+        if (step.kind === 'sql' && isRead(step)) return await this.#read(this.#stamped(step));
+        await this.#lock();
       }
-      const timed =
-        step.kind === 'sql' ? { ...step, ...timeAndSeed(this.#replica.rules), mayFail: true } : step;
-      if (this.#grant === null && timed.kind === 'sql' && isRead(timed)) return await this.#read(timed);
-      return await this.#execute(timed);
+      // As in SQLite, a write reads the clock once it has the lock.
+      return await this.#execute(step.kind === 'sql' ? this.#stamped(step) : step);
     } catch (error) {
-      if (this.#loss !== null) throw this.#loss;
+      if (this.#isAbandoned) throw closed();
+      if (this.#control.failure !== null) throw this.#control.failure;
       // After a failure of the writer thread, it is unknown how much of the statement has run.
       if (ClusterError.is(error) && (error.code === 'SQL_DATABASE_FAILED' || error.code === 'SQL_CORRUPT'))
-        this.#end(false);
+        this.#control.abort('the database of its node has failed');
       throw error;
     }
   }
 
   async commit(): Promise<void> {
     this.#checkOpen();
-    // Its snapshot holds only committed data, as of a moment within the transaction.
-    if (!this.#isSpeculating) return this.#end(false);
     this.#isCommitting = true;
-    let violation: SqliteError | null = null;
-    let isCommitted = false;
     try {
-      violation = await this.#commit();
-      isCommitted = violation === null;
+      await toPromise<void>((done) => this.#control.commit(done));
     } finally {
       this.#isCommitting = false;
-      if (violation === null || this.#loss !== null) this.#end(isCommitted);
     }
-    if (violation !== null) throw violation;
+    if (!this.isOpen || this.#violation === null) return;
+    if (this.#isAbandoned) this.abandon();
+    throw SqliteError.of(this.#violation);
   }
 
-  async rollback(): Promise<void> {
-    if (!this.#isCommitting) this.#end(false);
+  rollback(): Promise<void> {
+    this.#isAbandoned = true;
+    return toPromise((done) => this.#control.rollback(done));
+  }
+
+  abandon(): void {
+    this.#isAbandoned = true;
+    if (!this.#isCommitting) this.#control.abort('its connection was closed');
+  }
+
+  #stamped(step: SqlStep): SqlStep {
+    return { ...step, ...timeAndSeed(this.#replica.rules), mayFail: true };
+  }
+
+  get #signal(): AbortSignal {
+    return (this.#cancel ??= new AbortController()).signal;
   }
 
   #limitTime(beganMs: number, delayMs: number): void {
@@ -114,7 +147,7 @@ export class LocalTransaction implements OpenTransaction {
     const { timeoutMs } = this.#options;
     this.#timer = clock.setTimer(delayMs, () => {
       const leftMs = timeoutMs - ((this.#busySinceMs ?? clock.nowMs()) - beganMs - this.#busyMs);
-      if (leftMs < 1) this.#abort(`it exceeded the limit of ${timeoutMs} ms`);
+      if (leftMs < 1) this.#control.abort(`it exceeded the limit of ${timeoutMs} ms`);
       else this.#limitTime(beganMs, Math.max(leftMs, busyCheckMs));
     });
   }
@@ -132,66 +165,61 @@ export class LocalTransaction implements OpenTransaction {
 
   async #read(step: SqlStep): Promise<SqlSuccess> {
     const { client, state } = this.#options;
-    if (!this.#hasSnapshot) await this.#access.barrier();
+    if (!this.#hasSnapshot) await toPromise<void>((done) => this.#access.transactions.barrier(done));
     this.#checkOpen();
     this.#hasSnapshot = true;
-    const call = { caller: callerOf(client), signal: this.#cancel.signal };
+    const call = { caller: callerOf(client), signal: this.#signal };
     const { result, version } = await this.#replica.read(this.#id, step, state.counters, call);
     this.#checkOpen();
     this.#version = version;
-    if (result.ok) this.#unsent.push({ step, result });
+    if (result.ok) this.#unsent.push({ step, result: toSeen(result) });
     return succeeded(result);
   }
 
   async #execute(step: Step): Promise<SqlSuccess> {
     const { client, foreignKeys, state } = this.#options;
-    if (this.#grant === null) await this.#lock();
+    const control = this.#control;
     for (let isAdmitted = false; ; isAdmitted = true) {
       this.#checkOpen();
+      const hasResult = control.startStatement();
       const answer = await this.#busy(this.#replica.execute(this.#nextCall(), step, isAdmitted));
       this.#checkOpen();
-      if (answer.status === 'conflict') throw this.#conflict();
+      if (answer.status === 'conflict') {
+        control.abort();
+        throw control.failure ?? closed();
+      }
       if (answer.status !== 'mayBeLong') {
+        hasResult();
         state.counters = answer.counters;
-        if (answer.status === 'rolledBack') this.#end(false);
+        if (answer.status === 'rolledBack') await toPromise<void>((done) => control.rollback(done));
+        else if (!answer.result.ok) await toPromise<void>((done) => control.statementFailed(done));
         return succeeded(answer.result);
       }
       // The child process sees only what is applied.
-      await this.#access.commitsSettled();
+      await toPromise<void>((done) => control.afterPendingCommits(done));
+      this.#checkOpen();
       const script = { steps: [...answer.writes, step], counters: this.#counters, foreignKeys };
-      await this.#busy(this.#replica.dryRun(this.#id, script, callerOf(client), this.#cancel.signal));
-    }
-  }
-
-  /** @returns the violation of a deferred constraint, after which the transaction is still open. */
-  async #commit(): Promise<SqliteError | null> {
-    for (;;) {
-      const grant = this.#grant as LockGrant;
-      const sealing = this.#replica.seal(this.#nextCall(), grant.lock.id);
-      // The writer thread works in order, so the next transaction need not wait for its reply.
-      grant.executed();
-      const sealed = await this.#busy(sealing);
-      if (sealed.status === 'conflict') throw this.#conflict();
-      if (sealed.status === 'violated') return SqliteError.of(sealed.failure);
-      const { status, results } = await this.#access.commit(sealed.script, grant).catch(inDoubt);
-      if (status !== 'conflict') {
-        for (const result of results) succeeded(result);
-        return null;
-      }
-      // Nothing was applied. The statements run again on the current data, under a new lock.
-      this.#replica.conflicted(this.#id);
-      grant.end('conflict');
-      if (this.#loss !== null) throw this.#loss;
-      await this.#access.barrier();
-      await this.#lock();
+      await this.#busy(this.#replica.dryRun(this.#id, script, callerOf(client), this.#signal));
     }
   }
 
   async #lock(): Promise<void> {
-    const grant = await this.#access.lock(this.#options.client, this.#options.foreignKeys);
-    this.#grant = grant;
-    if (!this.isOpen) grant.end();
+    await toPromise<void>((done) => this.#control.lock(done));
     this.#endSnapshot();
+  }
+
+  async #seal(lockId: string): Promise<Sealed['status']> {
+    const sealed = await this.#busy(this.#replica.seal(this.#nextCall(), lockId));
+    this.#script = sealed.status === 'sealed' ? sealed.script : null;
+    this.#violation = sealed.status === 'violated' ? sealed.failure : null;
+    return sealed.status;
+  }
+
+  async #propose(): Promise<'applied' | 'rejected'> {
+    const { status, results } = await this.#access.commit(this.#script as Script);
+    if (status === 'conflict') return 'rejected';
+    for (const result of results) accepted(result);
+    return 'applied';
   }
 
   #nextCall(): SpeculationCall {
@@ -212,45 +240,19 @@ export class LocalTransaction implements OpenTransaction {
     this.#hasSnapshot = false;
   }
 
-  #end(isCommitted: boolean): void {
-    if (!this.isOpen) return;
-    this.isOpen = false;
+  #close(isCommitted: boolean): void {
     this.#timer?.cancel();
-    if (this.#hasSnapshot || this.#busySinceMs !== null) this.#cancel.abort();
+    if (this.#hasSnapshot || this.#busySinceMs !== null) this.#cancel?.abort();
     this.#endSnapshot();
     this.#replica.end(this.#id, this.#isSpeculating ? (isCommitted ? 'committed' : 'aborted') : null);
-    this.#grant?.end();
   }
 
   #checkOpen(): void {
-    if (this.#loss !== null) throw this.#loss;
-    if (!this.isOpen) throw new SqliteError('TRANSACTION_CLOSED', 'the transaction is closed');
-  }
-
-  /** A commit that is in flight keeps its outcome. */
-  #abort(reason: string): void {
-    this.#loss ??= new SqliteError('SQLITE_BUSY', `the transaction was rolled back: ${reason}`);
-    if (!this.#isCommitting) this.#end(false);
-  }
-
-  #conflict(): SqliteError {
-    this.#end(false);
-    return new SqliteError(
-      'SQLITE_BUSY',
-      'a concurrent write changed data that the transaction has read, so it was rolled back',
-    );
+    if (!this.isOpen) throw (this.#isAbandoned ? null : this.#control.failure) ?? closed();
   }
 }
+
+const closed = (): SqliteError => new SqliteError('TRANSACTION_CLOSED', 'the transaction is closed');
 
 const callerOf = (client: string | null): string | undefined =>
   client === null ? undefined : `client/${client}`;
-
-/** A commit that may be in the Raft log must not look like one that can be retried. */
-function inDoubt(cause: unknown): Promise<ScriptOutcome> {
-  if (!ClusterError.is(cause) || cause.retry !== 'unsafe') throw cause;
-  throw transactionsError(
-    'MANAGER_TRANSACTION_UNKNOWN',
-    `The outcome of the commit is unknown. ${cause.message}`,
-    { cause },
-  );
-}

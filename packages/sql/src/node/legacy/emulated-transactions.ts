@@ -131,6 +131,10 @@ class TwoPhaseTransaction implements OpenTransaction {
     await this.#transaction.abort('the client rolled it back');
     this.#leaveQueue?.();
   }
+
+  abandon(): void {
+    void this.rollback();
+  }
 }
 
 /**
@@ -174,6 +178,10 @@ class Rebuild implements OpenTransaction {
   }
 
   async rollback(): Promise<void> {
+    this.abandon();
+  }
+
+  abandon(): void {
     this.isOpen = false;
   }
 }

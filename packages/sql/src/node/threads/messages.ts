@@ -33,6 +33,8 @@ export interface WriterCalls extends Starting {
   rehearse(statements: readonly Write[], rules: number, isNext: boolean, isAdmitted: boolean): Rehearsed;
   speculate(call: SpeculationCall, step: Step, isAdmitted: boolean): Speculated;
   seal(call: SpeculationCall, precondition: Omit<Precondition, 'after'>): Sealed;
+  /** Later transactions no longer run on its rejected script. */
+  withdraw(transaction: number): void;
   endSpeculation(transaction: number, isCommitted: boolean): void;
   /** Rolls back all provisional work, which releases the write lock of the file. */
   suspend(): void;

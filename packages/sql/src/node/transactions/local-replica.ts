@@ -1,7 +1,7 @@
 /** What interactive transactions need from the replica on this node: its writer thread, read snapshots and dry runs. */
 import { type Done, toPromise } from '@cluster/core';
 import { systemRandom, systemWallClock } from '@cluster/core/node';
-import type { DatabaseHost } from '@cluster/transactions/database';
+import type { DatabaseHost, LockOutcome } from '@cluster/transactions/database';
 import type { SqlColumn, SqlResult } from '../../results.ts';
 import { type Counters, packScript, type Script, scriptSql, type SqlStep, type Step } from '../../script.ts';
 import { newSeed, type Seed } from '../../seed.ts';
@@ -46,7 +46,8 @@ export class LocalReplica {
   /** The ids of the scripts that were executed here and are being committed, by transaction. */
   readonly #sealed = new Map<number, number>();
   readonly #sealedIds = new Set<number>();
-  readonly #applyListeners = new Set<() => void>();
+  readonly #applyListeners: ((outcomes: readonly LockOutcome[]) => void)[] = [];
+  readonly #closeListeners: (() => void)[] = [];
   readonly #open = new Map<number, () => void>();
   #transactions = 0;
 
@@ -158,8 +159,9 @@ export class LocalReplica {
   }
 
   /** To be called when the replicas have rejected the commit. The transaction needs a new lock, so it must not keep the old one. */
-  conflicted(transaction: number): void {
+  withdraw(transaction: number): void {
     this.#parts.longWork.ended(transaction);
+    this.#parts.callWriter('withdraw', [transaction], () => undefined);
   }
 
   /** Whether a script with this id was executed here, so that it is known to end. */
@@ -179,16 +181,20 @@ export class LocalReplica {
   /** Rolls back the open transactions, whose timers would keep the process alive. */
   closed(): void {
     for (const abort of this.#open.values()) abort();
+    for (const listener of this.#closeListeners) listener();
   }
 
-  /** Calls the listener after each batch that this replica applies. @returns a function that removes it. */
-  onApplied(listener: () => void): () => void {
-    this.#applyListeners.add(listener);
-    return () => void this.#applyListeners.delete(listener);
+  onClosed(listener: () => void): void {
+    this.#closeListeners.push(listener);
   }
 
-  applied(): void {
-    for (const listener of this.#applyListeners) listener();
+  /** Calls the listener after each batch that this replica applies, and each snapshot that it installs. */
+  onApplied(listener: (outcomes: readonly LockOutcome[]) => void): void {
+    this.#applyListeners.push(listener);
+  }
+
+  applied(outcomes: readonly LockOutcome[]): void {
+    for (const listener of this.#applyListeners) listener(outcomes);
   }
 
   #unseal(transaction: number): void {

@@ -60,6 +60,10 @@ export class Writer implements WriterCalls {
     return this.#engine.speculate((speculation) => speculation.seal(...call));
   }
 
+  withdraw(transaction: number): void {
+    this.#engine.speculate((speculation) => speculation.withdraw(transaction));
+  }
+
   endSpeculation(transaction: number, isCommitted: boolean): void {
     this.#engine.speculate((speculation) =>
       isCommitted ? speculation.committed(transaction) : speculation.forget(transaction),

@@ -8,7 +8,6 @@
  * data has another. Safety therefore depends on neither the lock nor a clock. If the data changes under an open transaction, its statements run again,
  * and it continues only if their results are the ones that the client has seen.
  */
-import { pack } from '../../../packed.ts';
 import type { SqlFailure, SqlResult } from '../../../results.ts';
 import {
   type Counters,
@@ -21,11 +20,12 @@ import {
 } from '../../../script.ts';
 import { usualSettings } from '../../../settings.ts';
 import { type Executor, replayOptions, type StepOptions } from '../../apply/worker/executor.ts';
+import { isUnchanged, type SeenResult, toSeen } from '../seen-results.ts';
 
 /** A step that has run, with the result that the client has seen. */
 export interface SeenStep {
   readonly step: Step;
-  readonly result: SqlResult;
+  readonly result: SeenResult;
 }
 
 /** The state of a transaction before its first call. */
@@ -103,7 +103,7 @@ export class Speculation {
       this.forget(call.transaction);
       return { status: 'rolledBack', result, counters };
     }
-    if (executor.continuesAfter(step, result)) transaction.history.push({ step, result });
+    if (executor.continuesAfter(step, result)) transaction.history.push({ step, result: toSeen(result) });
     // The replay leaves the step out, and so undoes it.
     else this.suspend();
     return { status: 'ran', result, counters };
@@ -126,6 +126,12 @@ export class Speculation {
     this.#pending.push(script);
     this.#loaded.top = null;
     return { status: 'sealed', script };
+  }
+
+  /** Later transactions no longer build on its script, which the replicas have rejected. */
+  withdraw(id: number): void {
+    const transaction = this.#transactions.get(id);
+    if (transaction !== undefined) this.#withdraw(transaction);
   }
 
   /** Ends a transaction. If its script is still pending, later transactions no longer build on it. */
@@ -164,10 +170,10 @@ export class Speculation {
     for (const seen of earlier) transaction.history.push(seen);
     const version = isLoaded ? transaction.version : this.#load(transaction);
     // Version 0 stands for all data before the first command of version 3.
-    const isUnchanged = version === transaction.version && version !== 0;
+    const isSameData = version === transaction.version && version !== 0;
     transaction.version = version;
     for (let at = from; at < transaction.history.length; at++) {
-      if (this.#replay(transaction, transaction.history[at] as SeenStep, isUnchanged)) continue;
+      if (this.#replay(transaction, transaction.history[at] as SeenStep, isSameData)) continue;
       this.forget(id);
       return null;
     }
@@ -206,12 +212,12 @@ export class Speculation {
   }
 
   /** @returns whether the step has the result that the client has seen. */
-  #replay(transaction: Transaction, { step, result }: SeenStep, isUnchanged: boolean): boolean {
+  #replay(transaction: Transaction, { step, result }: SeenStep, isSameData: boolean): boolean {
     const executor = this.#executor;
-    if (isUnchanged)
+    if (isSameData)
       return this.#isRead(step) || executor.continuesAfter(step, executor.step(step, replayOptions));
     const now = executor.step(step, optionsOf(transaction));
-    return executor.isOpen && isSame(now, result);
+    return executor.isOpen && isUnchanged(now, result);
   }
 
   #withdraw(transaction: Transaction): void {
@@ -239,11 +245,3 @@ const optionsOf = ({ resultBytesMax }: Transaction): StepOptions => ({
   resultBytesMax,
   readsLocally: true,
 });
-
-function isSame(one: SqlResult, other: SqlResult): boolean {
-  const content = (result: SqlResult): Uint8Array =>
-    pack(
-      result.ok ? [result.columns, result.rows, result.rowsAffected, result.lastInsertRowid] : result.error,
-    );
-  return Buffer.compare(content(one), content(other)) === 0;
-}
