@@ -3,7 +3,8 @@
  *
  * 1. *Route:* without a usable replica, the node sends the statement to a member, which starts here again.
  * 2. *Admit:* the write waits for long writes ahead of it, and for the database's admission check.
- * 3. *Encode* it as a deterministic command, and check who owns its client session.
+ * 3. *Encode* it as a deterministic command, and check who owns its client session. If it then has to wait, it is encoded again, so that its
+ *    time is that after the wait.
  * 4. *Queue* it fairly among the writes of clients.
  * 5. `Replica.proposeFor` waits for the write lock, and *batches*, *numbers* and *proposes* it. `manager.propose()` enters there.
  */
@@ -14,6 +15,7 @@ import { type Deadline, renewed } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import type { Committed } from '../replication/ports.ts';
+import type { CommandSource } from '../replication/proposer.ts';
 import type { Replica } from '../replication/replica.ts';
 import type { Priority } from '../types.ts';
 import { Admissions } from './admissions.ts';
@@ -68,14 +70,16 @@ export class WritePipeline {
     const { actor, database, idempotencyKey, params, session, sql } = write;
     if (replica === null || replica.isBypassed) return this.#forward(write, firstDeadline);
     let deadline = firstDeadline;
-    let command: Uint8Array;
+    let source: CommandSource;
     try {
       const admitted = this.#admit(replica, write, deadline);
       if (admitted !== undefined) deadline = await admitted;
-      command =
+      const encode = (): Uint8Array | Promise<Uint8Array> =>
         idempotencyKey === undefined
           ? database.encodeWrite(sql, params)
-          : await encodeIdempotent(write, idempotencyKey, deadline);
+          : encodeIdempotent(write, idempotencyKey, deadline);
+      const first = encode();
+      source = this.#encodedAfterWaits(first instanceof Promise ? await first : first, encode);
       // The application may act for a client, and may also use a client session of its own meanwhile.
       const actors = write.source === 'application' ? [actor, this.#self] : [actor];
       if (session !== undefined) await replica.proposer.authorize(session, actors, deadline);
@@ -85,11 +89,22 @@ export class WritePipeline {
       throw error;
     }
     metrics.add('writes_proposed');
-    return this.#propose(replica, write, command, deadline);
+    return this.#propose(replica, write, source, deadline);
   }
 
   stop(): void {
     this.#admissions.stop();
+  }
+
+  /** The first encoding has validated the write. It is used only if the write has not waited since. */
+  #encodedAfterWaits(first: Uint8Array, encode: () => Uint8Array | Promise<Uint8Array>): CommandSource {
+    const { clock } = this.#options;
+    let usableUntilMs = clock.nowMs() + 1;
+    return () => {
+      const isUsable = clock.nowMs() < usableUntilMs;
+      usableUntilMs = -Infinity;
+      return isUsable ? first : encode();
+    };
   }
 
   #forward(write: Write, deadline: Deadline): Promise<QueryResult> {
@@ -138,14 +153,14 @@ export class WritePipeline {
   async #propose(
     replica: Replica,
     write: Write,
-    command: Uint8Array,
+    source: CommandSource,
     deadline: Deadline,
   ): Promise<QueryResult> {
     const { actor, database, session } = write;
     const { nodeId } = this.#options;
     const decode = ({ index, result }: Committed): QueryResult =>
       Object.assign({}, database.decodeResult(result), { nodeId, index });
-    const propose = (): Promise<QueryResult> => replica.proposeFor(command, deadline, session, decode);
+    const propose = (): Promise<QueryResult> => replica.proposeFor(source, deadline, session, decode);
     try {
       return await (this.#queue !== null && isClient(actor)
         ? this.#queue.run(actor, deadline, propose)

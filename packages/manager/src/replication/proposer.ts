@@ -49,6 +49,14 @@ export interface Detour {
   openWriter(owner: string, deadline: Deadline): Promise<number>;
 }
 
+/** A command, or a function that encodes it for each attempt. A retry whose outcome is unknown is no new attempt, and keeps its bytes. */
+export type CommandSource = Uint8Array | (() => Uint8Array | Promise<Uint8Array>);
+
+export function withCommand<T>(source: CommandSource, use: (command: Uint8Array) => Promise<T>): Promise<T> {
+  const command = typeof source === 'function' ? source() : source;
+  return command instanceof Promise ? command.then(use) : use(command);
+}
+
 export class Proposer {
   readonly #options: ProposerOptions;
   readonly #writer: Writer;
@@ -104,12 +112,10 @@ export class Proposer {
    * Proposes a command, which may share its entry with others, and returns what `read` makes of the result. When `read` throws
    * `MANAGER_DATA_HELD`, the command is proposed again.
    */
-  proposeFor<T>(command: Uint8Array, deadline: Deadline, read: (committed: Committed) => T): Promise<T> {
-    return untilFree(
-      deadline,
-      () => (this.#shared ?? this).propose(command, deadline).then(read),
-      this.#options.released,
-    );
+  proposeFor<T>(source: CommandSource, deadline: Deadline, read: (committed: Committed) => T): Promise<T> {
+    const propose = (command: Uint8Array): Promise<T> =>
+      (this.#shared ?? this).propose(command, deadline).then(read);
+    return untilFree(deadline, () => withCommand(source, propose), this.#options.released);
   }
 
   /** Whether the log has given this id to a writer of this node. */

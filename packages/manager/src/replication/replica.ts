@@ -6,7 +6,7 @@ import { managerError } from '../errors.ts';
 import { Freshness } from './freshness.ts';
 import type { Committed, LogComponent } from './ports.ts';
 import type { LongWrites } from './progress/long-writes.ts';
-import { Proposer, type ProposerOptions } from './proposer.ts';
+import { type CommandSource, Proposer, type ProposerOptions, withCommand } from './proposer.ts';
 import type { Shard } from './shard.ts';
 
 export interface ReplicaOptions extends Pick<
@@ -67,7 +67,7 @@ export class Replica {
 
   /** As `propose`, and decodes the result. `decode` throws `MANAGER_DATA_HELD` for a command that the write lock has rejected. */
   proposeFor<T>(
-    command: Uint8Array,
+    source: CommandSource,
     deadline: Deadline,
     session: SessionMark | undefined,
     decode: (committed: Committed) => T,
@@ -75,8 +75,8 @@ export class Replica {
     const { proposer, shard } = this;
     const propose = (): Promise<T> =>
       session === undefined
-        ? proposer.proposeFor(command, deadline, decode)
-        : proposer.proposeAs(command, session, deadline).then(decode);
+        ? proposer.proposeFor(source, deadline, decode)
+        : withCommand(source, (command) => proposer.proposeAs(command, session, deadline).then(decode));
     const unlocked: Promise<unknown> | undefined =
       session === undefined ? shard?.decided(deadline) : shard?.released(deadline);
     return unlocked === undefined ? propose() : unlocked.then(propose);
