@@ -1,8 +1,11 @@
 /**
- * Failover after a node lease ends. Each step is a reconciliation pass over the control store, so any lease controller
- * can resume it. The controller stores the state in `failover/<lease>`. The machine has no effects.
+ * Failover after a node lease ends. The machine selects the reconcilers that the lease controller runs, and tells it when
+ * to store the step in `failover/<lease>`. Reconcilers keep their progress in the control store, so a new controller
+ * starts the machine again and quickly passes the steps that are complete.
  */
+import { effect } from '@cluster/core';
 import { setup } from 'xstate';
+import type { FailoverStep } from '../store/keys.ts';
 
 export type FailoverMachineEvent =
   /** No slot depends on the ended lease any more. */
@@ -15,27 +18,47 @@ export type FailoverMachineEvent =
 /** The steps of a failover, which follows the end of a lease. */
 export const failoverMachine = setup({
   types: { events: {} as FailoverMachineEvent },
-  // A participant that is down must not delay the other steps. It learns the outcomes when it returns.
-  delays: { participantsAway: 30_000 },
+  delays: {
+    // Slots stay orphaned for as long as no node serves sessions.
+    headStart: 1000,
+    // A participant that is down must not delay the other steps. It learns the outcomes when it returns.
+    participantsAway: 30_000,
+  },
+  actions: {
+    reconcile: effect(),
+    storeStep: effect<{ step: FailoverStep }>(),
+  },
 }).createMachine({
   id: 'failover',
   initial: 'sessions',
   states: {
     sessions: {
       description: 'Reassigning the slots that the ended lease owned or backed up.',
+      initial: 'exclusive',
       on: { NONE_ORPHANED: 'transactions' },
+      states: {
+        exclusive: {
+          description:
+            'Callers wait for the slots, so the reconcilers of later steps do not run: they may wait for unreachable nodes.',
+          after: { headStart: { target: 'shared', actions: 'reconcile' } },
+        },
+        shared: { description: 'Slots are still orphaned. The reconcilers of all steps run.' },
+      },
     },
     transactions: {
       description: "Retrying the failed coordinator's commits until all participants acknowledge them.",
-      after: { participantsAway: 'load' },
+      entry: { type: 'storeStep', params: { step: 'transactions' } },
+      after: { participantsAway: { target: 'load', actions: 'reconcile' } },
       on: { ALL_ACKNOWLEDGED: 'load' },
     },
     load: {
       description: 'Rebalancing slots across the remaining nodes.',
+      entry: { type: 'storeStep', params: { step: 'load' } },
       on: { EVEN: 'done' },
     },
     done: {
       description: 'The failover is complete.',
+      entry: { type: 'storeStep', params: { step: 'done' } },
       type: 'final',
     },
   },

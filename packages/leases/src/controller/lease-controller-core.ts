@@ -48,7 +48,8 @@ export type LeaseControllerInput =
 
 /** An effect of the lease controller's core. */
 export type LeaseControllerEffect =
-  | { readonly type: 'claim' | 'learn' | 'serve' | 'leave' }
+  | { readonly type: 'claim' | 'learn' | 'serve' | 'leave' | 'reconcile' }
+  | { readonly type: 'storeStep'; readonly life: string; readonly step: FailoverStep }
   | { readonly type: 'endLife'; readonly life: string };
 
 interface LeaseControllerCheckpoint {
@@ -86,7 +87,12 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
   readonly #failovers = new MachineTable<typeof failoverMachine, LeaseControllerEffect>(
     'failover',
     failoverStepper,
-    () => undefined,
+    (life, action, _now, out) =>
+      out.emit(
+        action.type === 'storeStep'
+          ? { type: 'storeStep', life, step: action.params.step }
+          : { type: 'reconcile' },
+      ),
   );
   /** When the last heartbeat of each lease arrived, in ms. */
   #lastHeartbeats = new Map<string, number>();
@@ -120,7 +126,14 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
 
   /** The step of the failover of an ended lease. Undefined: the lease has no unfinished failover. */
   stepOf(lease: string): FailoverStep | undefined {
-    return this.#failovers.state(lease) as FailoverStep | undefined;
+    return this.#failovers.state(lease)?.split('.')[0] as FailoverStep | undefined;
+  }
+
+  /** Whether the failovers let the reconcilers of this step run now. */
+  selects(step: FailoverStep): boolean {
+    const isExclusive = ([lease]: readonly [string, unknown]): boolean =>
+      this.#failovers.state(lease) === 'sessions.exclusive';
+    return step === 'sessions' || !this.#failovers.checkpoint().states.some(isExclusive);
   }
 
   /** Trace view: the election state, the state of each lease, and the step of each failover. */

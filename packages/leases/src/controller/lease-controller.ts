@@ -92,6 +92,8 @@ export class LeaseController {
   #heartbeats: Heartbeat[] = [];
   /** Failover records as this lease controller last wrote them, because the watch may tell of them only later. */
   readonly #written = new Map<string, Held<FailoverRecord>>();
+  /** The steps that the failover machines have reached, until their records have them. */
+  readonly #unstored = new Map<string, FailoverStep>();
   #isInPass = false;
   #isPassWanted = false;
   #passTimer: TimerHandle | null = null;
@@ -161,6 +163,10 @@ export class LeaseController {
         return this.#leave();
       case 'endLife':
         return this.#endLease(effect.life);
+      case 'reconcile':
+        return this.#planPass();
+      case 'storeStep':
+        return void this.#unstored.set(effect.life, effect.step);
     }
   }
 
@@ -169,6 +175,7 @@ export class LeaseController {
     this.#passTimer = null;
     this.#record = null;
     this.#written.clear();
+    this.#unstored.clear();
     for (const { done } of this.#heartbeats.splice(0)) done({ ok: true, value: false });
   }
 
@@ -376,14 +383,15 @@ export class LeaseController {
     });
   }
 
-  /** Runs every reconciler once, and writes the new steps of the failovers. @returns when the next pass is due even if no record changes; null: never. */
+  /** Runs the reconcilers that the failover machines select, and stores their new steps. @returns when the next pass is due even if no record changes; null: never. */
   *#pass(): Task<number | null> {
     const open = [...this.#options.records.all(failoverRecord)]
       .filter(([, { value }]) => value.step !== 'done')
       .map(([lease]) => lease);
     this.#driver.dispatch({ type: 'FAILOVERS', lives: open });
-    let againMs = open.length > 0 ? passAgainMs : Infinity;
+    let againMs = Infinity;
     for (const step of ['sessions', 'transactions', 'load'] as const) {
+      if (!this.#core.selects(step)) break;
       const left = new Set<string>();
       for (const reconciler of this.#reconcilers) {
         if (reconciler.step !== step || !this.isServing) continue;
@@ -394,10 +402,19 @@ export class LeaseController {
       const isDone = (lease: string): boolean => (step === 'load' ? left.size === 0 : !left.has(lease));
       this.#driver.dispatch({ type: 'SCANNED', step, finished: open.filter(isDone) });
     }
-    const steps = open.flatMap((lease) => {
+    yield* this.#storeSteps();
+    if (this.#unstored.size > 0) againMs = Math.min(againMs, passAgainMs);
+    return againMs === Infinity ? null : againMs;
+  }
+
+  *#storeSteps(): Task<void> {
+    const steps = [...this.#unstored].flatMap(([lease, step]) => {
       const held = this.#failover(lease);
-      const step = this.#core.stepOf(lease);
-      if (held === undefined || step === undefined || stepRank(step) <= stepRank(held.value.step)) return [];
+      // The record has it by now, or an earlier controller had got further.
+      if (held === undefined || stepRank(step) <= stepRank(held.value.step)) {
+        this.#unstored.delete(lease);
+        return [];
+      }
       return [{ revision: held.revision, put: failoverRecord.put(lease, { ...held.value, step }) }];
     });
     // Many nodes may have failed at once, and each commit takes time, so steps are written together. After a refusal the next round tries again.
@@ -410,6 +427,5 @@ export class LeaseController {
       };
       yield* wait<OwnedCommit>((done) => this.#commit(change, done));
     }
-    return againMs === Infinity ? null : againMs;
   }
 }
