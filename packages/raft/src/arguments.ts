@@ -61,6 +61,12 @@ export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {
       folder,
       timeMs: { accepts: isTime, expected: 'milliseconds since 1970' },
       logs: rules.whole(1),
+      isOneCut: rules.flag,
+      closingCommands: {
+        accepts: (value) => Array.isArray(value) && value.every(rules.bytes.accepts),
+        expected: 'an array of Uint8Array',
+      },
+      onPinned: rules.callable,
     },
     changeMembers: { ...waitRules, transition: rules.oneOf(['auto', 'joint', 'explicit', 'leave']) },
   },

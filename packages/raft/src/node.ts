@@ -50,7 +50,13 @@ export {
 } from './node/recover.ts';
 export { channelOver } from './transport-channel.ts';
 export type { WalReport, WalSegmentReport } from './wal/repair.ts';
-export { type BackupInput, type BackupLog, snapshotInBackup, verifyBackup } from './node/backup-reader.ts';
+export {
+  type BackupInput,
+  type BackupLog,
+  type BackupReadOptions,
+  snapshotInBackup,
+  verifyBackup,
+} from './node/backup-reader.ts';
 export { restoreBackup, type RestoredLog } from './node/restore.ts';
 
 /** The settings of a replica on Node. */

@@ -192,14 +192,20 @@ export class Raft {
    * bootstraps a new group from it. The backup holds a file open, so iterate it to the end or break out of the loop.
    *
    * @param options `folder`: the group's subdirectory in the data directory, for several backups in one file. Default:
-   * `.`
+   * `.`. `onPinned` is called as soon as later entries cannot change the backup, before its snapshot is written.
+   * `closingCommands` are appended to the restored log; the array is read when the iteration starts.
    * @throws ClusterError `RAFT_SNAPSHOT_FAILED`, `RAFT_ABORTED`, `RAFT_STOPPED`
    */
   async backup(
-    options: Pick<WaitOptions, 'signal'> & BackupLabel & { readonly folder?: string } = {},
+    options: Pick<WaitOptions, 'signal'> &
+      BackupLabel & {
+        readonly folder?: string;
+        readonly closingCommands?: readonly Uint8Array[] | undefined;
+        readonly onPinned?: () => void;
+      } = {},
   ): Promise<Backup> {
     const held = await this.#call<HeldState>(calls.mistake('backup', {}, options), options, (done) =>
-      this.#replica.hold(done),
+      this.#replica.hold(done, options.onPinned),
     );
     return backupOf(held, options.folder ?? '.', options);
   }

@@ -89,6 +89,8 @@ export class RaftReplica {
   readonly #meter: Meter;
   readonly #driver: Driver<RaftInput, RaftEffect>;
   readonly #listeners = new Set<(event: RaftEvent) => void>();
+  /** Called with the index of each snapshot that the state machine has pinned. */
+  readonly #pinListeners = new Set<(index: number) => void>();
   readonly #progressListeners = new CallbackList();
   readonly #calls: Calls;
   readonly #stateMachine: StateMachineCaller;
@@ -312,10 +314,25 @@ export class RaftReplica {
   /**
    * Captures everything that is applied here, for a backup: as a new snapshot or, without snapshots, as the whole log.
    *
+   * @param onPinned called once, when later entries can no longer change the result; at the latest before `done`.
    * @returns a function that stops waiting.
    */
-  hold(done: Done<HeldState>): () => void {
+  hold(done: Done<HeldState>, onPinned?: () => void): () => void {
     if (this.#phase !== 'running') return refuse(done, this.#notRunning);
+    const { appliedIndex } = this.core;
+    const pinned = (index: number): void => {
+      if (index >= appliedIndex && this.#pinListeners.delete(pinned) && onPinned)
+        callUser(this.logger, 'onPinned', onPinned);
+    };
+    this.#pinListeners.add(pinned);
+    return this.#hold((outcome) => {
+      if (outcome.ok) pinned(Infinity);
+      else this.#pinListeners.delete(pinned);
+      done(outcome);
+    });
+  }
+
+  #hold(done: Done<HeldState>): () => void {
     const snapshots = this.#snapshots;
     if (snapshots === null) {
       done({ ok: true, value: this.#heldLog() });
@@ -445,6 +462,8 @@ export class RaftReplica {
       storage: guardedSnapshots(storage),
       dispatch: (input) => {
         if (this.#phase !== 'running') return;
+        if (input.type === 'IMAGE_TAKEN')
+          for (const pinned of this.#pinListeners) pinned(this.core.appliedIndex);
         if (input.type === 'SNAPSHOT_INSTALLED') this.#offerFlush();
         this.#dispatch(input);
       },

@@ -5,7 +5,7 @@ import type { Entry, SnapshotMeta } from '../core/types.ts';
 import type { ByteSource, StoredSnapshot } from '../ports.ts';
 import { encodeHead, encodeTrailer } from '../snapshots/format.ts';
 import { batchesOf } from './batches.ts';
-import { type BackupHead, type BackupLabel, BackupWriter, encodeEntries } from './format.ts';
+import { type BackupHead, type BackupLabel, BackupWriter, encodeEntries, toHex } from './format.ts';
 
 /** Everything that a replica has applied, captured so that later entries cannot change it. */
 export interface HeldState {
@@ -40,20 +40,35 @@ export interface Backup extends AsyncIterable<Uint8Array> {
   readonly index: number;
 }
 
+/** What a backup records besides the state. */
+export interface BackupContents extends BackupLabel {
+  /** Commands that a restore appends to the log, for example to release a lock. The array is read when the iteration starts. */
+  readonly closingCommands?: readonly Uint8Array[] | undefined;
+}
+
 /** @param folder where the log lies within the node's folder. */
-export function backupOf(held: HeldState, folder: string, label: BackupLabel = {}): Backup {
+export function backupOf(held: HeldState, folder: string, label: BackupContents = {}): Backup {
   return { index: held.head.index, [Symbol.asyncIterator]: () => bytesOf(held, folder, label) };
 }
 
 async function* bytesOf(
   held: HeldState,
   folder: string,
-  { timeMs, logs }: BackupLabel,
+  { timeMs, logs, isOneCut, closingCommands = [] }: BackupContents,
 ): AsyncGenerator<Uint8Array> {
   const { head, snapshot } = held;
   const writer = new BackupWriter();
   try {
-    yield writer.head({ ...head, folder, timeMs, logs, snapshot: snapshot?.stored.id ?? null });
+    const closing = closingCommands.length === 0 ? undefined : closingCommands.map(toHex);
+    yield writer.head({
+      ...head,
+      folder,
+      timeMs,
+      logs,
+      isOneCut,
+      closing,
+      snapshot: snapshot?.stored.id ?? null,
+    });
     if (snapshot === null) yield* entryPieces(writer, held.eachEntry?.() ?? held.entries);
     else
       yield* snapshotPieces(

@@ -21,6 +21,8 @@ export interface BackupLabel {
   readonly timeMs?: number | undefined;
   /** The number of Raft logs in the same file, so that a file that ends between two of them is rejected. */
   readonly logs?: number | undefined;
+  /** Whether all logs in the file were captured at one consistent cut. Releases before 0.4 do not record it. */
+  readonly isOneCut?: boolean | undefined;
 }
 
 export interface BackupHead extends BackupLabel {
@@ -37,6 +39,8 @@ export interface BackupHead extends BackupLabel {
   readonly snapshot: SnapshotId | null;
   /** The log's folder within the node's folder, as its owner named it; `.` for the node's folder itself. */
   readonly folder: string;
+  /** Commands, in hexadecimal, that a restore appends to the log. Releases before 0.4 ignore them. */
+  readonly closing?: readonly string[] | undefined;
 }
 
 /** A piece can hold the largest possible command. A larger length is invalid. */
@@ -97,8 +101,9 @@ export function decodeBackupHead(bytes: Uint8Array): BackupHead | null {
         [snapshot.index, snapshot.term, snapshot.bytes, snapshot.crc].every(isCount) &&
         snapshot.index === head.index);
     const isNamed = typeof head.nodeId === 'string' && Array.isArray(voters) && isInside(head.folder);
-    const { timeMs = 0, logs = 0 } = head;
-    const isLabelled = isCount(logs) && isTime(timeMs);
+    const { timeMs = 0, logs = 0, closing = [] } = head;
+    const isLabelled =
+      isCount(logs) && isTime(timeMs) && closing.every((one) => /^([0-9a-f]{2})*$/.test(one));
     return isNumbered && hasSnapshot && isNamed && isLabelled ? (head as BackupHead) : null;
   } catch {
     return null;
@@ -113,6 +118,9 @@ const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (val
 /** Whether a folder that a backup names stays inside the folder that it is restored to. */
 export const isInside = (folder: unknown): boolean =>
   typeof folder === 'string' && (folder === '.' || /^[A-Za-z0-9_-]{1,64}$/.test(folder));
+
+export const toHex = (bytes: Uint8Array): string =>
+  Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 
 export function encodeEntries(entries: readonly Entry[]): Uint8Array {
   const writer = new ByteWriter(64 * 1024);

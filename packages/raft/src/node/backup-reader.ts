@@ -16,6 +16,15 @@ import { crc32c } from '../crc32c.ts';
 /** The path of a backup file, or its bytes. */
 export type BackupInput = string | AsyncIterable<Uint8Array>;
 
+/** Options of `restoreBackup` and `verifyBackup`. */
+export interface BackupReadOptions {
+  /** Called if the backup has several Raft logs that were not captured at one consistent cut. */
+  readonly onWarning?: ((message: string) => void) | undefined;
+}
+
+const notOneCut =
+  'The shards in this backup were captured at different moments, because it is stale or from a release before 0.4. A transaction may be in only some of its shards, or in doubt.';
+
 /** One Raft log in a backup. */
 export interface BackupLog {
   readonly groupId: number;
@@ -31,9 +40,12 @@ export interface BackupLog {
  * Checks that a backup is complete and that its checksums match. It writes nothing.
  * @throws ClusterError `RAFT_BACKUP_DAMAGED`
  */
-export async function verifyBackup(file: BackupInput): Promise<readonly BackupLog[]> {
+export async function verifyBackup(
+  file: BackupInput,
+  { onWarning }: BackupReadOptions = {},
+): Promise<readonly BackupLog[]> {
   calls.check('verifyBackup', { file });
-  const reader = new BackupReader(file);
+  const reader = new BackupReader(file, onWarning);
   const logs: BackupLog[] = [];
   for await (const { groupId, index, nodeId, timeMs } of reader.logs()) {
     const pieces = reader.pieces();
@@ -69,7 +81,10 @@ export class BackupReader {
   #offset = 0;
   #crc = 0;
 
-  constructor(input: BackupInput) {
+  readonly #onWarning: BackupReadOptions['onWarning'];
+
+  constructor(input: BackupInput, onWarning?: BackupReadOptions['onWarning']) {
+    this.#onWarning = onWarning;
     this.#name = typeof input === 'string' ? input : 'The input';
     this.#chunks = this.#chunksOf(input);
   }
@@ -81,14 +96,16 @@ export class BackupReader {
   /** The header of each log. Read all its {@link BackupReader.pieces} before the next. */
   async *logs(): AsyncGenerator<BackupHead> {
     try {
-      let [count, expected] = [0, 0];
+      let [count, expected, isOneCut] = [0, 0, true];
       for (; await this.#hasMore(); count++) {
         const head = await this.#head();
         expected = Math.max(expected, head.logs ?? 0);
+        isOneCut &&= head.isOneCut === true;
         yield head;
       }
       if (count === 0) throw this.damaged('it is empty');
       if (count < expected) throw this.damaged(`it is truncated after ${count} of ${expected} Raft logs`);
+      if (count > 1 && !isOneCut) this.#onWarning?.(notOneCut);
     } finally {
       await this.#chunks.return(undefined);
     }

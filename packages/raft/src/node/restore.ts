@@ -4,10 +4,11 @@ import { callbackify } from 'node:util';
 import type { ClusterError } from '@cluster/core';
 import { calls } from '../arguments.ts';
 import { type BackupHead, decodeEntries } from '../backup/format.ts';
+import type { Entry } from '../core/types.ts';
 import { crc32c } from '../crc32c.ts';
 import type { ByteSource } from '../ports.ts';
 import { decodeHead, decodeTrailer } from '../snapshots/format.ts';
-import { type BackupInput, BackupReader } from './backup-reader.ts';
+import { type BackupInput, BackupReader, type BackupReadOptions } from './backup-reader.ts';
 import { NewLog, type NewLogOwner, writeNewFolder } from './new-data-directory.ts';
 
 /** A log that was restored from a backup. */
@@ -27,11 +28,15 @@ export interface RestoredLog {
  * @throws ClusterError `RAFT_BACKUP_DAMAGED`, `RAFT_FOLDER_NOT_EMPTY`, `RAFT_STORAGE_FAILED`. No partial directory is
  * left.
  */
-export async function restoreBackup(file: BackupInput, owner: NewLogOwner): Promise<readonly RestoredLog[]> {
+export async function restoreBackup(
+  file: BackupInput,
+  owner: NewLogOwner,
+  { onWarning }: BackupReadOptions = {},
+): Promise<readonly RestoredLog[]> {
   const { dataDir, nodeId, voters } = owner ?? {};
   calls.check('restoreBackup', { file, dataDir, nodeId, voters });
   return writeNewFolder(owner.dataDir, async (folder) => {
-    const source = new BackupReader(file);
+    const source = new BackupReader(file, onWarning);
     const restored: RestoredLog[] = [];
     for await (const head of source.logs()) restored.push(await restoreOne(source, head, folder, owner));
     return restored;
@@ -49,12 +54,22 @@ async function restoreOne(
   try {
     await log.open();
     await (head.snapshot === null ? copyEntries(source, head, log) : copySnapshot(source, head, log));
+    await log.append(closingEntries(head));
     await log.finish('restored');
   } finally {
     await log.close();
   }
   return { groupId, index, takenAt };
 }
+
+const closingEntries = ({ closing = [], index, term }: BackupHead): readonly Entry[] =>
+  closing.map((hex, at) => ({
+    index: index + 1 + at,
+    term,
+    kind: 'command',
+    session: null,
+    command: new Uint8Array(Buffer.from(hex, 'hex')),
+  }));
 
 async function copyEntries(source: BackupReader, { index }: BackupHead, log: NewLog): Promise<void> {
   let last = 0;

@@ -24,7 +24,10 @@ export const backupCommand: MakeCommand = (context, done) =>
       'write a verified backup of a running node, with every acknowledged write; `backup verify <file>` checks one',
     )
     .usage('[options] [dataDir] <file> | verify <file>')
-    .argument('<dataDir>', 'data directory of a local node (default: CLUSTER_DATA_DIR, or ./cluster-data)')
+    .argument(
+      '<dataDir>',
+      'data directory of a local node, in any role (default: CLUSTER_DATA_DIR, or ./cluster-data)',
+    )
     .argument('[file]', 'backup file, which is replaced atomically; - for standard output')
     .action(async (first: string, second: string | undefined, flags: BackupFlags) => {
       const [dataDir, file] = second === undefined ? [localDataDir(), first] : [first, second];
@@ -75,7 +78,13 @@ async function writeToStandardOutput(chunks: AsyncIterable<Uint8Array>): Promise
 
 async function verify(file: string, { json }: BackupFlags, { out, err }: Context): Promise<void> {
   const { verifyBackup } = await import('@cluster/raft/node');
-  const logs = await withElapsedTime('verifying', err, verifyBackup(file === '-' ? process.stdin : file));
+  const logs = await withElapsedTime(
+    'verifying',
+    err,
+    verifyBackup(file === '-' ? process.stdin : file, {
+      onWarning: (message) => err(line`Warning: ${message}`),
+    }),
+  );
   out(
     json
       ? `${JSON.stringify({ file, logs })}\n`

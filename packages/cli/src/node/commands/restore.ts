@@ -28,7 +28,11 @@ export const restoreCommand: MakeCommand = ({ out, err }, done) =>
       const logs = await withElapsedTime(
         'restoring',
         err,
-        restoreBackup(file === '-' ? process.stdin : file, { dataDir, nodeId, voters }),
+        restoreBackup(
+          file === '-' ? process.stdin : file,
+          { dataDir, nodeId, voters },
+          { onWarning: (message) => err(line`Warning: ${message}`) },
+        ),
       );
       if (json) out(`${JSON.stringify({ dataDir, nodeId, voters, logs })}\n`);
       else {
