@@ -30,10 +30,11 @@ import { OwnWrites } from './queries/own-writes.ts';
 import { GatewayChannel, SqlStreamChannel } from './queries/sql-streams.ts';
 import { Reconfiguration } from './reconfiguration/reconfiguration.ts';
 import { CommandVersions } from './replication/command-version.ts';
-import { startDivergenceVotes } from './replication/divergence.ts';
+import { Divergence } from './replication/divergence.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from './replication/leadership.ts';
 import type { LogComponent } from './replication/ports.ts';
 import { PreferredLeader } from './replication/preferred-leader.ts';
+import { VoterReports } from './replication/voter-reports.ts';
 import { Replicas } from './replication/replicas.ts';
 import type { NodeSessions } from './sessions/node-sessions.ts';
 import { openSessions } from './sessions/open-sessions.ts';
@@ -47,6 +48,8 @@ export interface RunningNode {
   readonly components: Components;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
+  readonly reports: VoterReports;
+  readonly divergence: Divergence;
   readonly bootstrap: NodeBootstrap;
   /** Null unless `voters` is `{ expect }`. */
   readonly autopilot: Autopilot | null;
@@ -102,7 +105,12 @@ export class Runtime {
       stopTimeoutMs: config.stopTimeoutMs,
       work: {
         open: (signal) => this.#open(signal),
-        join: () => this.#started().bootstrap.join(this.#joining),
+        join: async () => {
+          const answered = await this.#started().bootstrap.join(this.#joining);
+          // A gateway is ready only once a voter has reported a leader.
+          await this.#started().reports.exchanged();
+          return answered;
+        },
         leave: () => this.#started().departure.drain(),
         close: () => this.#close(),
       },
@@ -263,6 +271,9 @@ export class Runtime {
       }),
     );
     components.coordination?.locateWith?.((parts) => replicas.addLocator(parts));
+    const reports = this.#own(new VoterReports({ ...shared, members, replicas }));
+    const onDiverged = (problem: string): void => this.events.copyDiffers(problem);
+    const divergence = this.#own(new Divergence({ ...shared, replicas, reports, onDiverged, onBug }));
     const bootstrap = this.#own(
       new NodeBootstrap({
         ...shared,
@@ -277,13 +288,15 @@ export class Runtime {
       bootstrap,
       members,
       replicas,
+      reports,
       snapshotsTo: async (id) => snapshotsTo(id, await this.health.status(this.#started(), {})),
     });
     const { autopilot: expected } = context.config;
+    const isLeaveBlocked = (): boolean => this.node?.departure.isBlocking === true;
     const autopilot = this.#own(
       expected === undefined
         ? null
-        : new Autopilot({ ...shared, members, replicas, isOpen, onBug }, expected),
+        : new Autopilot({ ...shared, bootstrap, members, replicas, isLeaveBlocked, isOpen, onBug }, expected),
     );
     const changes = this.#own(new NodeChanges({ ...shared, own, replicas, isOpen }));
     this.sqlStreams.attach(messenger);
@@ -320,12 +333,24 @@ export class Runtime {
       openSessions({ ...shared, controlStore, members, replicas, transactions, onBug }),
     );
     const departure = this.#own(
-      new Departure({ ...shared, coordination, lifecycle, queries, replicas, sessions, transactions, onBug }),
+      new Departure({
+        ...shared,
+        coordination,
+        lifecycle,
+        queries,
+        replicas,
+        reports,
+        sessions,
+        transactions,
+        onBug,
+      }),
     );
     return {
       components,
       members,
       replicas,
+      reports,
+      divergence,
       bootstrap,
       autopilot,
       reconfiguration,
@@ -361,7 +386,6 @@ export class Runtime {
     );
     for (const { name, log } of replicas.groups)
       watchIntegrity(name, log, this.metrics, (change) => events.publish(change));
-    this.#own(startDivergenceVotes({ ...context, messenger, replicas, onBug }));
     const { prefer } = config.leadership ?? {};
     const logs = (): (LogComponent | null)[] => [
       ...replicas.all.map(({ log }) => log),

@@ -54,12 +54,42 @@ export class SimulatedCluster {
     await this.world.settle(this.at(name).start());
   }
 
+  /** Stops the node gracefully, and ends its process. */
+  async leave(name: string): Promise<void> {
+    await this.world.settle(this.at(name).leave());
+    await this.world.settle(this.at(name).stop());
+    this.world.crash(name);
+  }
+
   wipe(name: string): void {
     this.world.perform({ type: 'wipe', node: name });
   }
 
   join(name: string, ...others: readonly string[]): Promise<number> {
     return this.world.settle(this.at(name).joinCluster(this.seeds(...others)));
+  }
+
+  /** Starts the nodes with the same settings, each with all of them in `join`. */
+  async startAll(names: readonly string[], config: ManagerConfigInput): Promise<void> {
+    for (const name of names) await this.start(name, { join: this.seeds(...names), ...config });
+  }
+
+  async isReady(name: string): Promise<boolean> {
+    return (await this.at(name).healthCheck()).ready;
+  }
+
+  async untilReady(...names: readonly string[]): Promise<void> {
+    for (const name of names) await this.until(`${name} is ready`, () => this.isReady(name));
+  }
+
+  /** The error code of a call or `ok`, and how long it took. */
+  async outcome(call: Promise<unknown>): Promise<{ readonly code: string; readonly tookMs: number }> {
+    const beganMs = this.world.nowMs;
+    const settled = call.then(
+      () => 'ok',
+      ({ code }: { readonly code: string }) => code,
+    );
+    return { code: await this.world.settle(settled), tookMs: this.world.nowMs - beganMs };
   }
 
   /** Gives every link this round-trip time and bandwidth. */

@@ -22,6 +22,7 @@ export type {
   DatabaseStorage,
   DatabaseWriting,
   DatabaseRules,
+  DataSample,
   ReplicaChecksums,
   StateMachine,
   WriteSharing,

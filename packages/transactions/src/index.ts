@@ -47,6 +47,7 @@ export type {
   Database,
   DatabaseLoad,
   DatabaseRules,
+  DataSample,
   ReplicaChecksums,
   SessionChange,
   SessionMark,

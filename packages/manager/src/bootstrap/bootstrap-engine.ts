@@ -17,6 +17,7 @@ import {
   type BootstrapState,
   holdsLog,
   isDiscardable,
+  isLiveHolder,
   isLost,
   type LocalLog,
   missingHolders,
@@ -55,6 +56,8 @@ export interface BootstrapPorts {
   readonly timings: BootstrapTimings;
   /** The node is an initial voter that must ask for an existing cluster while its log is empty. */
   readonly mustDiscover: boolean;
+  /** The data directory had no log when this process started. */
+  readonly isNew?: boolean;
   /** Nodes that can be asked without gossip. */
   readonly knownPeers: readonly string[];
   readonly stored: BootstrapState;
@@ -89,6 +92,13 @@ type Effect = MachineEffect<typeof bootstrapMachine>;
 const surveyIntervalsMs = { changing: 100, unsettled: 1000, settled: 10_000 };
 const ignore = (): void => undefined;
 
+/** A live node without a log, which may remember a cluster. */
+function followerAmong(peers: readonly Peer[]): Peer | undefined {
+  const withClaim = (type: LogClaim['type']): Peer | undefined =>
+    peers.find(({ state, claim }) => state === 'alive' && claim?.type === type);
+  return withClaim('waiting') ?? withClaim('none');
+}
+
 /** Bootstrap at one node. */
 export class BootstrapEngine {
   readonly #ports: BootstrapPorts;
@@ -99,6 +109,7 @@ export class BootstrapEngine {
   #unasked: readonly string[];
   /** One node without a log has been asked whom it waits for. All of them know the same. */
   #hasAskedFollower = false;
+  #awaitedElsewhere: readonly string[] = [];
   #stored: BootstrapState;
   #isDiscovering: boolean;
   /** This process bootstrapped the log with the promises of other nodes, so the log is not provisional. */
@@ -201,13 +212,21 @@ export class BootstrapEngine {
       this.#dispatched = key;
       this.#dispatch({ type: 'SURVEYED', ...this.#survey });
     }
-    const { claim, peers } = this.#situation;
+    const { claim } = this.#situation;
     this.#hasCluster = this.state.startsWith('waiting')
-      ? claim.type === 'none' || votersOf(peers).length > 0
+      ? claim.type === 'none' || votersOf(this.#situation).length > 0
       : /^(member|fenced|provisional.uncontested)/.test(this.state);
-    this.#tidyHolders();
+    this.#updateMemory();
     this.#scheduleSurvey();
     this.#ports.onSurveyed();
+  }
+
+  /** A node has connected. One that gossip does not show may know this node from before it lost its disk, so the first write waits for its report. */
+  peerConnected(nodeId: string): void {
+    if (!this.state.startsWith('provisional') || this.#situation.peers.some(({ id }) => id === nodeId))
+      return;
+    this.#unasked = [...new Set([...this.#unasked, nodeId])];
+    this.refresh();
   }
 
   /** A call has begun to wait for the next survey. */
@@ -219,7 +238,7 @@ export class BootstrapEngine {
   respond({ report, participants }: BootstrapRequest, done: Done<BootstrapResponse>): void {
     this.#reported(report);
     const respond = (isPromised: boolean): void =>
-      done({ ok: true, value: { report: this.#report(), isPromised } });
+      done({ ok: true, value: { report: this.#reportTo(report), isPromised } });
     if (participants === undefined) return respond(false);
     const from = report.nodeId;
     const alive = this.#situation.peers.flatMap(({ id, state }) => (state === 'alive' ? [id] : []));
@@ -234,12 +253,25 @@ export class BootstrapEngine {
 
   /** An operator has declared that the node will not return. */
   forget(nodeId: string): void {
-    const { holders, fencedBy } = this.#stored;
-    this.#update({
-      holders: holders.filter((id) => id !== nodeId),
-      fencedBy: fencedBy.filter((id) => id !== nodeId),
-    });
+    const { holders, fencedBy, voters } = this.#stored;
+    const others = (ids: readonly string[]): readonly string[] => ids.filter((id) => id !== nodeId);
+    this.#awaitedElsewhere = others(this.#awaitedElsewhere);
+    this.#update({ holders: others(holders), fencedBy: others(fencedBy), voters: voters && others(voters) });
     this.refresh();
+  }
+
+  /** Stores the addresses at which this node looks for the other voters after a restart. */
+  rememberAddresses(addresses: BootstrapState['addresses']): void {
+    this.#update({ addresses });
+  }
+
+  /** Asks a peer for its report, and acts on it. Completes with null if the peer does not respond. */
+  probe(nodeId: string, done: (report: LogReport | null) => void): void {
+    this.#ports.request(nodeId, { report: this.#report() }, (outcome) => {
+      const report = (outcome.ok ? outcome.value?.report : undefined) ?? null;
+      if (report !== null) this.#reported(report);
+      done(report);
+    });
   }
 
   #dispatch(event: BootstrapEvent): void {
@@ -263,7 +295,7 @@ export class BootstrapEngine {
         for (const id of this.#survey.rivals) this.#ask(id);
         return;
       case 'rememberHolders':
-        return this.#remember(votersOf(this.#situation.peers));
+        return this.#remember(votersOf(this.#situation));
       case 'requestPromises':
         return this.#requestPromises(this.#survey.participants ?? []);
       case 'abandonProposal':
@@ -290,7 +322,7 @@ export class BootstrapEngine {
     this.#ports.request(id, { report: this.#report() }, (outcome) => {
       this.#asking.delete(id);
       this.#unasked = this.#unasked.filter((other) => other !== id);
-      this.#hasAskedFollower ||= this.#situation.unasked.includes(id) && !this.#ports.knownPeers.includes(id);
+      this.#hasAskedFollower ||= id === followerAmong(this.#situation.peers)?.id;
       const report = (outcome.ok ? outcome.value?.report : undefined) ?? this.#reportFromGossip(id);
       if (report === null) this.refresh();
       else this.#reported(report);
@@ -317,13 +349,25 @@ export class BootstrapEngine {
   #reported(theirs: LogReport): void {
     this.refresh();
     if (!this.#isRunning) return;
-    const { claim, peers } = this.#situation;
+    const { claim, log, peers } = this.#situation;
     if (this.#survey.log === 'none' && theirs.term > this.#stored.term) this.#update({ term: theirs.term });
     const peer = peers.find(({ id }) => id === theirs.nodeId);
-    const ours = this.#report();
-    const isHolderDown =
-      this.#unreachableOf(theirs).length > 0 || (peer !== undefined && isLost(claim, peer));
-    this.#send({ type: 'PEER_REPORTED', ours, theirs, isHolderDown });
+    const ours = { ...this.#report(), hasLeader: log?.hasLeader === true };
+    const lost = this.#lostOf(theirs);
+    if (theirs.claim.type === 'none' || theirs.claim.type === 'waiting') this.#awaitedElsewhere = lost;
+    const isHolderDown = lost.length > 0 || (peer !== undefined && isLost(claim, peer));
+    const mayDiscard = log !== null && isDiscardable(log);
+    this.#send({ type: 'PEER_REPORTED', ours, theirs, isHolderDown, mayDiscard });
+  }
+
+  /** The holders that a peer waits for, and that are down or have lost their log. This node may be one of them. */
+  #lostOf({ missing }: LogReport): readonly string[] {
+    const { nodeId, peers } = this.#situation;
+    return missing.filter((id) =>
+      id === nodeId
+        ? this.#ports.isNew === true || this.#survey.log === 'none'
+        : !peers.some((peer) => peer.id === id && isLiveHolder(peer)),
+    );
   }
 
   /** The holders that a peer waits for, and that this node cannot ask either. */
@@ -352,7 +396,10 @@ export class BootstrapEngine {
         if (this.#proposal !== proposal) return;
         const response = outcome.ok ? outcome.value : null;
         const isPromised = response?.isPromised ?? (outcome.ok && this.#isOlderNodeWithoutLog(id));
-        if (response !== null && !isPromised) this.#remember(this.#unreachableOf(response.report));
+        if (response !== null && !isPromised) {
+          this.#remember(this.#unreachableOf(response.report));
+          this.#awaitedElsewhere = this.#lostOf(response.report);
+        }
         if (!isPromised) return this.#send({ type: 'PROMISE_REFUSED', by: id });
         this.#update({ term: Math.max(this.#stored.term, response?.report.term ?? 0) });
         proposal.pending.delete(id);
@@ -373,7 +420,7 @@ export class BootstrapEngine {
     const holders = theirs === null ? [] : [theirs.nodeId, ...this.#unreachableOf(theirs)];
     this.#isDiscovering = false;
     this.#isFounder &&= as === 'alone';
-    this.#store({ holders, term }, () =>
+    this.#store({ holders, term, hasServed: undefined }, () =>
       this.#ports.replaceLog(as, term, () => this.#send({ type: 'LOG_REPLACED' })),
     );
   }
@@ -390,13 +437,20 @@ export class BootstrapEngine {
     });
   }
 
-  /** Drops remembered holders that are certainly none, and learns the term of the cluster that this node follows. */
-  #tidyHolders(): void {
-    const { peers, settings } = this.#situation;
-    if (this.state.startsWith('member')) return this.#update({ holders: [] });
+  /** Drops remembered holders that are certainly none, and stores what this node must remember about its cluster. */
+  #updateMemory(): void {
+    const { log, peers, settings } = this.#situation;
+    if (log?.usage === 'some' && log.content === 'none') this.#update({ hasServed: true });
+    if (this.state.startsWith('member')) return this.#update({ holders: [], voters: undefined });
     if (!this.state.startsWith('waiting')) return;
-    const voters = votersOf(peers);
-    const source = peers.find(({ id, state }) => state === 'alive' && voters.includes(id));
+    const ids = votersOf(this.#situation);
+    const voters = peers.filter(({ id }) => ids.includes(id));
+    const source = voters.find(({ state }) => state === 'alive');
+    if (source !== undefined) this.#awaitedElsewhere = [];
+    if (source?.claim?.type === 'kept' && source.claim.log !== null) {
+      const durable = voters.filter(({ claim }) => claim?.type !== 'kept' || claim.isStored);
+      this.#update({ voters: durable.map(({ id }) => id).toSorted() });
+    }
     const isNone = (peer: Peer): boolean =>
       !holdsLog(peer) && (peer.state === 'left' || (peer.state === 'alive' && source !== undefined));
     const none = new Set(peers.filter(isNone).map(({ id }) => id));
@@ -445,9 +499,7 @@ export class BootstrapEngine {
   #situationNow(): Situation {
     const ports = this.#ports;
     const [log, peers] = [ports.log(), ports.peers()];
-    const follower = this.#hasAskedFollower
-      ? undefined
-      : peers.find(({ state, claim }) => state === 'alive' && claim?.type === 'waiting');
+    const follower = this.#hasAskedFollower ? undefined : followerAmong(peers);
     if (this.state.startsWith('member') || this.state.startsWith('waiting')) this.#isDiscovering = false;
     return {
       nodeId: ports.nodeId,
@@ -460,6 +512,7 @@ export class BootstrapEngine {
       hasAskedSeeds: ports.hasAskedSeeds(),
       unasked: [...this.#unasked, ...(follower === undefined ? [] : [follower.id])],
       isAlone: ports.isAlone(),
+      awaitedElsewhere: this.#awaitedElsewhere,
       isJoining: ports.isJoining?.() === true,
     };
   }
@@ -481,9 +534,17 @@ export class BootstrapEngine {
       : { type: 'kept', log: log.id, isStored };
   }
 
+  /** Gossip may still show the log that a remembered voter had before it lost its disk. */
+  #reportTo({ claim, isDiscardable: isEmpty, nodeId }: LogReport): LogReport {
+    const report = this.#report();
+    const hasLostLog = claim.type !== 'kept' && isEmpty && this.#stored.voters?.includes(nodeId) === true;
+    return hasLostLog ? { ...report, missing: [...new Set([...report.missing, nodeId])] } : report;
+  }
+
   #report(): LogReport {
     const { nodeId, hasJoined } = this.#ports;
     const { claim, log } = this.#situation;
+    const usage = this.#stored.hasServed === true ? 'some' : (log?.usage ?? log?.content);
     return {
       nodeId,
       claim,
@@ -491,8 +552,8 @@ export class BootstrapEngine {
       learners: log?.learners ?? [],
       missing: this.#survey.log === 'none' ? awaitedHolders(this.#situation) : [],
       term: Math.max(log?.term ?? 0, this.#stored.term),
-      hasLeader: log?.hasLeader ?? false,
-      isDiscardable: log !== null && isDiscardable(log),
+      hasLeader: log?.hasLeader === true && usage !== 'unknown',
+      isDiscardable: usage === 'none' || (usage === 'unknown' && log !== null && isDiscardable(log)),
       hasJoined: hasJoined(),
     };
   }

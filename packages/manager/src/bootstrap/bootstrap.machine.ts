@@ -15,12 +15,14 @@ import type { Survey } from './survey.ts';
 
 export type BootstrapEvent =
   | ({ readonly type: 'SURVEYED' } & Survey)
-  /** `isHolderDown`: the peer, or a node that it waits for, may hold the cluster's log and is unreachable. */
   | {
       readonly type: 'PEER_REPORTED';
       readonly ours: LogReport;
       readonly theirs: LogReport;
+      /** The peer, or a node that it waits for, may hold the cluster's log and is unreachable or has lost it. */
       readonly isHolderDown: boolean;
+      /** The local log can be deleted without losing a write, a vote or an acknowledgement. */
+      readonly mayDiscard: boolean;
     }
   /** `omitted`: nodes that this one knows or remembers, and that the proposer has not asked. */
   | { readonly type: 'PROMISE_REQUESTED'; readonly from: string; readonly omitted: readonly string[] }
@@ -81,13 +83,13 @@ export const bootstrapMachine = setup({
         (theirs.voters.length === 0 || theirs.voters.includes(ours.nodeId)),
     ),
     peerHasCluster: reported(
-      ({ ours, theirs: { claim }, isHolderDown }) =>
-        ours.isDiscardable &&
+      ({ ours, theirs: { claim }, isHolderDown, mayDiscard }) =>
+        mayDiscard &&
         (isHolderDown || (claim.type === 'kept' && (claim.log !== null || ours.voters.length === 1))),
     ),
     wasRemoved: reported(({ ours, theirs }) => wasRemoved(ours, theirs)),
     peerTakesPrecedence: reported(({ ours, theirs, isHolderDown }) => isHolderDown || yieldsTo(ours, theirs)),
-    isOutrankedAndEmpty: reported(({ ours, theirs }) => ours.isDiscardable && isOutranked(ours, theirs)),
+    isOutrankedAndEmpty: reported(({ ours, theirs, mayDiscard }) => mayDiscard && isOutranked(ours, theirs)),
     isOutranked: reported(({ ours, theirs }) => isOutranked(ours, theirs)),
     proposalIsComplete: ({ event }) => event.type === 'PROMISE_REQUESTED' && event.omitted.length === 0,
   },
@@ -187,7 +189,7 @@ export const bootstrapMachine = setup({
         },
         following: {
           description:
-            'A cluster exists, or may exist on nodes that are down. This node is a gateway or a spare.',
+            'A cluster exists, or may exist on nodes that are down or have lost their disks. This node is a gateway or a spare.',
           on: {
             SURVEYED: [
               { guard: 'hasLog', target: '#member' },
@@ -259,7 +261,7 @@ export const bootstrapMachine = setup({
         },
         suspecting: {
           description:
-            'Gossip shows a rival. A node that is joining, or whose log is empty, compares the logs immediately; any other one after a grace period.',
+            'Gossip shows a rival. A node that is joining, or whose cluster has served nothing, compares the logs immediately; any other one after a grace period.',
           after: { gracePeriod: 'disputing' },
           on: {
             SURVEYED: [

@@ -14,7 +14,14 @@ const logDirectories = logRoots.flatMap((name) => [`${name}/wal`, `${name}/snaps
 const markFile = 'wal.mark';
 
 const ids = z.array(z.string());
-const stateSchema = z.object({ holders: ids, fencedBy: ids, term: z.number().int().min(0) });
+const stateSchema = z.object({
+  holders: ids,
+  fencedBy: ids,
+  term: z.number().int().min(0),
+  voters: ids.optional(),
+  hasServed: z.boolean().optional(),
+  addresses: z.record(z.string(), z.string()).optional(),
+});
 
 /** A missing directory is an empty one. */
 const namesIn = (disk: Disk, directory: string): Promise<readonly string[]> =>

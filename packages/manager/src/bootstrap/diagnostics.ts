@@ -8,8 +8,9 @@ import { proposers, type Situation, type Survey } from './survey.ts';
 export function obstacleOf(situation: Situation, survey: Survey): string | null {
   const { peers, settings } = situation;
   if (survey.log !== 'none') return null;
-  if (survey.holders.length > 0)
-    return `waiting for ${survey.holders.join(', ')}, which may hold the cluster's data: start it, or call removeNode() if it is lost for good`;
+  const holders = survey.holders.length > 0 ? survey.holders : situation.awaitedElsewhere;
+  if (holders.length > 0)
+    return `waiting for ${holders.join(', ')}, which may hold the cluster's data: start it on its data directory. If the data is lost for good, removeNode() or \`cluster remove\` allows a new, empty cluster`;
   if (!settings.mayPropose) return 'no cluster has been found, and this node never bootstraps one';
   const { expect, nodes } = proposers(situation);
   if (nodes.length < expect) return `${nodes.length} of ${expect} expected voters have met`;
@@ -45,3 +46,20 @@ export function twoClusters(foreignMembers: readonly string[]): ClusterError {
     },
   );
 }
+
+/** The refusal to remove a running voter of the cluster that this node is fenced for. */
+export const stillRunning = (nodeId: string): ClusterError =>
+  managerError(
+    'MANAGER_SPLIT_BRAIN',
+    `Cannot remove ${nodeId}: it is a running voter of a different cluster.`,
+    {
+      advice: 'To keep the data of this cluster, stop every voter of the other one, and then remove them.',
+    },
+  );
+
+/** The refusal of a write or a membership change at a fenced node. */
+export const splitBrain = (): ClusterError =>
+  managerError(
+    'MANAGER_SPLIT_BRAIN',
+    'This node refuses writes: it has met a different cluster that takes precedence.',
+  );

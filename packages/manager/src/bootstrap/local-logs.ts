@@ -1,10 +1,11 @@
 /** The Raft groups of a node under the control of bootstrap: tracks whether they have data, gates writes, and replaces them while they are empty. */
-import type { Clock, ClusterError } from '@cluster/core';
+import type { Clock } from '@cluster/core';
 import type { StateMachine } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { LogStatus } from '../replication/ports.ts';
 import type { Admission } from './bootstrap-engine.ts';
+import { splitBrain } from './diagnostics.ts';
 import { type Gate, type GateOptions, type OpenLog, ReplaceableLog } from './replaceable-log.ts';
 import type { LocalLog } from './survey.ts';
 
@@ -21,12 +22,6 @@ export interface LocalLogsOptions {
 const isIsolated = (admission: Admission): boolean => admission === 'isolated' || admission === 'fenced';
 /** Bounds the wait of a call without a timeout. */
 const gateTimeoutMs = 60_000;
-
-const splitBrain = (): ClusterError =>
-  managerError(
-    'MANAGER_SPLIT_BRAIN',
-    'This node refuses writes: it has met a different cluster that takes precedence.',
-  );
 
 /** A lower bound: a change that is not committed yet may have added one. */
 export const committedVoters = ({ commitIndex, membersIndex, voters }: LogStatus): number =>

@@ -14,13 +14,15 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { BootstrapEngine, type BootstrapRequest, type BootstrapResponse } from './bootstrap-engine.ts';
-import { obstacleOf, riskySetting, twoClusters } from './diagnostics.ts';
+import { CoordinationUsage } from './coordination-usage.ts';
+import { obstacleOf, riskySetting, stillRunning, twoClusters } from './diagnostics.ts';
 import { decodeClaim, encodeClaim } from './log-claim.ts';
 import { committedVoters } from './local-logs.ts';
 import type { LocalLogsComponent } from './ports.ts';
-import { logIdOf } from './precedence.ts';
+import { isForeign, logIdOf, type LogReport } from './precedence.ts';
+import { Rejoin } from './rejoin.ts';
 import type { ReplaceableQuorum } from './replaceable-quorum.ts';
-import { foreignPeers, type LocalLog, type Peer, votersOf } from './survey.ts';
+import { foreignPeers, isLiveHolder, type LocalLog, type Peer, votersOf } from './survey.ts';
 import { UntaggedPeers } from './untagged-peers.ts';
 import { decodeBootstrapRequest, decodeBootstrapResponse, encodeBootstrapMessage } from './wire.ts';
 
@@ -48,6 +50,8 @@ export interface BootstrapHealth {
   readonly fencedBy: readonly string[];
   /** Why a node without a log does not bootstrap one. */
   readonly obstacle: string | null;
+  /** Why the search for the lost voters fails; null if there is no such search. */
+  readonly rejoinProblem: string | null;
 }
 
 const requestTimeoutMs = 2000;
@@ -60,13 +64,17 @@ export class NodeBootstrap {
   readonly #options: NodeBootstrapOptions;
   readonly #engine: BootstrapEngine | null;
   readonly #untagged: UntaggedPeers;
+  readonly #rejoin: Rejoin;
+  #coordinationUsage: CoordinationUsage | null = null;
   readonly #waiting = new Set<() => void>();
-  /** The gossip addresses that nodes in `peers` have reported. */
+  /** The gossip addresses at which other nodes have reported a cluster. */
   readonly #addresses = new Map<string, string>();
   #replacing: Promise<void> = Promise.resolve();
   #isAlone: boolean;
   #hasAskedSeeds: boolean;
   #hasJoined = false;
+  /** Another node has been known, so the first search at the `join` addresses is over. */
+  #hasMetOthers = false;
   /** The joins in progress. */
   #joins = 0;
   #hasReachedLog = false;
@@ -79,6 +87,13 @@ export class NodeBootstrap {
     const { context, dispatcher, localLogs } = options;
     this.#isAlone = this.#hasAskedSeeds = (context.config.join ?? []).length === 0;
     this.#untagged = new UntaggedPeers(dispatcher, () => this.reconsider());
+    this.#watchCoordination();
+    this.#rejoin = new Rejoin({
+      clock: context.clock,
+      isNeeded: () => this.#lacksVoters(),
+      seeds: () => this.#rejoinSeeds(),
+      join: (seeds, signal) => options.membership.join(seeds, signal),
+    });
     this.#engine = localLogs === undefined ? null : this.#createEngine(localLogs);
   }
 
@@ -90,6 +105,9 @@ export class NodeBootstrap {
     if (context.config.autopilot !== undefined)
       this.#setTag(tagNames.expectedVoters, String(engine.situation.settings.expect));
     localLogs?.onFirstWrite(() => engine.refresh());
+    messenger.onPeer(({ up, peer }) => {
+      if (up && !peer.startsWith('client/')) engine.peerConnected(peer);
+    });
     members.onForgotten((nodeId) => engine.forget(nodeId));
     handleControl(messenger, controlMessages.bootstrap, async (bytes, { from }) => {
       const request = decodeBootstrapRequest(bytes);
@@ -106,6 +124,7 @@ export class NodeBootstrap {
 
   stop(): void {
     this.#engine?.stop();
+    this.#rejoin.stop();
   }
 
   /** Resolves when no Raft log is being replaced, so that the open ones can be closed. */
@@ -131,17 +150,44 @@ export class NodeBootstrap {
 
   /** The voters of this node's cluster, according to gossip. */
   get advertisedVoters(): readonly string[] {
-    return votersOf(this.#engine?.situation.peers ?? []);
+    return this.#engine === null ? [] : votersOf(this.#engine.situation);
   }
 
-  /** Whether the given node is down, and keeps this one from bootstrapping or from lifting its fence. Gossip may have forgotten it. */
-  awaits(nodeId: string): boolean {
+  /** Whether this node has fenced itself after a split brain. */
+  get isFenced(): boolean {
+    return this.#engine?.state === 'fenced';
+  }
+
+  /** Whether gossip shows the node as a voter of another cluster than the one that this node belongs to. */
+  isForeign(nodeId: string): boolean {
     if (this.#engine === null) return false;
-    const { situation, survey } = this.#engine;
-    const isDown = (id: string): boolean =>
-      !situation.peers.some((peer) => peer.id === id && peer.state === 'alive');
-    if (situation.stored.fencedBy.includes(nodeId)) return isDown(nodeId);
-    return survey.holders.includes(nodeId) && survey.holders.every(isDown);
+    const { claim, peers, stored } = this.#engine.situation;
+    const claimOf = (id: string | undefined) => peers.find((peer) => peer.id === id)?.claim ?? claim;
+    const ours = logIdOf(claim) === null ? claimOf(this.advertisedVoters[0]) : claim;
+    return stored.fencedBy.includes(nodeId) || isForeign(ours, claimOf(nodeId));
+  }
+
+  /**
+   * Whether removing the node only takes forgetting it. That is so for a voter of a different cluster that has stopped, and for a holder that
+   * nodes without a log wait for. Neither needs a leader.
+   * @throws ClusterError `MANAGER_SPLIT_BRAIN` if the node keeps this one fenced, and is running.
+   */
+  async mayForget(nodeId: string): Promise<boolean> {
+    const engine = this.#engine;
+    if (engine === null) return false;
+    if (this.isForeign(nodeId) && !this.#options.replicas.voters().includes(nodeId)) {
+      // Gossip takes seconds to notice that it has stopped.
+      const report = await new Promise<LogReport | null>((resolve) => engine.probe(nodeId, resolve));
+      if (report === null || logIdOf(report.claim) === null) return true;
+      if (engine.situation.stored.fencedBy.includes(nodeId)) throw stillRunning(nodeId);
+      return false;
+    }
+    const { awaitedElsewhere, peers, stored } = engine.situation;
+    const isAwaited = [...engine.survey.holders, ...awaitedElsewhere].includes(nodeId);
+    return (
+      (stored.fencedBy.includes(nodeId) && !this.#isAlive(nodeId)) ||
+      (isAwaited && engine.survey.log === 'none' && !peers.some(isLiveHolder))
+    );
   }
 
   /** Null if bootstrap does not run. */
@@ -152,6 +198,7 @@ export class NodeBootstrap {
       foreignMembers: foreignPeers(situation.claim, situation.peers).map(({ id }) => id),
       fencedBy: situation.stored.fencedBy,
       obstacle: obstacleOf(situation, survey),
+      rejoinProblem: this.#rejoin.problem,
     };
   }
 
@@ -232,6 +279,7 @@ export class NodeBootstrap {
         pollMs: 1000,
       },
       mustDiscover: localLogs.mustDiscover,
+      isNew: localLogs.isNew,
       knownPeers: Object.keys(config.peers).filter((id) => id !== nodeId),
       stored: localLogs.stored,
       peers: () => this.#peers(localLogs),
@@ -261,15 +309,35 @@ export class NodeBootstrap {
 
   #localLog(localLogs: LocalLogsComponent): LocalLog | null {
     const { context, coordination, replicas } = this.#options;
-    const log = replicas.failure === null ? localLogs.inspect() : null;
+    const inspected = localLogs.inspect();
+    if (inspected === null) return null;
+    // A failed log still holds the data of its cluster. It is announced as before, and never discarded.
+    if (replicas.failure !== null)
+      return inspected.standing === 'voter'
+        ? { ...inspected, content: 'some', hasLeader: false, hasFailed: true }
+        : null;
+    const log = { ...inspected, usage: this.#usage(inspected) };
     // Reading the status opens the control store, which a node with other voters has done anyway.
-    if (log === null || log.voters.length < 2 || context.config.autopilot === undefined) return log;
+    if (log.voters.length < 2 || context.config.autopilot === undefined) return log;
     const controlStore = coordination?.logStatus?.();
     if (controlStore === undefined) return log;
     return {
       ...log,
       fewestVoters: Math.min(log.fewestVoters, controlStore === null ? 0 : committedVoters(controlStore)),
     };
+  }
+
+  #watchCoordination(): void {
+    const records = this.#options.coordination?.coordination.records;
+    this.#coordinationUsage = records ? new CoordinationUsage(records, () => this.reconsider()) : null;
+  }
+
+  /** A replica that has not caught up may have missed the first write. A control store in etcd does not belong to the log. */
+  #usage({ content }: LocalLog): LocalLog['content'] {
+    const { coordination, replicas } = this.#options;
+    if (content !== 'none') return content;
+    if (coordination?.log?.() && this.#coordinationUsage?.hasServed === true) return 'some';
+    return replicas.data?.freshness.isCaughtUp === true ? 'none' : 'unknown';
   }
 
   #peers(localLogs: LocalLogsComponent): readonly Peer[] {
@@ -306,7 +374,7 @@ export class NodeBootstrap {
   }
 
   async #request(to: string, request: BootstrapRequest): Promise<BootstrapResponse | null> {
-    const { context, messenger } = this.#options;
+    const { messenger } = this.#options;
     const options = { timeoutMs: requestTimeoutMs, failFast: true, priority: 'High' } as const;
     try {
       const bytes = await messenger.request(
@@ -316,7 +384,7 @@ export class NodeBootstrap {
         options,
       );
       const { gossip, isPromised, report } = decodeBootstrapResponse(bytes);
-      if (to in context.config.peers && report.claim.type === 'kept') this.#addresses.set(to, gossip);
+      if (report.claim.type === 'kept' || report.missing.length > 0) this.#addresses.set(to, gossip);
       return { isPromised, report: { ...report, nodeId: to } };
     } catch (error) {
       if (isUnknownType(error)) return null;
@@ -334,8 +402,9 @@ export class NodeBootstrap {
     await Promise.all([coordination?.leaveGroup(), quorum?.stop()]);
     await localLogs.replace(as, term);
     coordination?.enterGroup();
+    this.#watchCoordination();
     await quorum?.reopen?.();
-    // The cluster was found through `peers`, and gossip does not know it.
+    // The cluster was found through the transport, and gossip does not know it.
     if (this.#addresses.size > 0 && members.othersAlive().length === 0)
       membership.join([...this.#addresses.values()], new AbortController().signal).catch(() => undefined);
   }
@@ -346,6 +415,9 @@ export class NodeBootstrap {
     const { config, logger, nodeId } = context;
     replicas.refresh();
     if (admission !== null) localLogs.admit(admission);
+    this.#hasMetOthers ||= situation.peers.length > 0;
+    this.#rememberAddresses();
+    this.#rejoin.refresh();
     if (state !== this.#loggedState) {
       if (state === 'bootstrapping') logger.log('info', 'bootstrapping a new cluster');
       if (state === 'discarding')
@@ -370,6 +442,47 @@ export class NodeBootstrap {
       );
     }
     for (const wake of this.#waiting) wake();
+  }
+
+  /** The gossip addresses of the other voters, as far as they are known. */
+  #voterAddresses(): readonly (readonly [nodeId: string, address: string])[] {
+    const { context, membership, replicas } = this.#options;
+    const addresses = new Map(Object.entries(this.#engine?.situation.stored.addresses ?? {}));
+    const voters = replicas.voters().filter((id) => id !== context.nodeId);
+    for (const { id, address } of membership.members())
+      if (voters.includes(id)) addresses.set(id, formatAddress(address));
+    return [...addresses].filter(([id]) => voters.includes(id));
+  }
+
+  #rememberAddresses(): void {
+    const engine = this.#engine as BootstrapEngine;
+    const addresses = engine.situation.log?.standing === 'voter' ? this.#voterAddresses() : [];
+    engine.rememberAddresses(addresses.length === 0 ? undefined : Object.fromEntries(addresses));
+  }
+
+  #isAlive(nodeId: string): boolean {
+    const { peers = [] } = this.#engine?.situation ?? {};
+    return peers.some(({ id, state }) => id === nodeId && state === 'alive');
+  }
+
+  /** Whether this node has lost sight of a majority of the voters, or of all other nodes although it has `join` addresses. */
+  #lacksVoters(): boolean {
+    const { context, members, replicas } = this.#options;
+    const voters = replicas.voters();
+    const alive = voters.filter((id) => id === context.nodeId || this.#isAlive(id));
+    if (voters.length > 0 && 2 * alive.length <= voters.length) return true;
+    const hasSeeds = (context.config.join ?? []).length > 0;
+    return hasSeeds && this.#hasMetOthers && members.othersAlive().length === 0;
+  }
+
+  async #rejoinSeeds(): Promise<readonly string[]> {
+    const { config, seedsOf } = this.#options.context;
+    if (!this.#options.members.isOpen) return [];
+    const known = this.#voterAddresses().flatMap(([id, address]) => (this.#isAlive(id) ? [] : address));
+    const join = this.#hasMetOthers ? (config.join ?? []) : [];
+    // The names may be gone from DNS while their nodes are down.
+    const seeds = join.length === 0 || seedsOf === undefined ? join : await seedsOf(join).catch(() => []);
+    return [...new Set([...known, ...seeds])];
   }
 
   #setTag(name: string, value: string): void {

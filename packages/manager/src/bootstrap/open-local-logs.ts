@@ -99,6 +99,7 @@ export async function openLocalLogs(disk: Disk, options: Omit<LogsOptions, 'vote
   const localLogs: LocalLogsComponent = {
     stored,
     mustDiscover,
+    isNew: !hasLog,
     get hasJoined() {
       return hasJoined;
     },

@@ -8,6 +8,8 @@ export interface LocalLogsComponent {
   readonly stored: BootstrapState;
   /** Whether this node has joined an existing cluster, perhaps in an earlier process. */
   readonly hasJoined: boolean;
+  /** Whether the data directory had no log at the start. */
+  readonly isNew: boolean;
   /** Whether the node is an initial voter that must ask for an existing cluster while its log is empty. */
   readonly mustDiscover: boolean;
   /** Null on a gateway. Unlike the status of the logs, it is not masked by the admission. */

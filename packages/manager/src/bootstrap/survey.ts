@@ -1,6 +1,6 @@
 /** Condenses the member list, the local Raft log and the stored bootstrap state into the few facts that `manager.bootstrap` decides on. */
 import type { LogClaim } from './log-claim.ts';
-import { isForeign, logIdOf, yieldsTo } from './precedence.ts';
+import { isForeign, isRestoreOf, logIdOf, yieldsTo } from './precedence.ts';
 
 /** Another node, as gossip describes it. */
 export interface Peer {
@@ -28,6 +28,10 @@ export interface LocalLog {
   readonly isBlank: boolean;
   /** Whether the application has written to it. `unknown` while a stored log is replayed. */
   readonly content: 'none' | 'unknown' | 'some';
+  /** Like `content`, but for the whole cluster, and including locks and sessions. Default: `content`. */
+  readonly usage?: 'none' | 'unknown' | 'some';
+  /** The log has stopped after an error. It hears of no configuration change. */
+  readonly hasFailed?: boolean;
   /** The entries came from a leader on another node. */
   readonly isReplica: boolean;
   /** The number of committed voters in the Raft group that has the fewest. */
@@ -42,6 +46,12 @@ export interface BootstrapState {
   readonly fencedBy: readonly string[];
   /** The highest term that this node has seen without being a member. A new log starts above it. */
   readonly term: number;
+  /** For a node without a log: the last known voters of its cluster, if they store their data. Only `removeNode` declares them lost. */
+  readonly voters?: readonly string[] | undefined;
+  /** The cluster has granted a lock or served sessions. */
+  readonly hasServed?: boolean | undefined;
+  /** For a voter: the gossip addresses of the other voters. */
+  readonly addresses?: Readonly<Record<string, string>> | undefined;
 }
 
 /** The settings of a node, as far as bootstrap depends on them. */
@@ -59,7 +69,7 @@ export interface BootstrapSettings {
 export interface Situation {
   readonly nodeId: string;
   readonly settings: BootstrapSettings;
-  /** Null on a gateway, and after the log has failed. */
+  /** Null on a gateway. */
   readonly log: LocalLog | null;
   readonly claim: LogClaim;
   readonly peers: readonly Peer[];
@@ -72,6 +82,8 @@ export interface Situation {
   readonly unasked: readonly string[];
   /** No `join` address belongs to another running node, and this node has never joined a cluster. */
   readonly isAlone: boolean;
+  /** The holders that another node waits for, according to its last report. */
+  readonly awaitedElsewhere: readonly string[];
   /** A join is in progress. */
   readonly isJoining: boolean;
 }
@@ -108,9 +120,12 @@ export const isDiscardable = ({ isBlank, isReplica, content, voters, learners }:
  */
 export function holdsLog({ state, claim }: Peer): boolean {
   if (claim === null) return false;
+  if (claim.type === 'fenced') return true;
   if (claim.type === 'kept') return state !== 'left' || claim.isStored;
   return (claim.type === 'empty' || claim.type === 'opening') && state !== 'left';
 }
+
+export const isLiveHolder = (peer: Peer): boolean => peer.state === 'alive' && holdsLog(peer);
 
 /** The remembered holders that cannot be asked now. */
 export function missingHolders({ stored, peers }: Pick<Situation, 'stored' | 'peers'>): readonly string[] {
@@ -120,14 +135,20 @@ export function missingHolders({ stored, peers }: Pick<Situation, 'stored' | 'pe
   });
 }
 
-/** The holders, by gossip or by memory, that are down. */
-export function awaitedHolders(situation: Pick<Situation, 'stored' | 'peers'>): readonly string[] {
-  const down = situation.peers.filter((peer) => peer.state !== 'alive' && holdsLog(peer));
-  return [...new Set([...idsOf(down), ...missingHolders(situation)])];
+/** The remembered voters that are down, or have returned without the cluster's log. */
+function lostVoters({ stored, peers }: Pick<Situation, 'stored' | 'peers'>): readonly string[] {
+  const isBack = (peer: Peer): boolean => isLiveHolder(peer) && peer.claim?.type !== 'empty';
+  return (stored.voters ?? []).filter((id) => !peers.some((peer) => peer.id === id && isBack(peer)));
 }
 
-/** The voters to which a node without a log sends its requests. If there are several logs, all such nodes choose the same one. */
-export function votersOf(peers: readonly Peer[]): readonly string[] {
+/** The holders, by gossip or by memory, that are down or have lost their log. */
+export function awaitedHolders(situation: Pick<Situation, 'stored' | 'peers'>): readonly string[] {
+  const down = situation.peers.filter((peer) => peer.state !== 'alive' && holdsLog(peer));
+  return [...new Set([...idsOf(down), ...missingHolders(situation), ...lostVoters(situation)])];
+}
+
+/** The voters to which a node without a log sends its requests. Of several working clusters, it stays with the one that it remembers. */
+export function votersOf({ peers, stored }: Pick<Situation, 'stored' | 'peers'>): readonly string[] {
   const holders = peers.flatMap((peer) =>
     holdsLog(peer) && peer.claim !== null && peer.claim.type !== 'opening'
       ? [{ nodeId: peer.id, claim: peer.claim, isAlive: peer.state === 'alive' }]
@@ -136,14 +157,19 @@ export function votersOf(peers: readonly Peer[]): readonly string[] {
   type Holder = (typeof holders)[number];
   const ofLog = ({ nodeId, claim }: Holder): readonly Holder[] =>
     holders.filter((other) =>
-      claim.type === 'kept'
-        ? other.claim.type === 'kept' && other.claim.log === claim.log
-        : other.nodeId === nodeId,
+      claim.type === 'empty'
+        ? other.nodeId === nodeId
+        : other.claim.type !== 'empty' && logIdOf(other.claim) === logIdOf(claim),
     );
+  const isFenced = (holder: Holder): boolean => ofLog(holder).some(({ claim }) => claim.type === 'fenced');
+  const isRemembered = ({ nodeId }: Holder): boolean => stored.voters?.includes(nodeId) === true;
   const [first] = holders.toSorted(
     (a, b) =>
       Number(b.isAlive) - Number(a.isAlive) ||
       Number(yieldsTo(a, b)) - Number(yieldsTo(b, a)) ||
+      Number(isFenced(a)) - Number(isFenced(b)) ||
+      Number(isRestoreOf(a.claim, b.claim)) - Number(isRestoreOf(b.claim, a.claim)) ||
+      Number(isRemembered(b)) - Number(isRemembered(a)) ||
       ofLog(b).length - ofLog(a).length ||
       (a.nodeId < b.nodeId ? -1 : 1),
   );
@@ -165,17 +191,30 @@ export function proposers({ nodeId, claim, settings, peers }: Situation): {
   return { expect, nodes: idsOf(waiting.filter((peer) => peer.expect === expect)) };
 }
 
+/** A fenced log matters only while there is no other. */
+function holdersAmong(peers: readonly Peer[]): readonly Peer[] {
+  const holders = peers.filter(holdsLog);
+  const working = holders.filter(({ claim }) => claim?.type !== 'fenced');
+  return working.length > 0 ? working : holders;
+}
+
 export function surveyOf(situation: Situation): Survey {
   const { log: local, peers, settings, stored, hasAskedSeeds } = situation;
   const log = kindOf(situation);
   const holders =
     log === 'none'
-      ? [...new Set([...idsOf(peers.filter(holdsLog)).slice(0, 64), ...missingHolders(situation)])]
+      ? [
+          ...new Set([
+            ...idsOf(holdersAmong(peers)).slice(0, 64),
+            ...missingHolders(situation),
+            ...lostVoters(situation),
+          ]),
+        ]
       : [];
   return {
     log,
     isFenced: stored.fencedBy.length > 0,
-    isUrgent: situation.isJoining || (local !== null && isDiscardable(local)),
+    isUrgent: situation.isJoining || (local !== null && (isDiscardable(local) || local.usage === 'none')),
     hasAskedSeeds,
     isUndersized: local?.content === 'none' && log === 'kept' && local.fewestVoters < settings.expect,
     holders,
@@ -211,8 +250,7 @@ function rivalsOf(kind: Survey['log'], situation: Situation): readonly string[] 
         holdsLog(peer) &&
         peer.claim !== null &&
         (yieldsTo({ nodeId, claim }, { nodeId: peer.id, claim: peer.claim }) || isLost(claim, peer));
-      const isContender = (peer: Peer): boolean =>
-        isUnknown(peer) || (peer.state === 'alive' && holdsLog(peer));
+      const isContender = (peer: Peer): boolean => isUnknown(peer) || isLiveHolder(peer);
       return [...idsOf(peers.filter(isAhead)), ...idsOf(peers.filter(isContender)), ...unasked];
     }
     case 'kept': {
@@ -220,7 +258,10 @@ function rivalsOf(kind: Survey['log'], situation: Situation): readonly string[] 
       const fencing = peers.filter(({ id, state }) => state === 'alive' && stored.fencedBy.includes(id));
       // Raft tells a removed voter only through the voters that it knows, and those may all have been replaced.
       const isSuccessor = ({ id, state, claim: theirs }: Peer): boolean =>
-        state === 'alive' && theirs?.type === 'kept' && theirs.log === log?.id && !log.voters.includes(id);
+        state === 'alive' &&
+        theirs?.type === 'kept' &&
+        theirs.log === log?.id &&
+        (log.hasFailed === true || !log.voters.includes(id));
       const successors = log?.hasLeader === false && log.id !== null ? peers.filter(isSuccessor) : [];
       return idsOf([...working, ...fencing, ...successors]);
     }

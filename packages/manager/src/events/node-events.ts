@@ -28,12 +28,15 @@ interface EventSources {
   readonly quorum: QuorumComponent | null;
 }
 
+const divergenceLogIntervalMs = 60_000;
+
 export class NodeEvents {
   readonly hub: EventHub<ClusterEvent>;
   readonly #context: NodeContext;
   readonly #metrics: ManagerMetrics;
   readonly #leadership: Leadership;
   #hasResigned = false;
+  #divergenceLoggedMs = -Infinity;
 
   constructor(context: NodeContext, metrics: ManagerMetrics, leadership: Leadership) {
     this.#context = context;
@@ -61,7 +64,7 @@ export class NodeEvents {
     if (coordination)
       watchFailovers(coordination.coordination.records, (news) => this.#failover(news), this.#context.logger);
     const watches = databases.map(({ database }) =>
-      database.onProblem?.((problem) => this.#copyDiffers(problem)),
+      database.onProblem?.((problem) => this.copyDiffers(problem)),
     );
     return () => {
       for (const stop of watches.splice(0)) stop?.();
@@ -148,16 +151,21 @@ export class NodeEvents {
     this.publish({ type: 'TransactionSettled', transactionId, participant, outcome });
   }
 
+  /** Diverged replicas notice it with almost every write, so the log output is rate-limited. */
+  copyDiffers(problem: string): void {
+    const { clock, logger } = this.#context;
+    const error = managerError('MANAGER_COPY_DIFFERS', `${problem}.`);
+    if (clock.nowMs() - this.#divergenceLoggedMs >= divergenceLogIntervalMs) {
+      this.#divergenceLoggedMs = clock.nowMs();
+      logger.log('error', error.line);
+    }
+    this.#metrics.add('copies_differ');
+    this.publish({ type: 'CopyDiffers', error });
+  }
+
   #failover(news: FailoverNews): void {
     if (news.type === 'FailoverCompleted' && !news.planned) this.#metrics.add('failover_events');
     this.publish(news);
-  }
-
-  #copyDiffers(problem: string): void {
-    const error = managerError('MANAGER_COPY_DIFFERS', `${problem}.`);
-    this.#context.logger.log('error', error.line);
-    this.#metrics.add('copies_differ');
-    this.publish({ type: 'CopyDiffers', error });
   }
 
   #leadershipChanged(news: Extract<News, { type: 'LeaderChanged' | 'RoleChanged' | 'LogFailed' }>): void {

@@ -1,5 +1,8 @@
 /** Derives the readiness of a node from the state of its components. */
 import type { ClusterError } from '@cluster/core';
+import type { VoterReport } from '../messaging/control-schemas.ts';
+import { dataGroupName, type PeerReport, replicaIn } from '../replication/fault-tolerance.ts';
+import { leaderlessMsMax } from '../replication/voter-reports.ts';
 import type { LogStatus } from '../replication/ports.ts';
 import type { PathView } from './ports.ts';
 import type { QuorumView } from '../quorum/ports.ts';
@@ -31,7 +34,7 @@ export const healthCheckNames = [
  *
  * - `lifecycle`: the node is running. `components`: no component has stopped after an error.
  * - `log`: this node's Raft role: voter, learner, gateway or none.
- * - `leader`, `quorum`: writes can commit. `replica`: the local replica has caught up.
+ * - `leader`, `quorum`: writes can commit. `replica`: a voter has its data and its vote, in every Raft group.
  * - `database`: queries make progress.
  * - `records`: the control store in etcd is reachable.
  * - `copies`: the data has enough replicas.
@@ -105,8 +108,14 @@ export interface HealthInput {
   readonly logFailure: ClusterError | null;
   /** The corrupt parts of this node's replicas. */
   readonly corruption?: readonly { readonly error: ClusterError }[];
+  /** The databases whose replica has diverged, while no majority agrees on their contents. */
+  readonly unconfirmed?: readonly string[] | undefined;
   /** The voters, as far as this node knows. */
   readonly voters: readonly string[];
+  /** The voter reports of this node and of the reachable ones. */
+  readonly reports?: ReadonlyMap<string, PeerReport> | undefined;
+  /** What to do if the quorum is permanently lost; null otherwise. */
+  readonly recovery?: string | null;
   /** Whether this node has something that needs a replicated log: a database, a state machine, or sessions. */
   readonly needsLog: boolean;
   /** How long the database has served no query while others had to wait. */
@@ -117,7 +126,7 @@ export interface HealthInput {
   readonly recordsProblem: string | null;
   /** What a node that has just begun to serve sessions waits for. Null: nothing. */
   readonly sessionsAwait: string | null;
-  /** Why no other node was found at the configured addresses; null otherwise. */
+  /** Why the other nodes were not found at their addresses; null otherwise. */
   readonly searchProblem: string | null;
   /** What the nodes tell one another about their logs. Null where nobody tells. */
   readonly choice: ChoiceHealth | null;
@@ -125,8 +134,6 @@ export interface HealthInput {
   readonly quorum: Pick<QuorumView, 'holdsQuorum' | 'partition' | 'missing'> | null;
 }
 
-/** Longer than an election takes. Without a leader, nothing can be written. */
-const leaderlessMsMax = 3000;
 /** A healthy follower answers every heartbeat, and has committed entries within moments. */
 const silentMsMax = 5000;
 const entriesBehindMax = 10_000;
@@ -163,6 +170,7 @@ function ownChecks(input: HealthInput): HealthCheck[] {
   const checks = [
     logCheck(input),
     ...(log === null ? [] : [...replicaChecks(log), ...identityChecks(log.status)]),
+    ...voteChecks(input),
     ...choiceChecks(input),
     ...quorumChecks(input),
   ];
@@ -175,6 +183,13 @@ function ownChecks(input: HealthInput): HealthCheck[] {
       name: 'integrity',
       ok: false,
       detail: `${error.message} ${error.advice}`,
+      isRequired: true,
+    });
+  for (const name of input.unconfirmed ?? [])
+    checks.push({
+      name: 'integrity',
+      ok: false,
+      detail: `the replicas of ${name} have diverged, and no majority agrees: compare them, and restart the wrong ones with empty data directories, one at a time`,
       isRequired: true,
     });
   // Whoever replaces nodes one by one takes the next one down as soon as this one is ready.
@@ -249,6 +264,39 @@ function replicaChecks({ status, isCaughtUp, leaderlessMs }: LogHealth): HealthC
   ];
 }
 
+const replicaProblems: Readonly<Record<VoterReport['replicas'][number]['state'], string | null>> = {
+  voting: null,
+  none: 'is not a member yet',
+  catchingUp: 'is catching up',
+  wiped: 'waits to be readmitted',
+  corrupt: 'is corrupt',
+  unverified: 'was changed by another program, and waits for a healthy voter to replace it',
+  failed: 'has failed',
+};
+
+/** A rollout stops the next voter as soon as this one is ready. So a voter, present or future, must be able to vote in every group. */
+function voteChecks({ log, logFailure, nodeId, reports, voters }: HealthInput): HealthCheck[] {
+  const own = reports?.get(nodeId);
+  if (typeof own !== 'object' || logFailure !== null) return [];
+  // A wiped voter learns that it is one only from the others.
+  const isListed = voters.some((id) => {
+    const { state, staging = [], voters: listed = [] } = replicaIn(reports?.get(id), dataGroupName) ?? {};
+    return state === 'voting' && [...listed, ...staging].includes(nodeId);
+  });
+  const isMember = (replicaIn(own, dataGroupName)?.state ?? 'none') !== 'none';
+  if (!isMember && !isListed) return [];
+  // The other checks describe the data group of a voter in more detail.
+  const isDescribed = log?.status.standing === 'voter' && log.status.isLogIncomplete !== true;
+  const problems = own.replicas.flatMap(({ group, state }) =>
+    state === 'voting' || (group === dataGroupName && isDescribed && state !== 'unverified')
+      ? []
+      : `${group} ${replicaProblems[state]}`,
+  );
+  if (problems.length === 0) return [];
+  const detail = `this node cannot vote yet: its replica of ${problems.join(', ')}`;
+  return [{ name: 'replica', ok: false, detail, isRequired: true }];
+}
+
 /** Problems with storages and logs of members. Without a problem there is no check. */
 function identityChecks({
   admission,
@@ -276,7 +324,7 @@ function identityChecks({
     // After a recovery, those who have no vote here are the lost nodes, and this one may have the only good copy.
     const isOutvoted = odd.every(({ nodeId }) => voters.includes(nodeId));
     const ofOdd = isOutvoted
-      ? 'this node has the wrong data directory'
+      ? 'this node has the wrong data directory, or was restored from another backup: restart it with an empty one'
       : 'decide which cluster to keep, and stop the other';
     const advice = isOdd ? ofOdd : 'stop them, and remove their data';
     fail('strangers', `log ID mismatch with ${names}: ${advice}`, isOdd);
@@ -307,7 +355,7 @@ function choiceChecks({ choice, log, members, nodeId, voters }: HealthInput): He
   const { fencedBy = [], expectedVoters } = choice;
   const advice = 'decide which data to keep, and restart the nodes of the other side with an empty dataDir';
   if (fencedBy.length > 0) {
-    const detail = `split brain: this node is fenced in favour of the cluster of ${fencedBy.join(', ')}: ${advice}`;
+    const detail = `split brain: this node is fenced in favour of the cluster of ${fencedBy.join(', ')}: ${advice}. To keep this side, stop those nodes and run \`cluster remove\` here for each of them`;
     checks.push({ name: 'strangers', ok: false, detail, isRequired: true });
   } else if (foreignMembers.length > 0)
     fail('strangers', `split brain: a different cluster runs on ${foreignMembers.join(', ')}: ${advice}`);
@@ -335,13 +383,29 @@ function choiceChecks({ choice, log, members, nodeId, voters }: HealthInput): He
   return checks;
 }
 
-/** A voter must reach a majority; a gateway needs one voter that it can ask. */
-function quorumChecks({ nodeId, log, voters, isConnected }: HealthInput): HealthCheck[] {
+/** A member must reach a majority. A gateway needs one voter that has a leader. */
+function quorumChecks(input: HealthInput): HealthCheck[] {
+  const { nodeId, log, voters, isConnected, recovery = null, reports, searchProblem } = input;
   if (voters.length === 0) return [];
-  const reachable = voters.filter((voter) => (voter === nodeId && log !== null) || isConnected(voter)).length;
-  const needed = log === null ? 1 : Math.floor(voters.length / 2) + 1;
-  const detail = `${reachable} of ${voters.length} voters reachable, ${needed} needed`;
-  return [{ name: 'quorum', ok: reachable >= needed, detail, isRequired: true }];
+  const check = (ok: boolean, detail: string): HealthCheck[] => [
+    { name: 'quorum', ok, detail, isRequired: true },
+  ];
+  if (recovery !== null) return check(false, recovery);
+  const reachable = voters.filter((voter) => (voter === nodeId ? log !== null : isConnected(voter)));
+  const majority = Math.floor(voters.length / 2) + 1;
+  const needed = log === null ? 1 : majority;
+  const detail = `${reachable.length} of ${voters.length} voters reachable, ${needed} needed`;
+  if (reachable.length < needed)
+    return check(false, searchProblem === null ? detail : `${detail}: ${searchProblem}`);
+  if (log !== null || reports === undefined) return check(true, detail);
+  const hasLeader = reachable.some((id) => {
+    const report = reports.get(id);
+    // A voter of an older release does not say.
+    return typeof report === 'object'
+      ? report.hasLeader
+      : reachable.length >= majority && report === 'unknown';
+  });
+  return check(hasLeader, hasLeader ? detail : `${detail}, but none of them has a leader`);
 }
 
 /** Problems of other nodes, which do not keep this node from its work. */

@@ -17,6 +17,7 @@ import type { ClientGuard } from '../queries/client-permissions.ts';
 import type { BalancerComponent } from '../queries/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
 import type { LeadershipStatus } from '../replication/leadership.ts';
+import type { VoterReports } from '../replication/voter-reports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeSessions } from '../sessions/node-sessions.ts';
 import type { NodeTransactions } from '../transactions/node-transactions.ts';
@@ -34,7 +35,7 @@ import { activitiesOf } from './node-activity.ts';
 import { surveyPaths } from './path-survey.ts';
 import { encodeMatrix } from './path-wire.ts';
 import type { PathsComponent } from './ports.ts';
-import { type Survival, survivalOf } from './survival.ts';
+import { recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
 
 /** What health reporting reads of a running node. */
 export interface MonitoredNode {
@@ -48,6 +49,8 @@ export interface MonitoredNode {
   };
   readonly members: NodeMembership;
   readonly replicas: Replicas;
+  readonly reports: VoterReports;
+  readonly divergence: { readonly unconfirmed: readonly string[] };
   readonly bootstrap: NodeBootstrap;
   readonly sessions: NodeSessions | null;
   readonly transactions: NodeTransactions | null;
@@ -100,7 +103,7 @@ export class HealthReporter {
 
   /** @param started null before the start. */
   check(started: MonitoredNode | null): HealthReport {
-    const { context, lifecycle, searchProblem } = this.#options;
+    const { context, lifecycle } = this.#options;
     const { nodeId, config, database, hasStateMachine = false } = context;
     const hasEtcd = coordinationSettings(config.coordination)?.etcd !== undefined;
     const node = lifecycle.isOpen ? started : null;
@@ -112,6 +115,7 @@ export class HealthReporter {
       { name: 'the path probes', error: components?.paths.failure?.() ?? null },
     ];
     const status = data?.log.status();
+    const reports = node?.reports.all;
     return assessHealth({
       nodeId,
       lifecycle: lifecycle.state,
@@ -132,6 +136,9 @@ export class HealthReporter {
       corruption: (node?.replicas.groups ?? []).flatMap(({ name, log }) => corruptParts(name, log.status())),
       logFailure: started?.replicas.failure ?? null,
       voters: node?.replicas.voters() ?? [],
+      reports,
+      unconfirmed: node?.divergence.unconfirmed,
+      recovery: node && recoveryAdvice(votersOf(node.reports.voterSets()[0], node.reports.all)),
       needsLog: database !== null || hasStateMachine || (started?.sessions?.isServing === true && !hasEtcd),
       eventLoopProblem: this.#eventLoop?.problem() ?? undefined,
       recordsProblem: components?.coordination?.problem?.() ?? null,
@@ -142,7 +149,7 @@ export class HealthReporter {
         isShared: config.voters === undefined,
         expectedVoters: config.autopilot?.expect,
       },
-      searchProblem: searchProblem(),
+      searchProblem: this.#searchProblem(node),
       quorum: components?.quorum?.view ?? null,
     });
   }
@@ -159,17 +166,16 @@ export class HealthReporter {
         activities: activitiesOf(node.replicas, this.#options.context.logger),
       },
     };
-    return { ...(await surveyStatus(survey, options)), survives: this.survives(node) };
+    const [status] = await Promise.all([surveyStatus(survey, options), node.reports.exchanged()]);
+    return { ...status, survives: this.survives(node) };
   }
 
-  survives({ members, replicas }: MonitoredNode): Survival {
-    const nodes = new Map(members.nodes().map((node) => [node.id, node]));
-    return survivalOf(
-      replicas.voters().map((id) => {
-        const { datacenter = '', state = 'Dead' } = nodes.get(id) ?? {};
-        return { id, datacenter, state };
-      }),
-    );
+  survives(node: MonitoredNode): Survival {
+    // That an address does not respond is no news, but that it has another key or cluster name is.
+    const problem = this.#searchProblem(node);
+    const mismatch = problem !== null && /gossip key|label/.test(problem) ? problem : null;
+    const sets = node.reports.voterSets();
+    return survivalOf(votersOf(sets[0], node.reports.all, node.members.nodes()), sets, mismatch);
   }
 
   paths({ components, members }: MonitoredNode, options: CallOptions): Promise<PathMatrix> {
@@ -178,6 +184,10 @@ export class HealthReporter {
       .filter(({ state, transportAddr }) => state === 'Alive' && transportAddr !== null)
       .map(({ id }) => id);
     return surveyPaths({ nodeId: this.#options.context.nodeId, nodes, paths: components.paths }, options);
+  }
+
+  #searchProblem(node: MonitoredNode | null): string | null {
+    return this.#options.searchProblem() ?? node?.bootstrap.health?.rejoinProblem ?? null;
   }
 
   #summary(node: MonitoredNode): NodeHealth {

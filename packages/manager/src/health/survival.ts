@@ -1,5 +1,13 @@
-/** Failure tolerance: writes need a majority of the voters. */
-import type { NodeState } from '../types.ts';
+/** The failure tolerance for operators: writes and locks need a majority of the voters in every Raft group. */
+import {
+  majorityOf,
+  marginOf,
+  type PeerReport,
+  replicaIn,
+  type VoterSet,
+  weakestOf,
+} from '../replication/fault-tolerance.ts';
+import type { NodeInfo } from '../types.ts';
 
 /** The effect of losing one datacenter. */
 export interface DatacenterSurvival {
@@ -10,9 +18,9 @@ export interface DatacenterSurvival {
   readonly isSpare: boolean;
 }
 
-/** The failures that the cluster can currently tolerate and still accept writes. */
+/** The failures that the cluster can currently tolerate and still accept writes and grant locks, in every Raft group. */
 export interface Survival {
-  /** How many more voters may fail. Negative: that many must return before writes resume. */
+  /** How many more voters may fail. A voter counts only if it is reachable and has its data and its vote. Negative: that many must return before writes resume. */
   readonly nodes: number;
   /** Sorted by name. Empty if no voter has a datacenter. */
   readonly datacenters: readonly DatacenterSurvival[];
@@ -24,38 +32,86 @@ interface Voter {
   readonly id: string;
   /** `''`: not known. */
   readonly datacenter: string;
-  readonly state: NodeState;
+  /** `down`: not reachable. `wiped`: it runs on an empty or outdated data directory. */
+  readonly state: 'up' | 'down' | 'wiped';
 }
 
-const isUp = ({ state }: Voter): boolean => state !== 'Dead' && state !== 'Left';
+/** The voters of the data group, by their reports. */
+export function votersOf(
+  { group, voters, available }: VoterSet,
+  reports: ReadonlyMap<string, PeerReport>,
+  nodes: readonly NodeInfo[] = [],
+): readonly Voter[] {
+  const stateOf = (id: string): string | undefined => replicaIn(reports.get(id), group)?.state;
+  // A leader readmits a voter that has lost its data. And before the bootstrap, no voter has any.
+  const mayBeLost =
+    !available
+      .map((id) => reports.get(id))
+      .some((report) => typeof report === 'object' && report.hasLeader) &&
+    voters.some((id) => (stateOf(id) ?? 'none') !== 'none');
+  return voters.map((id) => {
+    const isWiped = mayBeLost && (stateOf(id) === 'wiped' || stateOf(id) === 'none');
+    const datacenter = nodes.find((node) => node.id === id)?.datacenter ?? '';
+    return { id, datacenter, state: isWiped ? 'wiped' : reports.has(id) ? 'up' : 'down' };
+  });
+}
 
-export function survivalOf(voters: readonly Voter[]): Survival {
-  const majority = Math.floor(voters.length / 2) + 1;
-  const up = voters.filter(isUp).length;
+/**
+ * @param voters those of the data group.
+ * @param gossipProblem why this node cannot join the others; null if nothing is known.
+ */
+export function survivalOf(
+  voters: readonly Voter[],
+  sets: readonly [VoterSet, ...VoterSet[]],
+  gossipProblem: string | null = null,
+): Survival {
   const names = [...new Set(voters.map(({ datacenter }) => datacenter))].filter((name) => name !== '');
   const datacenters = names.toSorted().map((name) => {
-    const own = voters.filter(({ datacenter }) => datacenter === name);
-    return {
-      name,
-      voters: own.map(({ id }) => id),
-      isSpare: up - own.filter(isUp).length >= majority,
-    };
+    const own = voters.filter(({ datacenter }) => datacenter === name).map(({ id }) => id);
+    return { name, voters: own, isSpare: sets.every((set) => marginOf(set, own) >= 0) };
   });
-  return { nodes: up - majority, datacenters, advice: adviceOn(voters, up - majority, datacenters) };
+  const weakest = weakestOf(sets);
+  const advice = repairAdvice(voters, weakest, gossipProblem) ?? growthAdvice(voters, weakest, datacenters);
+  return { nodes: marginOf(weakest), datacenters, advice };
 }
 
-function adviceOn(
+/** Null unless so many voters have lost their data that the others can never elect a leader, who alone could readmit them. */
+export function recoveryAdvice(voters: readonly Pick<Voter, 'id' | 'state'>[]): string | null {
+  const ids = voters.map(({ id }) => id);
+  const wiped = voters.filter(({ state }) => state === 'wiped').map(({ id }) => id);
+  if (wiped.length === 0 || ids.length - wiped.length >= majorityOf({ voters: ids })) return null;
+  return `The data directories of ${wiped.join(', ')} are empty or outdated, so the quorum is lost and waiting does not help. Restart them on their latest data directories, or stop all nodes and run \`cluster recover\`.`;
+}
+
+function repairAdvice(
   voters: readonly Voter[],
-  nodes: number,
-  datacenters: readonly DatacenterSurvival[],
+  weakest: VoterSet,
+  gossipProblem: string | null,
 ): string | null {
   if (voters.length === 0) return 'This node does not know the voters yet.';
-  const down = voters.filter((voter) => !isUp(voter)).map(({ id }) => id);
-  // Only a majority can remove a voter.
-  if (nodes < 0)
-    return `This node cannot reach ${down.join(', ')}. Check the network, and restart them if they are down.`;
-  if (down.length > 0) return `Restart ${down.join(', ')}, or remove the nodes that will not return.`;
-  if (nodes < 1) return 'Add voters: three tolerate the failure of one.';
+  const recovery = recoveryAdvice(voters);
+  if (recovery !== null) return recovery;
+  const down = voters.filter(({ state }) => state === 'down').map(({ id }) => id);
+  if (down.length > 0) {
+    // Only a majority can remove a voter.
+    if (marginOf(weakest) >= 0)
+      return `Restart ${down.join(', ')}, or remove the nodes that will not return.`;
+    const cause = gossipProblem ?? 'Check the network, and restart them if they are down.';
+    return `This node cannot reach ${down.join(', ')}. ${cause}`;
+  }
+  const unable = [...new Set([...voters.map(({ id }) => id), ...weakest.voters])].filter(
+    (id) => !weakest.available.includes(id),
+  );
+  if (unable.length === 0) return null;
+  return `${unable.join(', ')} cannot vote in Raft group ${weakest.group} yet. Wait until \`cluster status\` shows them as ready, or follow its advice.`;
+}
+
+function growthAdvice(
+  voters: readonly Voter[],
+  weakest: VoterSet,
+  datacenters: readonly DatacenterSurvival[],
+): string | null {
+  if (marginOf(weakest) < 1) return 'Add voters: three tolerate the failure of one.';
   const largest = Math.max(0, ...datacenters.map((one) => one.voters.length));
   if (datacenters.length < 2 || datacenters.every(({ isSpare }) => isSpare)) return null;
   // Without the largest datacenter, the others have to be more than half of all.

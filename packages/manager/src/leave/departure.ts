@@ -3,7 +3,9 @@ import { complete, onAbort, toPromise } from '@cluster/core';
 import { tagNames } from '../membership/node-info.ts';
 import { handleControl, requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { marginOf, weakestOf } from '../replication/fault-tolerance.ts';
 import type { LogComponent } from '../replication/ports.ts';
+import type { VoterReports } from '../replication/voter-reports.ts';
 import { GracefulLeave } from './graceful-leave.ts';
 import { LeavePermits } from './leave-permits.ts';
 import { leaveSteps, type LeavingNode } from './leave-steps.ts';
@@ -11,6 +13,7 @@ import { leaveTimings } from './leave.machine.ts';
 
 export interface DepartureOptions extends LeavingNode {
   readonly log: LogComponent | null;
+  readonly reports: VoterReports;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -23,11 +26,16 @@ export class Departure {
 
   constructor(options: DepartureOptions) {
     this.#options = options;
-    const { context, log, messenger, onBug, replicas } = options;
+    const { context, log, messenger, onBug, replicas, reports } = options;
     const { clock, config, nodeId, tracer } = context;
     const status = () => replicas.logOf(0)?.status() ?? null;
     const shared = { nodeId, clock, tracer, timings: leaveTimings, status, onBug };
-    this.#permits = new LeavePermits({ ...shared, boots: () => this.#boots() });
+    this.#permits = new LeavePermits({
+      ...shared,
+      boots: () => this.#boots(),
+      // The leader knows by itself which voters respond.
+      voterSets: () => reports.voterSets(() => true),
+    });
     this.#leave = new GracefulLeave({
       ...shared,
       spareMs: config.spareMs ?? 0,
@@ -48,6 +56,11 @@ export class Departure {
     return this.#leave.obstacle;
   }
 
+  /** At the leader: whether a voter is waiting to leave, because too few others would remain. */
+  get isBlocking(): boolean {
+    return this.#permits.isBlocking;
+  }
+
   /**
    * Waits for the leader's permit, and then calls `enterLeaving`, which leads to {@link Departure.drain}.
    * @param signal cancels all waiting for permits, but not the leave.
@@ -65,12 +78,26 @@ export class Departure {
   }
 
   drain(): Promise<void> {
+    this.#warnOfQuorumLoss();
     return toPromise((done) => this.#leave.drain(leaveSteps(this.#options), done));
   }
 
   stop(): void {
     this.#leave.stop();
     this.#permits.stop();
+  }
+
+  #warnOfQuorumLoss(): void {
+    const { context, replicas, reports } = this.#options;
+    const sets = reports.voterSets();
+    const set = weakestOf(sets, [context.nodeId]);
+    const isCause = marginOf(weakestOf(sets)) >= 0 && marginOf(set, [context.nodeId]) < 0;
+    if (isCause && replicas.voters().length > 1)
+      context.logger.log('warn', 'this leave costs the quorum: writes stop until a voter returns', {
+        group: set.group,
+        voters: set.voters,
+        remaining: set.available.filter((id) => id !== context.nodeId),
+      });
   }
 
   async #request(leaderId: string, timeoutMs: number): Promise<string | null> {

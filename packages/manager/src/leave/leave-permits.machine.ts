@@ -1,12 +1,13 @@
 /**
- * Graceful leave, on the Raft leader. It permits a voter to stop only if a majority of caught-up voters remains, not
- * counting the voters that already hold a permit.
+ * Graceful leave, on the Raft leader. It permits a voter to stop only if a majority of caught-up voters remains in
+ * every Raft group, not counting the voters that already hold a permit.
  *
  * Permits are not replicated. Instead, a new leader waits until every node that its predecessor permitted has either
  * stopped or has to ask again.
  */
 import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';
+import { majorityOf, marginOf, type VoterSet, weakestOf } from '../replication/fault-tolerance.ts';
 
 interface Permit {
   readonly nodeId: string;
@@ -17,9 +18,8 @@ interface Permit {
 
 export interface PermitRequest extends Permit {
   readonly type: 'PERMIT_REQUESTED';
-  readonly voters: readonly string[];
-  /** The voters that respond to the leader and have the committed entries, the leader included. */
-  readonly caughtUp: readonly string[];
+  /** A voter is available if it responds to the leader and has the committed entries. */
+  readonly voterSets: readonly [VoterSet, ...VoterSet[]];
   /** Boot ID of each live member. */
   readonly boots: Readonly<Record<string, string>>;
 }
@@ -38,12 +38,14 @@ const heldByOthers = ({ permits, stopMs }: PermitsContext, request: PermitReques
     return nodeId !== request.nodeId && !(isBack && request.atMs - atMs >= stopMs);
   });
 
-function remainingVoters(context: PermitsContext, request: PermitRequest): number {
-  const leaving = new Set([request, ...heldByOthers(context, request)].map(({ nodeId }) => nodeId));
-  return request.caughtUp.filter((id) => !leaving.has(id)).length;
+/** Null if every group keeps its quorum. */
+function obstacleOf(context: PermitsContext, request: PermitRequest): string | null {
+  const leaving = [request, ...heldByOthers(context, request)].map(({ nodeId }) => nodeId);
+  const set = weakestOf(request.voterSets, leaving);
+  const [margin, quorum] = [marginOf(set, leaving), majorityOf(set)];
+  if (margin >= 0) return null;
+  return `only ${quorum + margin} of ${set.voters.length} voters would remain, and the quorum is ${quorum} (Raft group ${set.group})`;
 }
-
-const quorumOf = ({ voters }: PermitRequest): number => Math.floor(voters.length / 2) + 1;
 
 /** The leader's decision whether a voter may stop. */
 export const leavePermitsMachine = setup({
@@ -54,7 +56,7 @@ export const leavePermitsMachine = setup({
   },
   guards: {
     quorumRemains: ({ context, event }) =>
-      event.type === 'PERMIT_REQUESTED' && remainingVoters(context, event) >= quorumOf(event),
+      event.type === 'PERMIT_REQUESTED' && obstacleOf(context, event) === null,
   },
   delays: { earlierPermitsExpire: ({ context }) => context.stopMs },
   actions: {
@@ -65,7 +67,7 @@ export const leavePermitsMachine = setup({
       return { permits: [...heldByOthers(context, event), { nodeId, boot, atMs }] };
     }),
     grant: effect(),
-    deny: effect<{ reason: string }>(),
+    deny: effect<{ reason: string; lacksVoters?: boolean }>(),
   },
 }).createMachine({
   id: 'manager.leavePermits',
@@ -98,7 +100,8 @@ export const leavePermitsMachine = setup({
             actions: {
               type: 'deny',
               params: ({ context, event }) => ({
-                reason: `only ${remainingVoters(context, event)} of ${event.voters.length} voters would remain, and the quorum is ${quorumOf(event)}`,
+                reason: obstacleOf(context, event) ?? '',
+                lacksVoters: true,
               }),
             },
           },

@@ -1,5 +1,6 @@
-/** Runs `leave-permits.machine.ts`. It covers the main Raft group; the other groups follow its configuration. */
+/** Runs `leave-permits.machine.ts` at the leader of the data group. */
 import { type Clock, Driver, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
+import { dataGroupName, type VoterSet } from '../replication/fault-tolerance.ts';
 import type { LogStatus } from '../replication/ports.ts';
 import { type LeavePermitsEvent, leavePermitsMachine } from './leave-permits.machine.ts';
 import type { LeaveTimings } from './leave.machine.ts';
@@ -14,6 +15,8 @@ export interface LeavePermitsOptions {
   readonly timings: LeaveTimings;
   /** The main Raft group. Null if this node is not a member. */
   readonly status: () => LeaderStatus | null;
+  /** The voter sets of all groups, by the reports of their members. */
+  readonly voterSets?: () => readonly VoterSet[];
   /** Boot ID of each live member. */
   readonly boots: () => Readonly<Record<string, string>>;
   readonly onBug: (error: unknown) => void;
@@ -31,6 +34,7 @@ export class LeavePermits {
   #term: number | null = null;
   // Not `{ index: Infinity, ... }`: V8 would then store the index of every `{ index, term }` as a double, which slows Raft.
   #lastRequest = { atMs: -Infinity, index: 0 };
+  #blockedAtMs = -Infinity;
 
   constructor(options: LeavePermitsOptions) {
     this.#options = options;
@@ -43,9 +47,18 @@ export class LeavePermits {
       clock,
       tracer,
       view: () => ({ leavePermits: core.state || 'following' }),
-      execute: (effect) => this.#responders.shift()?.(effect.type === 'deny' ? effect.reason : null),
+      execute: (effect) => {
+        if (effect.type === 'deny' && effect.lacksVoters === true) this.#blockedAtMs = clock.nowMs();
+        this.#responders.shift()?.(effect.type === 'deny' ? effect.reason : null);
+      },
       onBug,
     });
+  }
+
+  /** Whether a voter is waiting to leave, because too few others would remain. */
+  get isBlocking(): boolean {
+    const { clock, timings } = this.#options;
+    return clock.nowMs() - this.#blockedAtMs < 3 * timings.retryMs;
   }
 
   /** Reads the Raft role. Call it when the role may have changed, so that the first request need not wait. */
@@ -74,10 +87,15 @@ export class LeavePermits {
       )
       .map((follower) => follower.nodeId);
     const caughtUp = voters.filter((id) => id === nodeId || current.includes(id));
+    const others = (this.#options.voterSets?.() ?? []).map((set) => ({
+      ...set,
+      available: set.available.filter((id) => caughtUp.includes(id)),
+    }));
+    const voterSets = [{ group: dataGroupName, voters, available: caughtUp }, ...others] as const;
     const boots = this.#options.boots();
     const boot = Object.hasOwn(boots, from) ? (boots[from] as string) : null;
     this.#responders.push(respond);
-    this.#driver.dispatch({ type: 'PERMIT_REQUESTED', nodeId: from, boot, atMs, voters, caughtUp, boots });
+    this.#driver.dispatch({ type: 'PERMIT_REQUESTED', nodeId: from, boot, atMs, voterSets, boots });
   }
 
   stop(): void {

@@ -54,6 +54,11 @@ export class NodeMembership {
     this.#serveMetadata();
   }
 
+  /** Whether this node runs, and is not about to leave. */
+  get isOpen(): boolean {
+    return this.#options.isOpen();
+  }
+
   /** All known members, this node included. */
   nodes(): readonly NodeInfo[] {
     const { context, isJoining, membership } = this.#options;

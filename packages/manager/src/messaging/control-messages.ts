@@ -24,6 +24,7 @@ const groupCall = ofGroup.extend({ timeoutMs: z.number().min(0) });
 const binary = { request: raw, response: raw };
 const outcome = json('response to a membership change', schemas.outcomeSchema, 32 * kibi);
 const heartbeat = json('heartbeat', schemas.heartbeatSchema, 128 * kibi);
+const voterReport = json('voter report', schemas.voterReportSchema, kibi * kibi);
 const progress = json('replica progress report', schemas.progressReportSchema, 4 * kibi);
 
 export const controlMessages = {
@@ -160,6 +161,19 @@ export const controlMessages = {
       json('read', ofGroup.extend({ consistency: z.enum(['linearizable', 'lease', 'stale']) })),
     ),
     response: result(raw),
+  },
+  /** Exchanges the state of the sender's replicas: `replication/voter-reports.ts`. */
+  voterReport: { id: extended(4), from: nodes, request: voterReport, response: voterReport },
+  /** Compares a sample of the rows at one Raft log index: `replication/divergence-samples.ts`. */
+  dataSample: {
+    id: extended(5),
+    from: nodes,
+    request: json(
+      'sample request',
+      z.object({ group: index, block: index, checksum: z.number(), cursor: z.string(), index }),
+      64 * kibi,
+    ),
+    response: json('sample response', z.object({ checksum: z.number().nullable() })),
   },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 

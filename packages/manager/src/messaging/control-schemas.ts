@@ -128,3 +128,29 @@ export const nodeReportSchema = z.looseObject({
 });
 /** The state of a node, before and after its restart. */
 export type NodeReport = z.output<typeof nodeReportSchema>;
+
+/** What a node can contribute to the quorum of each of its Raft groups. */
+export const voterReportSchema = z.object({
+  /** Orders the reports of one process. */
+  boot: z.string().max(128),
+  sequence: index,
+  /** The data group has a leader, or has been without one for no longer than an election takes. */
+  hasLeader: z.boolean(),
+  /** Empty on a node without a Raft log. */
+  replicas: z.array(
+    z.object({
+      /** `data`, `records` or `shard <n>`. */
+      group: name,
+      /** `voting`: it has its data and its vote. `none`: it is neither a voter nor about to become one. */
+      state: z
+        .enum(['voting', 'catchingUp', 'unverified', 'wiped', 'corrupt', 'failed', 'none'])
+        .catch('catchingUp'),
+      /** The configuration in its log, and the index of that entry. */
+      voters: z.array(name),
+      outgoing: z.array(name),
+      staging: z.array(name),
+      index,
+    }),
+  ),
+});
+export type VoterReport = z.output<typeof voterReportSchema>;

@@ -41,6 +41,7 @@ export async function forwardToVoter(
   deadline: Deadline,
 ): Promise<boolean> {
   const outdated = new Set<string>();
+  const failedLogs = new Set<string>();
   const failures = new Map<string, number>();
   // The node that is being removed comes last: it stops being a member before it can respond.
   const rank = (id: string): number =>
@@ -69,7 +70,8 @@ export async function forwardToVoter(
     } catch (error) {
       last = asClusterError(error);
       const isFinal = hasResponded ? !unableCodes.has(last.code) : last.code === 'TRANSPORT_CLOSED';
-      if (isFinal) throw last;
+      if (last.code === 'MANAGER_LOG_FAILED') failedLogs.add(to);
+      if (isFinal || (failedLogs.has(to) && voters().every((id) => failedLogs.has(id)))) throw last;
       if (isUnknownType(last)) outdated.add(to);
       failures.set(to, (failures.get(to) ?? 0) + 1);
     }

@@ -1,5 +1,6 @@
 /** `addNode` and `removeNode`: membership changes that span the Raft groups, the quorum roster, the certificates and the gossip pool. */
-import type { CallOptions, ClusterError } from '@cluster/core';
+import { type CallOptions, ClusterError } from '@cluster/core';
+import { splitBrain, twoClusters } from '../bootstrap/diagnostics.ts';
 import type { NodeBootstrap } from '../bootstrap/node-bootstrap.ts';
 import type { NodeContext } from '../context.ts';
 import type { RevocationsComponent } from '../coordination/ports.ts';
@@ -11,19 +12,22 @@ import { handleControl, orFailure } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
+import { marginOf, type VoterSet } from '../replication/fault-tolerance.ts';
+import type { VoterReports } from '../replication/voter-reports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeChange, RosterRequest } from '../messaging/control-schemas.ts';
-import { withdraw } from '../voters/autopilot.ts';
+import { successorOf, withdraw } from '../voters/autopilot.ts';
 import { forwardToVoter, serveGateways } from './gateway-forwarding.ts';
 import { whileProgressing } from './while-progressing.ts';
 
 export interface ReconfigurationOptions {
   readonly context: NodeContext;
   readonly messenger: MessengerComponent;
-  readonly bootstrap: Pick<NodeBootstrap, 'awaits'>;
+  readonly bootstrap: Pick<NodeBootstrap, 'isFenced' | 'isForeign' | 'mayForget'>;
   readonly members: NodeMembership;
   readonly membership: MembershipComponent;
   readonly replicas: Replicas;
+  readonly reports: VoterReports;
   readonly quorum: QuorumComponent | null;
   readonly revocations?: RevocationsComponent | null | undefined;
   /** Describes the snapshots that a node is being sent, with their progress; empty if there are none. */
@@ -32,6 +36,7 @@ export interface ReconfigurationOptions {
 
 type RemoveOptions = CallOptions & { readonly bar?: boolean; readonly mustExist?: boolean };
 
+const retryMs = 20;
 const removedMax = 1024;
 /** How many names an error lists. */
 const namedMax = 20;
@@ -39,6 +44,24 @@ const namedMax = 20;
 function unknownNode(nodeId: string, known: ReadonlySet<string>): ClusterError {
   const names = [...known].toSorted().slice(0, namedMax).join(', ') + (known.size > namedMax ? ', …' : '');
   return managerError('MANAGER_NODE_UNKNOWN', `Unknown node ${nodeId}: the cluster has ${names}.`);
+}
+
+const configuredAsGateway = (nodeId: string): ClusterError =>
+  managerError(
+    'MANAGER_NOT_VOTER',
+    `Cannot add ${nodeId}: its list of \`voters\` makes it a gateway without a Raft log.`,
+    {
+      advice: 'Restart it with `voters: []`, and add it again. No state changed.',
+    },
+  );
+
+function costsQuorum(nodeId: string, { available, voters }: VoterSet): ClusterError {
+  const down = voters.filter((id) => !available.includes(id)).join(', ');
+  return managerError(
+    'MANAGER_CHANGE_UNFINISHED',
+    `Cannot remove ${nodeId}: only ${available.length} of the remaining ${voters.length} voters are up, so the quorum would be lost.`,
+    { advice: `Restart or remove ${down} first. No state changed.`, stateChanged: false },
+  );
 }
 
 export class Reconfiguration {
@@ -53,7 +76,7 @@ export class Reconfiguration {
     );
     serveGateways(options.messenger, async (change, call) => {
       options.replicas.requireData(change.call);
-      await this.#apply(change, this.#deadline(call));
+      if (!(await this.#forgotLostNode(change))) await this.#apply(change, this.#deadline(call));
     });
   }
 
@@ -68,13 +91,22 @@ export class Reconfiguration {
   }
 
   async remove(nodeId: string, options: RemoveOptions): Promise<void> {
-    const { bootstrap, members } = this.#options;
     const { bar = false } = options;
+    if (bar && !this.#options.revocations) controlStoreMissing('removeNode');
     const mustExist = options.mustExist === true && !this.#removed.has(nodeId);
-    if (bootstrap.awaits(nodeId) && !bar) await members.forget(nodeId);
-    else await this.#change({ call: 'removeNode', nodeId, bar, mustExist }, this.#deadline(options));
+    const change = { call: 'removeNode', nodeId, bar, mustExist } as const;
+    if (!(await this.#forgotLostNode(change))) await this.#change(change, this.#deadline(options));
     if (this.#removed.size === removedMax) this.#removed.clear();
     this.#removed.add(nodeId);
+  }
+
+  /** Completes a removal that needs no leader. @returns false if the change needs one. */
+  async #forgotLostNode(change: NodeChange): Promise<boolean> {
+    const { bootstrap, members } = this.#options;
+    if (change.call !== 'removeNode' || change.bar || !(await bootstrap.mayForget(change.nodeId)))
+      return false;
+    await members.forget(change.nodeId);
+    return true;
   }
 
   async #change(change: NodeChange, deadline: Deadline): Promise<void> {
@@ -89,9 +121,14 @@ export class Reconfiguration {
   }
 
   async #apply(change: NodeChange, deadline: Deadline): Promise<void> {
+    const { bootstrap, quorum, replicas, reports } = this.#options;
+    if (bootstrap.isFenced) throw splitBrain();
     if (change.call === 'removeNode') return this.#remove(change, deadline);
-    const { quorum, replicas } = this.#options;
-    await replicas.requireData('addNode').roster.add(change.nodeId, change.voter, deadline);
+    const { roster } = replicas.requireData('addNode');
+    if (bootstrap.isForeign(change.nodeId)) throw twoClusters([change.nodeId]);
+    const report = reports.all.get(change.nodeId);
+    if (typeof report === 'object' && report.replicas.length === 0) throw configuredAsGateway(change.nodeId);
+    await roster.add(change.nodeId, change.voter, deadline);
     await quorum?.roster.add(change.nodeId, change.voter, deadline);
   }
 
@@ -99,7 +136,7 @@ export class Reconfiguration {
     { nodeId, bar, mustExist }: Extract<NodeChange, { call: 'removeNode' }>,
     deadline: Deadline,
   ): Promise<void> {
-    const { context, members, membership, messenger, quorum, replicas, revocations } = this.#options;
+    const { context, members, replicas, revocations } = this.#options;
     const known = this.#knownNames();
     if (!known.has(nodeId) && !this.#removed.has(nodeId)) {
       if (mustExist) throw unknownNode(nodeId, known);
@@ -110,16 +147,60 @@ export class Reconfiguration {
     // A gateway only has to forget the node, unless it is a voter of a Raft group that is still running.
     const votesElsewhere =
       voters.includes(nodeId) && voters.some((id) => id !== nodeId && !members.isGone(id));
-    if (replicas.data !== null || !isGone || votesElsewhere) {
-      const { roster } = replicas.requireData('removeNode');
-      if (!isGone) await withdraw(messenger, membership, nodeId);
-      // The node leaves the quorum roster before it loses its vote in the data group.
-      await quorum?.roster.remove(nodeId, deadline);
-      await roster.remove(nodeId, deadline);
-    }
+    if (replicas.data !== null || !isGone || votesElsewhere) await this.#removeMember(nodeId, deadline);
     if (bar)
       await (revocations ?? controlStoreMissing('removeNode')).change(`node/${nodeId}`, true, deadline);
     if (isGone) await members.forget(nodeId);
+  }
+
+  async #removeMember(nodeId: string, deadline: Deadline): Promise<void> {
+    const { members, membership, messenger, quorum, replicas } = this.#options;
+    const { roster } = replicas.requireData('removeNode');
+    for (;;) {
+      const epoch = await this.#promoteSuccessor(nodeId, deadline);
+      this.#checkRemoval(nodeId);
+      // A sole voter stays eligible, because Raft refuses its removal.
+      const isSole = replicas.voters().every((id) => id === nodeId);
+      if (!members.isGone(nodeId) && !isSole) await withdraw(messenger, membership, nodeId);
+      // The node leaves the quorum roster before it loses its vote in the data group.
+      await quorum?.roster.remove(nodeId, deadline);
+      try {
+        return await roster.change({ nodeId, becomes: 'removed', epoch }, deadline);
+      } catch (error) {
+        if (!ClusterError.is(error) || error.code !== 'MANAGER_ROSTER_CHANGED') throw error;
+        // The attempt may have removed this node itself, and only its response is missing.
+        if (replicas.data === null) return;
+        await deadline.sleep(retryMs);
+      }
+    }
+  }
+
+  /**
+   * With `voters.expect`, a spare takes the vote first, so that the voters never number fewer than expected.
+   * @returns the configuration that the removal applies to, because the leader may remove a surplus voter meanwhile; null for any.
+   */
+  async #promoteSuccessor(nodeId: string, deadline: Deadline): Promise<number | null> {
+    const { context, replicas } = this.#options;
+    const expect = context.config.autopilot?.expect;
+    for (;;) {
+      const { log, roster } = replicas.requireData('removeNode');
+      const status = log.status();
+      if (expect === undefined || !status.voters.includes(nodeId)) return null;
+      if (status.voters.length > expect) return status.membersIndex;
+      const successor = await successorOf(nodeId, status, this.#options);
+      if (successor === null) return null;
+      await roster.add(successor, true, deadline);
+    }
+  }
+
+  /** Raft would refuse to give up a working quorum too, but only as a transient error, which is retried until the deadline. */
+  #checkRemoval(nodeId: string): void {
+    const { members, reports } = this.#options;
+    const [before] = reports.voterSets((id) => !members.isGone(id));
+    const others = (ids: readonly string[]): readonly string[] => ids.filter((id) => id !== nodeId);
+    const voters = others(before.voters);
+    const after = { ...before, voters, available: voters.filter((id) => !members.isGone(id)) };
+    if (voters.length > 0 && marginOf(before) >= 0 && marginOf(after) < 0) throw costsQuorum(nodeId, after);
   }
 
   /** Every name in the member list, the Raft configuration and the quorum roster. */

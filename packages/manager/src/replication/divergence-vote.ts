@@ -1,7 +1,7 @@
 /** Runs `divergence.machine.ts` for one database, through callback ports. */
 import { type Clock, Driver, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
 import type { ReplicaChecksums } from '@cluster/transactions';
-import { type DivergenceEvent, divergenceMachine } from './divergence.machine.ts';
+import { type Dispute, type DivergenceEvent, divergenceMachine } from './divergence.machine.ts';
 
 /** Asks a member for its checksum of a block, and tells it the sender's. */
 export interface ChecksumRequest {
@@ -33,13 +33,14 @@ export interface DivergenceVoteOptions {
 /** Marks the local replica corrupt when a majority of the members agree on a different checksum. */
 export class DivergenceVote {
   readonly #options: DivergenceVoteOptions;
+  readonly #core: MachineCore<typeof divergenceMachine>;
   readonly #driver: Driver<DivergenceEvent, MachineEffect<typeof divergenceMachine>>;
   readonly #unsubscribe: () => void;
 
   constructor(options: DivergenceVoteOptions) {
     this.#options = options;
     const { nodeId, group, clock, tracer, pollMs, checksums, onBug, machine = divergenceMachine } = options;
-    const core = new MachineCore(machine, { pollMs });
+    const core = (this.#core = new MachineCore(machine, { pollMs }));
     this.#driver = new Driver({
       node: nodeId,
       name: `divergence:${group}`,
@@ -56,13 +57,26 @@ export class DivergenceVote {
       },
       onBug,
     });
-    this.#unsubscribe = checksums.onMismatch((block) => this.#driver.dispatch({ type: 'MISMATCH', block }));
+    this.#unsubscribe = checksums.onMismatch((block) => this.mismatch(block));
+  }
+
+  /** Whether this replica differs from so many others that no majority can confirm it. */
+  get isUnconfirmed(): boolean {
+    if (this.#core.state !== 'comparing') return false;
+    return (this.#core.view['disputes'] as readonly Dispute[]).some(
+      ({ isUnconfirmed }) => isUnconfirmed === true,
+    );
+  }
+
+  /** Another replica has a different checksum of this block. */
+  mismatch(block: number): void {
+    this.#driver.dispatch({ type: 'MISMATCH', block });
   }
 
   /** Responds to another member's request. */
   serve({ block, checksum }: ChecksumRequest): number | null {
     const own = this.#options.checksums.of(block);
-    if (own !== null && own !== checksum) this.#driver.dispatch({ type: 'MISMATCH', block });
+    if (own !== null && own !== checksum) this.mismatch(block);
     return own;
   }
 

@@ -6,7 +6,7 @@
  * all members for their checksum. Its request carries its own, which starts the same comparison at a member that has another.
  *
  * A replica marks only itself corrupt, and only when a majority of the members share one checksum that is not its own. Raft then repairs
- * it from a snapshot. Without such a majority nothing is discarded, and the comparison continues.
+ * it from a snapshot. Without such a majority nothing is discarded, and the comparison continues. A replica that no majority can confirm is not ready.
  */
 import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';
@@ -14,10 +14,12 @@ import { assign, setup } from 'xstate';
 /** A member's checksum of a block. Null: it has none, because it lags, has restarted or was repaired. */
 type Vote = readonly [nodeId: string, checksum: number | null];
 
-interface Dispute {
+export interface Dispute {
   readonly block: number;
   /** The latest response of each member. */
   readonly votes: readonly Vote[];
+  /** At least half of the members differ from this replica, so no majority can confirm it. */
+  readonly isUnconfirmed?: boolean;
 }
 
 interface DivergenceContext {
@@ -72,9 +74,10 @@ function disputesAfter({ context, event }: Step): readonly Dispute[] {
   if (event.type === 'MISMATCH') return [...disputes, { block, votes: [] }];
   const votes = votesOf(context, event);
   const agreeing = votes.filter(([, checksum]) => checksum === null || checksum === event.own);
+  const isUnconfirmed = 2 * (votes.length - agreeing.length) >= event.members.length;
   return event.own === null || agreeing.length === event.members.length
     ? disputes.filter((dispute) => dispute.block !== block)
-    : disputes.map((dispute) => (dispute.block === block ? { block, votes } : dispute));
+    : disputes.map((dispute) => (dispute.block === block ? { block, votes, isUnconfirmed } : dispute));
 }
 
 const requestReportedBlock = {

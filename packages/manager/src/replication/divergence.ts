@@ -1,33 +1,93 @@
-/** Wires the majority vote on diverged replicas (`divergence.machine.ts`) to the databases of a node. */
-import type { Clock, Tracer } from '@cluster/core';
+/** Finds the replicas of a node that cannot be trusted: those that have diverged from the majority, and unverified ones. */
+import type { TimerHandle } from '@cluster/core';
+import type { ReplicaChecksums } from '@cluster/transactions';
+import type { NodeContext } from '../context.ts';
 import { handleControl, requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { agreedMembers } from './committed-members.ts';
+import { DivergenceSamples } from './divergence-samples.ts';
 import { DivergenceVote } from './divergence-vote.ts';
+import { groupName } from './fault-tolerance.ts';
+import type { LogComponent } from './ports.ts';
+import type { VoterReports } from './voter-reports.ts';
 import type { Replicas } from './replicas.ts';
+import { verdictOn } from './unverified-replica.ts';
 
 const pollMs = 1000;
+const pollsPerSample = 10;
 const call = { timeoutMs: 5000, failFast: true };
 
 export interface DivergenceOptions {
-  readonly nodeId: string;
-  readonly clock: Clock;
-  readonly tracer?: Tracer | undefined;
+  readonly context: NodeContext;
   readonly messenger: MessengerComponent;
-  readonly replicas: Pick<Replicas, 'databases' | 'logOf'>;
+  readonly replicas: Pick<Replicas, 'databases' | 'groups' | 'logOf'>;
+  readonly reports: Pick<VoterReports, 'all' | 'onReport'>;
+  /** A sample has shown that this replica and another differ. */
+  readonly onDiverged: (problem: string) => void;
   readonly onBug: (error: unknown) => void;
 }
 
-/** Starts a vote for each database that has checksums. A member of an older release fails the request, and so has no vote. */
-export function startDivergenceVotes(options: DivergenceOptions): { stop(): void } {
-  const { nodeId, clock, tracer, messenger, replicas, onBug } = options;
-  const votes = new Map<number, DivergenceVote>();
-  handleControl(messenger, controlMessages.checksum, (request) => ({
-    checksum: votes.get(request.group)?.serve(request) ?? null,
-  }));
-  for (const { group, database } of replicas.databases) {
-    if (database.checksums === undefined) continue;
+interface Watched {
+  readonly name: string;
+  readonly checksums: ReplicaChecksums;
+  readonly samples: DivergenceSamples;
+  readonly vote: DivergenceVote;
+  unverifiedSinceMs: number | null;
+}
+
+/** Watches each database that has checksums. A member of an older release fails the requests, and so has no vote. */
+export class Divergence {
+  readonly #options: DivergenceOptions;
+  readonly #watched = new Map<number, Watched>();
+  #timer: TimerHandle | null = null;
+
+  constructor(options: DivergenceOptions) {
+    this.#options = options;
+    const { messenger, replicas, reports } = options;
+    handleControl(messenger, controlMessages.checksum, (request) => ({
+      checksum: this.#watched.get(request.group)?.vote.serve(request) ?? null,
+    }));
+    handleControl(messenger, controlMessages.dataSample, async (request) => ({
+      checksum: (await this.#watched.get(request.group)?.samples.serve(request)) ?? null,
+    }));
+    for (const { group, name, database } of replicas.databases)
+      if (database.checksums !== undefined)
+        this.#watched.set(group, this.#watch(group, name, database.checksums));
+    if (this.#watched.size === 0) return;
+    reports.onReport(() => this.#checkUnverified());
+    this.#poll(1);
+  }
+
+  /** The databases whose replica differs from so many others that no majority can confirm it. */
+  get unconfirmed(): readonly string[] {
+    return [...this.#watched.values()].flatMap(({ name, vote }) => (vote.isUnconfirmed ? name : []));
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    for (const { vote } of this.#watched.values()) vote.stop();
+    this.#watched.clear();
+  }
+
+  #watch(group: number, name: string, checksums: ReplicaChecksums): Watched {
+    const { context, messenger, onBug, onDiverged, replicas } = this.#options;
+    const { clock, nodeId, tracer } = context;
+    const logOf = (): LogComponent | null => replicas.logOf(group);
+    const samples = new DivergenceSamples({
+      nodeId,
+      checksums,
+      log: logOf,
+      request: (to, request) =>
+        requestControl(messenger, to, controlMessages.dataSample, { group, ...request }, call).then(
+          ({ checksum }) => checksum,
+          () => null,
+        ),
+      onMismatch: (block, index) => {
+        onDiverged(`this replica and another have diverged, at or before Raft log entry ${index}`);
+        vote.mismatch(block);
+      },
+    });
     const vote = new DivergenceVote({
       nodeId,
       group,
@@ -35,9 +95,13 @@ export function startDivergenceVotes(options: DivergenceOptions): { stop(): void
       tracer,
       pollMs,
       onBug,
-      checksums: database.checksums,
+      checksums: {
+        of: (block) => samples.of(block),
+        onMismatch: (listener) => checksums.onMismatch(listener),
+        markCorrupt: (reason) => checksums.markCorrupt(reason),
+      },
       members: () => {
-        const log = replicas.logOf(group);
+        const log = logOf();
         return log && agreedMembers(log);
       },
       request: (to, request, respond) =>
@@ -46,11 +110,48 @@ export function startDivergenceVotes(options: DivergenceOptions): { stop(): void
           () => undefined,
         ),
     });
-    votes.set(group, vote);
+    replicas.groups
+      .find((one) => one.name === name)
+      ?.log.onEvent(({ type }) => {
+        if (type === 'StateCorrupt' || type === 'SnapshotInstalled') samples.clear();
+      });
+    return { name, checksums, samples, vote, unverifiedSinceMs: null };
   }
-  return {
-    stop: () => {
-      for (const vote of votes.values()) vote.stop();
-    },
-  };
+
+  #poll(count: number): void {
+    const { context, onBug } = this.#options;
+    this.#timer = context.clock.setTimer(pollMs, () => this.#poll(count + 1));
+    this.#checkUnverified();
+    if (count % pollsPerSample !== 0) return;
+    for (const { samples } of this.#watched.values())
+      samples.compare(Math.max(0, Math.floor(context.wallClock.nowMs()))).catch(onBug);
+  }
+
+  #checkUnverified(): void {
+    const { context, replicas, reports } = this.#options;
+    const { clock, logger, nodeId } = context;
+    for (const [group, watched] of this.#watched) {
+      const { checksums, name } = watched;
+      const log = replicas.logOf(group);
+      if (log === null || checksums.isUnverified?.() !== true) {
+        watched.unverifiedSinceMs = null;
+        continue;
+      }
+      const { all } = reports;
+      const others = log.status().voters.flatMap((id) => (id === nodeId ? [] : [all.get(id)]));
+      const waitedMs = clock.nowMs() - (watched.unverifiedSinceMs ??= clock.nowMs());
+      const verdict = verdictOn(groupName(group), others, waitedMs);
+      if (verdict === 'repair')
+        checksums.markCorrupt('another program has changed its file, so its pages cannot be verified');
+      if (verdict !== 'accept') continue;
+      checksums.accept?.();
+      logger.log(
+        'warn',
+        'accepting a database file that another program has changed: no healthy voter has a copy',
+        {
+          database: name,
+        },
+      );
+    }
+  }
 }

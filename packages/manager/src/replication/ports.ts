@@ -15,6 +15,8 @@ export interface LogStatus {
   /** Members in effect here, agreed on or not. */
   readonly voters: readonly string[];
   readonly learners: readonly string[];
+  /** In a joint configuration: the former voters, of which a majority is needed too. */
+  readonly outgoing?: readonly string[];
   /** The learners that become voters once they have caught up. */
   readonly staging?: readonly string[];
   /** Whether the configuration is joint, or a call of `changeMembers` is in flight at this node. */

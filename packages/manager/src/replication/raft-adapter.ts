@@ -83,10 +83,11 @@ function statusOf(
   const { nodeId, leftOut, configuration, majorityHeardMsAgo } = status;
   const isCutOff = majorityHeardMsAgo !== null && majorityHeardMsAgo >= electionTimeoutMinMs;
   const standing = standingOf(nodeId, leftOut, configuration);
-  const { learners, staging } = configuration;
-  const isReconfiguring = configuration.outgoing.length > 0 || changes.begun > changes.ended;
+  const { learners, outgoing, staging } = configuration;
+  const isReconfiguring = outgoing.length > 0 || changes.begun > changes.ended;
   return {
     learners,
+    outgoing,
     staging,
     isReconfiguring,
     reconfigurations: changes.ended,

@@ -41,6 +41,15 @@ const passing: ReadonlySet<string> = new Set([
 
 const isAgreed = ({ membersIndex, commitIndex }: LogStatus): boolean => membersIndex <= commitIndex;
 
+/** @throws ClusterError `MANAGER_ROSTER_CHANGED` unless the committed configuration is the expected one. */
+function checkEpoch(status: LogStatus, epoch: number | null): void {
+  if (epoch !== null && (epoch !== status.membersIndex || !isAgreed(status)))
+    throw managerError(
+      'MANAGER_ROSTER_CHANGED',
+      `The Raft configuration is at index ${status.membersIndex}, not at the expected ${epoch}.`,
+    );
+}
+
 export class RosterChanges implements RosterComponent {
   readonly #options: RosterOptions;
 
@@ -109,19 +118,15 @@ export class RosterChanges implements RosterComponent {
   /** Makes the change if this node leads. @throws ClusterError of the log, or `MANAGER_ROSTER_CHANGED`. */
   async serve({ nodeId, becomes, epoch }: RosterChange, { timeoutMs, signal }: RosterCall): Promise<void> {
     const { log } = this.#options;
-    const status = log.status();
-    const { voters, membersIndex, role } = status;
-    if (epoch !== null && (epoch !== membersIndex || !isAgreed(status)))
-      throw managerError(
-        'MANAGER_ROSTER_CHANGED',
-        `The Raft configuration is at index ${membersIndex}, not at the expected ${epoch}.`,
-      );
+    const { voters, role } = log.status();
+    checkEpoch(log.status(), epoch);
     // It has what it is to get.
     if (role === 'leader' && becomes === 'staged' && voters.includes(nodeId)) return;
     if (becomes !== 'removed') return log.changeMembers([{ nodeId, becomes }], { timeoutMs, signal });
     const deadline = new Deadline(this.#options.clock, timeoutMs, signal);
     const others = voters.filter((id) => id !== nodeId);
     await this.followed(others, undefined, deadline);
+    checkEpoch(log.status(), epoch);
     await log.changeMembers([{ nodeId, becomes }], { timeoutMs: deadline.leftMs, signal });
     await this.followed(others, nodeId, deadline);
   }

@@ -4,6 +4,7 @@
  */
 import { failoverRecord, type NodeLeaseRecord, nodeLeaseRecord, type RecordsView } from '@cluster/leases';
 import { type SlotRecord, slotRecord } from '@cluster/sessions';
+import { marginOf } from '../replication/fault-tolerance.ts';
 import type { NodeReport } from '../messaging/control-schemas.ts';
 
 export interface Situation {
@@ -62,12 +63,12 @@ export function lastingObstacle({ reports }: Pick<Situation, 'reports'>): string
 function groupObstacle(node: string, { reports, committed }: Situation): string | null {
   for (const { name, voters } of reports.get(node)?.groups ?? []) {
     if (!voters.includes(node)) continue;
-    const upToDate = voters.filter((id) => {
+    const available = voters.filter((id) => {
       const group = reports.get(id)?.groups.find((one) => one.name === name);
       return id !== node && group !== undefined && group.appliedIndex >= (committed.get(name) ?? Infinity);
     });
-    if (upToDate.length < Math.floor(voters.length / 2) + 1)
-      return `Raft group ${name} would have ${upToDate.length} of ${voters.length} voters caught up without ${node}`;
+    if (marginOf({ group: name, voters, available }) < 0)
+      return `Raft group ${name} would have ${available.length} of ${voters.length} voters caught up without ${node}`;
   }
   return null;
 }

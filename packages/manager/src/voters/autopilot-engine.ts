@@ -12,7 +12,11 @@ import { type AutopilotEvent, autopilotMachine } from './autopilot.machine.ts';
 import { type Change, hasQuorum, nextChange, type Server } from './plan.ts';
 
 /** A node as the leader sees it at this moment. */
-export type ObservedServer = Omit<Server, 'health' | 'isNewest'> & { readonly isUp: boolean };
+export type ObservedServer = Omit<Server, 'health' | 'isNewest'> & {
+  readonly isUp: boolean;
+  /** It has left, and another voter waits to leave. If it is down, it is replaced without waiting for `replaceAfterMs`. */
+  readonly isOverdue?: boolean;
+};
 
 /** What the leader of the data group sees. */
 export interface LeaderView {
@@ -50,6 +54,8 @@ const seconds = {
   skip: 5,
   /** How long a spare must be up before it takes the vote of a healthy voter. */
   stable: 10,
+  /** How long a surplus voter stays after an operator has added one, who may be about to remove another. */
+  surplus: 10,
   /** A longer gap between two observations means that this process was paused. */
   gap: 2,
 };
@@ -64,6 +70,8 @@ export class AutopilotEngine {
   readonly #skippedUntilMs = new Map<string, number>();
   #observed = { term: 0, atMs: 0 };
   #newest: string | null = null;
+  #promoted: string | null = null;
+  #keepsSurplusUntilMs = 0;
   #dispatched = '';
   #timer: TimerHandle | null = null;
   #isStopped = false;
@@ -97,12 +105,15 @@ export class AutopilotEngine {
     const { clock, expect, nodeId, planted } = this.#ports;
     const view = this.#ports.view();
     const servers = this.#withHealth(view);
+    if (servers.some(({ id, role }) => role === 'staged' && id !== this.#promoted))
+      this.#keepsSurplusUntilMs = clock.nowMs() + this.#ms('surplus');
+    const change = view?.isCommitted === true ? (planted?.plan ?? nextChange)(servers, expect, nodeId) : null;
     const event: AutopilotEvent = {
       type: 'OBSERVED',
       isLeader: view !== null,
       hasQuorum: hasQuorum(servers),
       isStaging: servers.some(({ role }) => role === 'staged'),
-      change: view?.isCommitted === true ? (planted?.plan ?? nextChange)(servers, expect, nodeId) : null,
+      change: change?.reason === 'surplus' && clock.nowMs() < this.#keepsSurplusUntilMs ? null : change,
     };
     this.#timer?.cancel();
     this.#timer = clock.setTimer(this.#ms(view === null ? 'observe' : 'observeAsLeader'), () =>
@@ -128,14 +139,14 @@ export class AutopilotEngine {
     return (view?.servers ?? [])
       .filter(({ id, role }) => role !== 'spare' || !this.#skippedUntilMs.has(id))
       .toSorted((a, b) => (a.id < b.id ? -1 : 1))
-      .map(({ isUp, ...observed }): Server => {
+      .map(({ isUp, isOverdue = false, ...observed }): Server => {
         const server = { ...observed, isNewest: observed.id === this.#newest };
         const known = before?.get(server.id);
         const since = known?.isUp === isUp ? known : { isUp, atMs: nowMs };
         this.#since.set(server.id, since);
         const forMs = nowMs - since.atMs;
         if (isUp) return { ...server, health: forMs >= this.#ms('stable') ? 'stable' : 'up' };
-        return { ...server, health: forMs >= replaceAfterMs ? 'failed' : 'down' };
+        return { ...server, health: isOverdue || forMs >= replaceAfterMs ? 'failed' : 'down' };
       });
   }
 
@@ -147,6 +158,7 @@ export class AutopilotEngine {
     };
     if (change.action === 'remove') return this.#ports.change(change, ({ ok }) => finish(ok));
     const { term } = this.#observed;
+    this.#promoted = change.nodeId;
     isEligible(change.nodeId, (outcome) => {
       const isWilling = outcome.ok && outcome.value;
       if (!isWilling) this.#skippedUntilMs.set(change.nodeId, clock.nowMs() + this.#ms('skip'));

@@ -2,16 +2,16 @@
 import { complete, describeError } from '@cluster/core';
 import type { NodeContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipComponent, MemberView } from '../membership/ports.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
+import type { LogStatus } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { AutopilotEngine, type LeaderView, type ObservedServer } from './autopilot-engine.ts';
-import type { Change } from './plan.ts';
+import { bestSpare, type Change, type Server } from './plan.ts';
 
 export interface AutopilotOptions {
   readonly context: NodeContext;
@@ -21,6 +21,9 @@ export interface AutopilotOptions {
   readonly replicas: Replicas;
   /** Whether the node runs and is not about to leave. */
   readonly isOpen: () => boolean;
+  /** Whether a voter is waiting to leave, because too few others would remain. */
+  readonly isLeaveBlocked: () => boolean;
+  readonly bootstrap: { isForeign(nodeId: string): boolean };
   readonly onBug: (error: unknown) => void;
 }
 
@@ -43,6 +46,14 @@ const request = (
     failFast: true,
   });
 
+const isEligible = async (messenger: MessengerComponent, nodeId: string): Promise<boolean> =>
+  (await request(messenger, nodeId, 'ask'))[0] === 1;
+
+const placeOf = (member?: MemberView): Pick<Server, 'datacenter' | 'rack'> => ({
+  datacenter: member?.tags[tagNames.datacenter] ?? '',
+  rack: member?.tags[tagNames.rack] ?? '',
+});
+
 /** Tells a node that an operator removes it, so that it is not promoted again before its next start. */
 export async function withdraw(
   messenger: MessengerComponent,
@@ -51,6 +62,36 @@ export async function withdraw(
 ): Promise<void> {
   if (isManaged(membership.members().find(({ id }) => id === nodeId)))
     await request(messenger, nodeId, 'withdraw').catch(() => undefined);
+}
+
+/**
+ * The spare that should take the vote of a voter that is being removed: one that is catching up already, or else the eligible one that
+ * spreads the voters best. Null if there is none.
+ */
+export async function successorOf(
+  nodeId: string,
+  { learners, staging = [], voters }: LogStatus,
+  { membership, messenger }: Pick<AutopilotOptions, 'membership' | 'messenger'>,
+): Promise<string | null> {
+  const members = membership.members().toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const alive = members.filter((member) => member.state === 'Alive' && isManaged(member));
+  const staged = alive.find(({ id }) => staging.includes(id));
+  if (staged !== undefined) return staged.id;
+  const toServer = (member: MemberView): Server => ({
+    id: member.id,
+    role: 'spare',
+    health: 'up',
+    isManaged: true,
+    ...placeOf(member),
+  });
+  const remaining = members.filter(({ id }) => id !== nodeId && voters.includes(id)).map(toServer);
+  let spares = alive.filter(({ id }) => !voters.includes(id) && !learners.includes(id)).map(toServer);
+  for (;;) {
+    const best = bestSpare(spares, remaining);
+    if (best === undefined) return null;
+    if (await isEligible(messenger, best.id).catch(() => false)) return best.id;
+    spares = spares.filter((spare) => spare !== best);
+  }
 }
 
 export class Autopilot {
@@ -62,7 +103,7 @@ export class Autopilot {
 
   constructor(options: AutopilotOptions, settings: NonNullable<NodeContext['config']['autopilot']>) {
     this.#options = options;
-    const { context, isOpen, messenger, onBug, replicas } = options;
+    const { bootstrap, context, isOpen, messenger, onBug, replicas } = options;
     const { clock, nodeId, tracer } = context;
     this.#engine = new AutopilotEngine({
       ...settings,
@@ -71,11 +112,11 @@ export class Autopilot {
       tracer,
       onBug,
       view: () => this.#view(),
-      isEligible: (id, done) =>
-        void complete(async () => (await request(messenger, id, 'ask'))[0] === 1, done),
+      isEligible: (id, done) => void complete(() => isEligible(messenger, id), done),
       change: (change, done) => void complete(() => this.#change(change), done),
     });
-    handleControl(messenger, controlMessages.autopilot, (bytes) => {
+    handleControl(messenger, controlMessages.autopilot, (bytes, { from }) => {
+      if (bootstrap.isForeign(from)) return Uint8Array.of(0);
       this.#isWithdrawn ||= bytes[0] === requests.withdraw;
       // A node that is a member here, and a spare to the leader, belongs to a different cluster or has yet to learn of its removal.
       const isSpare = replicas.openLog !== null && replicas.data === null;
@@ -94,7 +135,7 @@ export class Autopilot {
   }
 
   #view(): LeaderView | null {
-    const { context, membership, replicas } = this.#options;
+    const { context, isLeaveBlocked, membership, replicas } = this.#options;
     const status = replicas.data?.log.status();
     if (status?.role !== 'leader') return null;
     const { commitIndex, followers = [], learners, membersIndex, staging = [], term, voters } = status;
@@ -118,8 +159,8 @@ export class Autopilot {
           (heardMsAgo ?? Infinity) > silentMsMax / 2;
         const isUp =
           role === 'spare' ? member?.state === 'Alive' : id === context.nodeId || (isResponsive && !isGone);
-        const { [tagNames.datacenter]: datacenter = '', [tagNames.rack]: rack = '' } = member?.tags ?? {};
-        return { id, role, isUp, datacenter, rack, isManaged: isManaged(member) };
+        const isOverdue = member?.state === 'Left' && isLeaveBlocked();
+        return { id, role, isUp, isOverdue, ...placeOf(member), isManaged: isManaged(member) };
       },
     );
     return { term, isCommitted: membersIndex <= commitIndex, servers };
@@ -137,10 +178,9 @@ export class Autopilot {
         const others = voters.filter((id) => id !== nodeId);
         await roster.followed(others, undefined, new Deadline(clock, config.attemptTimeoutMs, signal));
         await roster.followed(others, nodeId, new Deadline(clock, demotionMs, signal)).catch(() => undefined);
-        if (log.status().membersIndex !== membersIndex)
-          throw managerError('MANAGER_ROSTER_CHANGED', 'The voters have changed meanwhile.');
       }
-      const change = { nodeId, becomes: action === 'promote' ? 'staged' : 'removed', epoch: null } as const;
+      const becomes = action === 'promote' ? 'staged' : 'removed';
+      const change = { nodeId, becomes, epoch: membersIndex } as const;
       await roster.serve(change, { timeoutMs: config.attemptTimeoutMs, signal });
       if (action === 'promote') logger.log('info', 'promoting a spare node to voter', { nodeId, reason });
     } catch (error) {

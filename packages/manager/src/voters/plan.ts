@@ -10,7 +10,7 @@ export interface Server {
   readonly role: 'voter' | 'staged' | 'spare';
   readonly datacenter: string;
   readonly rack: string;
-  /** `failed`: down for `replaceAfterMs`. `stable`: up for long enough to take the vote of a healthy voter. */
+  /** `failed`: down for `replaceAfterMs`, or has left while another voter waits to leave. `stable`: up for long enough to take the vote of a healthy voter. */
   readonly health: 'failed' | 'down' | 'up' | 'stable';
   /** It runs with `voters: { expect }`. Other nodes are never promoted, and are removed only when they have failed. */
   readonly isManaged: boolean;
@@ -56,6 +56,10 @@ const mostDispensable = (voters: readonly Server[], leaderId: string): Server | 
       (voter.isNewest === true ? 0.2 : voter.health === 'stable' ? 0.1 : 0),
   );
 
+/** The spare that spreads the voters best. */
+export const bestSpare = (spares: readonly Server[], voters: readonly Server[]): Server | undefined =>
+  cheapest(spares, (spare) => crowding([...voters, spare]));
+
 /** Whether a majority of the voters is up. */
 export function hasQuorum(servers: readonly Server[]): boolean {
   const voters = servers.filter(({ role }) => role === 'voter');
@@ -88,8 +92,7 @@ export function nextChange(servers: readonly Server[], expect: number, leaderId:
     // Two voters are less available than one, so the cluster grows only if it can reach the next odd size.
     const isOddStep = voters.length % 2 === 1 && voters.length + 1 < expect && failed.length === 0;
     if (isOddStep && spares.length < 2) return null;
-    const best = cheapest(spares, (spare) => crowding([...sound, spare]));
-    return change('promote', best, failed.length > 0 ? 'replace' : 'grow');
+    return change('promote', bestSpare(spares, sound), failed.length > 0 ? 'replace' : 'grow');
   }
   if (!voters.every(isUp)) return null;
   if (voters.length > expect) return change('remove', mostDispensable(voters, leaderId), 'surplus');

@@ -137,7 +137,7 @@ describe('a node is not ready, and says why', () => {
     [
       'most of the others are in another log',
       { log: { ...log, status: { ...status, strangers: [foreignMember('n2'), foreignMember('n3')] } } },
-      /^strangers: log ID mismatch with n2, n3: this node has the wrong data directory$/,
+      /^strangers: log ID mismatch with n2, n3: this node has the wrong data directory, or was restored from another backup/,
     ],
     [
       'it was recovered alone, and a lost node is back with the old log',

@@ -1,15 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { survivalOf } from '../../src/health/survival.ts';
+import { type Survival, survivalOf } from '../../src/health/survival.ts';
 
 /** Voters by their datacenter, like `east east west`; a `!` marks one that is dead. */
-const of = (places: string) =>
-  survivalOf(
-    places.split(' ').map((place, i) => ({
-      id: `n${i + 1}`,
-      datacenter: place.replace('!', '').replace('-', ''),
-      state: place.endsWith('!') ? 'Dead' : 'Alive',
-    })),
-  );
+function of(places: string): Survival {
+  const voters = places.split(' ').map((place, i) => ({
+    id: `n${i + 1}`,
+    datacenter: place.replace('!', '').replace('-', ''),
+    state: place.endsWith('!') ? ('down' as const) : ('up' as const),
+  }));
+  const available = voters.flatMap(({ id, state }) => (state === 'up' ? id : []));
+  return survivalOf(voters, [{ group: 'data', voters: voters.map(({ id }) => id), available }]);
+}
 const without = (places: string): string =>
   of(places)
     .datacenters.flatMap(({ name, isSpare }) => (isSpare ? [name] : []))

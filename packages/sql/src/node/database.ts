@@ -225,7 +225,7 @@ export class SqliteDatabase implements Database {
       scrubBytesPerSecond,
       onClosing: () => this.#local.closed(),
     });
-    this.#checksums = new BlockChecksums(this.#files.corruption);
+    this.#checksums = new BlockChecksums(this.#files);
     this.#dryRuns =
       worker &&
       new DryRuns({

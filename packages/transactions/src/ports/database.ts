@@ -128,6 +128,23 @@ export interface ReplicaChecksums {
   onMismatch(listener: (block: number) => void): () => void;
   /** Called when a majority agrees on a different checksum. The database must report this through `stateMachine.onCorruption`. */
   markCorrupt(reason: string): void;
+  /**
+   * Checksums the next part of the applied data, so that replicas with few writes are compared too. It must be quick.
+   * @param cursor `next` of an earlier sample, possibly of another replica; empty at first.
+   * @returns null if it cannot sample now.
+   */
+  sample?(cursor: string): Promise<DataSample | null>;
+  /** Whether the data could not be verified. The manager then calls `markCorrupt` if another voter is healthy, and `accept` otherwise. */
+  isUnverified?(): boolean;
+  /** Takes unverified data as it is. */
+  accept?(): void;
+}
+
+/** The checksum of a part of a database's data. */
+export interface DataSample {
+  readonly checksum: number;
+  /** Where the next sample begins. After the last part, that is the first one. */
+  readonly next: string;
 }
 
 /**

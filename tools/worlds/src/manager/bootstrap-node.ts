@@ -118,6 +118,9 @@ export class BootstrapNode {
       const targets = hasJoined() ? run.names.filter((other) => other !== name) : [...this.#known.keys()];
       const to = run.prng.pick(targets);
       this.engine.refresh();
+      // An operator calls `removeNode` for a voter that has lost its disk.
+      for (const id of this.engine.situation.stored.voters ?? [])
+        if (run.nodes.get(id)?.stored.log === null) this.engine.forget(id);
       if (to !== undefined)
         this.#gossip.ask(
           to,

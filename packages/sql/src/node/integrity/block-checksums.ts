@@ -1,20 +1,23 @@
 /** The main thread's side of `divergence-check.ts`: keeps the checksums of recent blocks, and tells listeners of mismatches. */
-import type { ReplicaChecksums } from '@cluster/transactions';
+import type { DataSample, ReplicaChecksums } from '@cluster/transactions';
 import type { CopyMark } from '../../commands.ts';
 import type { Corruption } from './corruption.ts';
 import type { Applied } from '../engine.ts';
+import type { ReplicaFiles } from '../files/replica-files.ts';
 
 /** A member that was unreachable during a mismatch can be outvoted for a million further entries. */
 const blocksKept = 1024;
 
 export class BlockChecksums implements ReplicaChecksums {
+  readonly #files: ReplicaFiles;
   readonly #corruption: Corruption;
   readonly #sums = new Map<number, number>();
   readonly #listeners = new Set<(block: number) => void>();
   #mark: CopyMark | null = null;
 
-  constructor(corruption: Corruption) {
-    this.#corruption = corruption;
+  constructor(files: ReplicaFiles) {
+    this.#files = files;
+    this.#corruption = files.corruption;
   }
 
   of(block: number): number | null {
@@ -28,6 +31,22 @@ export class BlockChecksums implements ReplicaChecksums {
 
   markCorrupt(reason: string): void {
     this.#corruption.report(reason);
+  }
+
+  sample(cursor: string): Promise<DataSample | null> {
+    return new Promise((resolve) => {
+      const writer = this.#files.open?.writer;
+      if (writer === undefined) resolve(null);
+      else writer.call('sample', [cursor], (outcome) => resolve(outcome.ok ? outcome.value : null));
+    });
+  }
+
+  isUnverified(): boolean {
+    return this.#corruption.isUnverified;
+  }
+
+  accept(): void {
+    this.#corruption.accept();
   }
 
   /** The checksum to attach to the next write; null if no batch was applied since the last one. */

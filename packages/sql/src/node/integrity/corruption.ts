@@ -1,10 +1,13 @@
 /** The verdict that this replica is corrupt. A marker file keeps it across restarts, until a snapshot replaces the database. */
-import { existsSync, fsyncSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, fsyncSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { ClusterError } from '@cluster/core';
 import { corrupt } from '../../errors.ts';
 import { syncDirectoryOf, withFile } from '../files/durable-files.ts';
 
 export const markerOf = (path: string): string => `${path}-corrupt`;
+
+/** Exists while the page checksums, which were computed anew, may cover a corrupt page. */
+export const unverifiedMarkerOf = (path: string): string => `${path}-unverified`;
 
 export class Corruption {
   readonly #path: string;
@@ -19,6 +22,16 @@ export class Corruption {
   /** `SQL_CORRUPT`; null while the replica is healthy. */
   get error(): ClusterError | null {
     return this.#reason === null ? null : corrupt(this.#path, this.#reason);
+  }
+
+  /** Whether another program has changed the file, so that its pages could not be verified. */
+  get isUnverified(): boolean {
+    return this.#reason === null && existsSync(unverifiedMarkerOf(this.#path));
+  }
+
+  /** Takes an unverified file as it is. */
+  accept(): void {
+    rmSync(unverifiedMarkerOf(this.#path), { force: true });
   }
 
   /** @throws ClusterError `SQL_CORRUPT` */
@@ -49,6 +62,7 @@ export class Corruption {
         fsyncSync(marker);
       });
       syncDirectoryOf(this.#path);
+      rmSync(unverifiedMarkerOf(this.#path), { force: true });
     } catch {
       // The disk is full or failing. The verdict holds for this process, and the next one verifies the file again.
     }

@@ -1,5 +1,5 @@
 /** The messages to and from the threads of a database. */
-import type { Statement as StatementWithValues } from '@cluster/transactions';
+import type { DataSample, Statement as StatementWithValues } from '@cluster/transactions';
 import type { Write } from '../../commands.ts';
 import type { SqlResult } from '../../results.ts';
 import type { Counters, Precondition, Script, SqlStep, Step } from '../../script.ts';
@@ -42,6 +42,8 @@ export interface WriterCalls extends Starting {
   flush(): void;
   /** Verifies about so many bytes of the file, beginning at a page. @returns the number of pages. */
   scrub(page: number, bytes: number): { readonly pages: number; readonly isLast: boolean };
+  /** Checksums the committed rows after a cursor. */
+  sample(cursor: string): DataSample | null;
   /** Begins a snapshot. @param path of a new file for the pages that are overwritten before `unpin`. */
   pin(path: string): PinnedPages;
   unpin(path: string): void;

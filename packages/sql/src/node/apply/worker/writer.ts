@@ -5,6 +5,7 @@ import { type ApplyOptions, SqlEngine } from '../../engine.ts';
 import { checkStructure, isFileError } from '../../files/file-inspection.ts';
 import { type HolderMark, longTransactionMs, type WriterCalls } from '../../threads/messages.ts';
 import { type PinnedPages, PageChecksums } from '../../integrity/worker/page-checksums.ts';
+import { sampleRows } from '../../integrity/worker/row-scan.ts';
 import { VerificationBudget } from '../../integrity/verification-budget.ts';
 
 export class Writer implements WriterCalls {
@@ -83,6 +84,10 @@ export class Writer implements WriterCalls {
     this.#engine.wal.truncateIfOld();
     const pages = checksums.verify(page, Math.ceil(bytes / checksums.pageBytes));
     return { pages, isLast: page + pages > checksums.pageCount };
+  }
+
+  sample(cursor: string): ReturnType<WriterCalls['sample']> {
+    return sampleRows(this.#file.path, cursor);
   }
 
   pin(path: string): PinnedPages {

@@ -3,9 +3,11 @@
  *
  * They are out of date when another program has checkpointed the WAL: an earlier release, or `sqlite3` on the file of a killed node. This release stores
  * the checksums before every checkpoint. So the main file has a later version than they have only in that case, and then they are computed anew.
+ * That would hide a corrupt page, so the replica is marked as unverified, and the manager replaces it if another voter is healthy.
  */
-import { fstatSync, fsyncSync } from 'node:fs';
+import { fstatSync, fsyncSync, writeFileSync } from 'node:fs';
 import type { Checksums } from '../checksum-file.ts';
+import { unverifiedMarkerOf } from '../corruption.ts';
 import { generalError, resultCodeOf } from '../../sqlite/driver.ts';
 import { syncDirectoryOf } from '../../files/durable-files.ts';
 import {
@@ -54,7 +56,7 @@ export function recover(file: MainFile, stored: Checksums | null): Recovered {
     // Either entries without any effect were applied, or the applied index itself is corrupt. To apply them again is right in both cases.
     if (mismatches.length === 1 && frames.pages.length === 0)
       setAppliedIndex(path, stored.version.appliedIndex);
-    return adopt(file);
+    return adoptUnverified(file);
   }
   const version = versionOf(path);
   if (version.appliedIndex < stored.version.appliedIndex)
@@ -71,7 +73,7 @@ export function recover(file: MainFile, stored: Checksums | null): Recovered {
 export function recoverFrom(failure: CorruptFile, file: MainFile, known: Checksums): Recovered {
   const { mismatches } = compare(file, known);
   if (mismatches.length < 2 || !isAhead(file.path, known, mismatches)) throw failure;
-  return adopt(file);
+  return adoptUnverified(file);
 }
 
 export function mismatchIn([page, ...others]: readonly number[]): CorruptFile {
@@ -141,6 +143,12 @@ function readable(read: () => FileVersion): FileVersion | null {
     if (!(error instanceof CorruptFile) && resultCodeOf(error) !== generalError) throw error;
     return null;
   }
+}
+
+/** `adopt` syncs the directory, so the marker is durable before the new checksums are. */
+function adoptUnverified(file: MainFile): Recovered {
+  writeFileSync(unverifiedMarkerOf(file.path), '', { mode: 0o600 });
+  return adopt(file);
 }
 
 /** Takes the files as they are, if their structure is intact. */

@@ -6,15 +6,11 @@
  * are detected immediately, and any other difference when the scan reaches it.
  */
 import { crc32 } from 'node:zlib';
-import { packPlain, unpackPlain } from '@cluster/core/thread';
-import type { SqlValue } from '@cluster/transactions';
 import type { CopyMark } from '../../../commands.ts';
 import { scriptRules } from '../../../script.ts';
 import type { Connection } from '../../sqlite/connection.ts';
-import { reserved } from '../../sqlite/authorizer.ts';
 import { metaValue } from '../../sqlite/internal-schema.ts';
-import { isNodeFailure } from '../../sqlite/node-failures.ts';
-import { quotedName, rowIdOf } from '../../sqlite/row-ids.ts';
+import { firstTable, type Scan, scanRows } from './row-scan.ts';
 
 const method = 1;
 const blockEntries = 1024;
@@ -22,24 +18,15 @@ const blockEntries = 1024;
 const scanBlocks = 4096;
 /** The value of `walking` since command version 3. All replicas began the scan at that entry, so it need not restart, and reaches every row. */
 const continuous = 2;
-const rowsPerBlock = 256;
-const bytesPerBlock = 256 * 1024;
 const sumsKept = 64;
-/** The position before the first row of the first table. */
-const firstTable = { at_table: '', after_row: 0 } as const;
 
-interface Progress {
+interface Progress extends Scan {
   /** The block of the last entry. */
   block: number;
-  sum: number;
   /** Whether the checksum includes all entries of the block. */
   whole: number;
   /** Not 0 if the scan is at the same position as on the other replicas. */
   walking: number;
-  /** The table where the scan continues; empty: the first one. */
-  at_table: string;
-  /** The key of the last scanned row of the table, as a list; 0 before the first row. */
-  after_row: Uint8Array | 0;
 }
 
 export class DivergenceCheck {
@@ -113,86 +100,13 @@ export class DivergenceCheck {
   }
 
   #finishBlock(): CopyMark | null {
-    if (this.#progress.walking !== 0) this.#scan();
+    if (this.#progress.walking !== 0) scanRows(this.#connection, this.#progress);
     const { block, sum, whole, walking } = this.#progress;
     if (whole === 0 || walking === 0) return null;
     this.#sums.set(block, sum);
     this.#sums.delete(block - sumsKept);
     return (this.#newest = { method, block, sum });
   }
-
-  #scan(): void {
-    // The order of rows in SQLite's own tables is not determined.
-    const tables = this.#connection.all<{ name: string }>(
-      `SELECT name FROM temp.pragma_table_list WHERE schema = 'main' AND type IN ('table', 'shadow')
-       AND substr(name, 1, ${reserved.length}) <> '${reserved}' AND substr(name, 1, 7) <> 'sqlite_' ORDER BY name`,
-    );
-    const progress = this.#progress;
-    const table = tables.find(({ name }) => name >= progress.at_table);
-    if (table === undefined) {
-      Object.assign(progress, firstTable);
-      return;
-    }
-    if (table.name !== progress.at_table) progress.after_row = 0;
-    progress.at_table = table.name;
-    if (!this.#trySumRows(table.name)) return;
-    // The next block continues with the next table, and after the last one with the first. This name sorts directly after the current one,
-    // and before every longer one.
-    progress.at_table = `${table.name}\u0001`;
-    progress.after_row = 0;
-  }
-
-  /** A table that cannot be scanned, such as one with the maximum number of columns, is skipped on every replica. */
-  #trySumRows(table: string): boolean {
-    try {
-      return this.#sumRows(table);
-    } catch (error) {
-      if (isNodeFailure(error)) throw error;
-      return true;
-    }
-  }
-
-  /** Adds the next rows of a table to the checksum. @returns whether the table is complete. */
-  #sumRows(table: string): boolean {
-    const progress = this.#progress;
-    const { key, stored } = this.#columnsOf(table);
-    if (key.length === 0) return true;
-    const after = progress.after_row === 0 ? [] : (unpackPlain(progress.after_row) as SqlValue[]);
-    const where = after.length === 0 ? '' : `WHERE (${key.join()}) > (${key.map(() => '?').join()})`;
-    const statement = this.#connection.database.prepare(
-      `SELECT ${[...key, ...stored].join()} FROM ${quotedName(table)} ${where} ORDER BY ${key.join()} LIMIT ${rowsPerBlock}`,
-    );
-    let [rows, bytes] = [0, 0];
-    for (const row of statement.rows(after)) {
-      for (const value of row) {
-        progress.sum = sumOf(value, progress.sum);
-        bytes += typeof value === 'string' || value instanceof Uint8Array ? value.length : 8;
-      }
-      progress.after_row = packPlain(row.slice(0, key.length));
-      rows++;
-      if (bytes > bytesPerBlock) return false;
-    }
-    return rows < rowsPerBlock;
-  }
-
-  /** Leaves out columns that are computed when they are read: that may fail, and may need the time of a statement. */
-  #columnsOf(table: string): { readonly key: readonly string[]; readonly stored: readonly string[] } {
-    const columns = this.#connection.all<{ name: string; pk: number; hidden: number }>(
-      'SELECT name, pk, hidden FROM temp.pragma_table_xinfo(?)',
-      table,
-    );
-    const id = rowIdOf(this.#connection, table);
-    const primary = columns.filter(({ pk }) => pk > 0).sort((a, b) => a.pk - b.pk);
-    return {
-      key: id === null ? primary.map(({ name }) => quotedName(name)) : [id],
-      stored: columns.filter(({ hidden }) => hidden !== 2).map(({ name }) => quotedName(name)),
-    };
-  }
 }
 
 const blockOf = (index: number): number => Math.floor(index / blockEntries);
-
-function sumOf(value: SqlValue, seed: number): number {
-  if (value instanceof Uint8Array) return crc32(value, crc32('bytes', seed));
-  return crc32(`${typeof value} ${String(value)}`, seed);
-}

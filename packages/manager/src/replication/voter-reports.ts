@@ -1,0 +1,265 @@
+/**
+ * Tells every node which voters have their data and their vote, in each Raft group. A member sends its report to the connected nodes whenever
+ * it changes, so an idle cluster sends none, and `survives()` and `healthCheck()` need no request. A report counts while its node is connected.
+ */
+import type { TimerHandle } from '@cluster/core';
+import type { NodeContext } from '../context.ts';
+import { isUnknownType } from '../errors.ts';
+import { tagNames } from '../membership/node-info.ts';
+import type { NodeMembership } from '../membership/node-membership.ts';
+import type { MembershipComponent } from '../membership/ports.ts';
+import { handleControl, requestControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import type { VoterReport } from '../messaging/control-schemas.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { dataGroupName, groupName, type PeerReport, type VoterSet, voterSetsOf } from './fault-tolerance.ts';
+import type { LogComponent, LogStatus } from './ports.ts';
+import type { Replicas } from './replicas.ts';
+
+type Replica = VoterReport['replicas'][number];
+
+export interface VoterReportsOptions {
+  readonly context: NodeContext;
+  readonly membership: MembershipComponent;
+  readonly messenger: MessengerComponent;
+  readonly members: NodeMembership;
+  readonly replicas: Replicas;
+  readonly log: LogComponent | null;
+  readonly shards?: ReadonlyMap<number, LogComponent> | undefined;
+  readonly coordination?: { log?(): LogComponent | null; logStatus?(): LogStatus | null | undefined } | null;
+}
+
+/** Longer than an election takes. */
+export const leaderlessMsMax = 3000;
+/** Raft has no event for some changes, such as the end of catching up. A settled node does not poll. */
+const pollMs = { changing: 50, unsettled: 1000 };
+const requestOptions = { timeoutMs: 1000, failFast: true, priority: 'High' } as const;
+const noMembers = { voters: [], outgoing: [], staging: [], index: 0 };
+
+function stateOf(nodeId: string, status: LogStatus, isCaughtUp: boolean): Replica['state'] {
+  const { admission, isLogIncomplete, repair, staging = [], standing } = status;
+  if (standing === 'none') return admission === 'waiting' && status.lastIndex === 0 ? 'wiped' : 'none';
+  if (admission === 'waiting') return 'wiped';
+  if (repair) return 'corrupt';
+  if (standing === 'learner') return staging.includes(nodeId) ? 'catchingUp' : 'none';
+  return isCaughtUp && isLogIncomplete !== true ? 'voting' : 'catchingUp';
+}
+
+export class VoterReports {
+  readonly #options: VoterReportsOptions;
+  readonly #received = new Map<string, PeerReport>();
+  /** The sequence of the last report that each peer has acknowledged. */
+  readonly #sent = new Map<string, number>();
+  readonly #inFlight = new Map<string, Promise<void>>();
+  readonly #listeners: (() => void)[] = [];
+  #own: VoterReport;
+  /** Some peer may lack the current report. */
+  #isDue = true;
+  /** This node has been a member, so its peers may hold a report that says so. */
+  #hasBeenMember = false;
+  #controlStore: LogComponent | null = null;
+  #timer: { readonly handle: TimerHandle; readonly atMs: number } | null = null;
+  #isStopped = false;
+
+  constructor(options: VoterReportsOptions) {
+    this.#options = options;
+    const { log, membership, messenger, shards } = options;
+    this.#own = {
+      boot: membership.self().tags[tagNames.boot] ?? '',
+      sequence: 0,
+      hasLeader: false,
+      replicas: [],
+    };
+    handleControl(messenger, controlMessages.voterReport, (report, { from }) => {
+      this.#receive(from, report);
+      return this.own;
+    });
+    messenger.onPeer(({ up, peer }) => {
+      if (!up && messenger.isConnected(peer)) return;
+      if (!up) this.#received.delete(peer);
+      this.#sent.delete(peer);
+      this.#soon();
+    });
+    membership.onEvent(() => this.#soon());
+    for (const one of [log, ...(shards?.values() ?? [])]) one?.onEvent(() => this.#soon());
+    this.#soon();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.handle.cancel();
+  }
+
+  /** The current report of this node. */
+  get own(): VoterReport {
+    const next = { ...this.#own, hasLeader: this.#hasLeader(), replicas: this.#replicas() };
+    if (JSON.stringify(next) === JSON.stringify(this.#own)) return this.#own;
+    this.#hasBeenMember ||= next.replicas.some(({ state }) => state !== 'none');
+    this.#own = { ...next, sequence: next.sequence + 1 };
+    this.#soon();
+    return this.#own;
+  }
+
+  /** The reports of this node and of the reachable ones. */
+  get all(): ReadonlyMap<string, PeerReport> {
+    const { context, membership, messenger } = this.#options;
+    const gone = new Set(
+      membership.members().flatMap(({ id, state }) => (state === 'Dead' || state === 'Left' ? id : [])),
+    );
+    const others = [...this.#received].filter(([id]) => messenger.isConnected(id) && !gone.has(id));
+    return new Map([...others, [context.nodeId, this.own]]);
+  }
+
+  /** @param isAssumed whether to count a node as healthy that has sent no report. */
+  voterSets(isAssumed: (nodeId: string) => boolean = () => false): readonly [VoterSet, ...VoterSet[]] {
+    const voters = this.#options.replicas.voters();
+    const assumed = voters.filter(isAssumed).map((id) => [id, 'unknown'] as const);
+    return voterSetsOf(voters, new Map<string, PeerReport>([...assumed, ...this.all]));
+  }
+
+  /** Calls the listener when a peer's report has arrived. */
+  onReport(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Resolves when the voters that are connected now have responded, or have failed to. */
+  async exchanged(): Promise<void> {
+    this.#isDue = true;
+    this.#poll();
+    await Promise.all(this.#options.replicas.voters().flatMap((id) => this.#inFlight.get(id) ?? []));
+  }
+
+  #hasLeader(): boolean {
+    const { data } = this.#options.replicas;
+    if (data === null) return false;
+    const { isCutOff, leaderId } = data.log.status();
+    return leaderId === null ? (data.freshness.leaderlessMs ?? 0) <= leaderlessMsMax : isCutOff !== true;
+  }
+
+  #replicas(): Replica[] {
+    const { context, coordination, log, replicas, shards } = this.#options;
+    if (log === null) return [];
+    if (replicas.failure !== null) return [{ group: dataGroupName, state: 'failed', ...noMembers }];
+    const of = (group: string, status: LogStatus, isCaughtUp = true): Replica => {
+      const state = stateOf(context.nodeId, status, isCaughtUp);
+      const { voters, outgoing = [], staging = [], membersIndex: index } = status;
+      const members = { voters: [...voters], outgoing: [...outgoing], staging: [...staging], index };
+      return { group, state, ...(state === 'none' ? noMembers : members) };
+    };
+    const data = log.status();
+    const all = [[0, log] as const, ...(shards ?? [])].map(([group, one]): Replica => {
+      const local = replicas.of(group);
+      const replica = of(groupName(group), one.status(), local?.freshness.isCaughtUp === true);
+      if (replica.state === 'none' || replica.state === 'wiped') return replica;
+      // Raft still names the members of a log that has stopped.
+      if (!replicas.groups.some((open) => open.log === one)) return { ...replica, state: 'failed' };
+      return local?.shard?.database.checksums?.isUnverified?.() === true
+        ? { ...replica, state: 'unverified' }
+        : replica;
+    });
+    // Reading its status opens the control store, which a node has done anyway once the voters have changed.
+    const controlStore =
+      data.membersIndex > 0 ? coordination?.logStatus?.() : (coordination?.log?.()?.status() ?? undefined);
+    if (controlStore === null) all.push({ group: 'records', state: 'none', ...noMembers });
+    else if (controlStore !== undefined) all.push(of('records', controlStore));
+    return all;
+  }
+
+  #receive(from: string, report: VoterReport): void {
+    const known = this.#received.get(from);
+    if (typeof known === 'object' && known.boot === report.boot && known.sequence > report.sequence) return;
+    this.#received.set(from, report);
+    // The peer has opened the control store, which makes this node open it too.
+    if (this.#hasBeenMember && report.replicas.length > this.#own.replicas.length)
+      this.#pollAfter(pollMs.unsettled);
+    for (const listener of this.#listeners) listener();
+  }
+
+  #soon(): void {
+    this.#isDue = true;
+    this.#pollAfter(0);
+  }
+
+  #retry(): void {
+    this.#isDue = true;
+    this.#pollAfter(pollMs.unsettled);
+  }
+
+  /** An earlier poll stays. */
+  #pollAfter(delayMs: number): void {
+    const { clock } = this.#options.context;
+    const atMs = clock.nowMs() + delayMs;
+    if (this.#isStopped || atMs >= (this.#timer?.atMs ?? Infinity)) return;
+    this.#timer?.handle.cancel();
+    const handle = clock.setTimer(delayMs, () => {
+      this.#timer = null;
+      this.#poll();
+    });
+    this.#timer = { handle, atMs };
+  }
+
+  #poll(): void {
+    const { members, messenger, replicas } = this.#options;
+    if (this.#isStopped) return;
+    const { own } = this;
+    this.#watchControlStore();
+    if (this.#isDue) {
+      this.#isDue = false;
+      const peers = new Set([...replicas.hosts(), ...(this.#hasBeenMember ? members.othersAlive() : [])]);
+      peers.delete(this.#options.context.nodeId);
+      for (const peer of peers)
+        if (messenger.isConnected(peer) && this.#sent.get(peer) !== own.sequence && !this.#inFlight.has(peer))
+          this.#inFlight.set(peer, this.#exchange(peer, own));
+    }
+    const [data] = own.replicas;
+    const isChanging = own.replicas.some(
+      ({ outgoing, state, voters }) =>
+        state === 'catchingUp' || outgoing.length > 0 || voters.join() !== data?.voters.join(),
+    );
+    const isLeaderless = own.hasLeader && replicas.data?.log.status().leaderId === null;
+    if (isChanging || isLeaderless)
+      this.#pollAfter(isChanging && own.hasLeader ? pollMs.changing : pollMs.unsettled);
+  }
+
+  /** It opens on first use. */
+  #watchControlStore(): void {
+    const log = this.#options.coordination?.log?.() ?? null;
+    if (log === null || log === this.#controlStore) return;
+    this.#controlStore = log;
+    log.onEvent(() => this.#soon());
+  }
+
+  async #exchange(peer: string, own: VoterReport): Promise<void> {
+    const { messenger } = this.#options;
+    try {
+      this.#receive(
+        peer,
+        await requestControl(messenger, peer, controlMessages.voterReport, own, requestOptions),
+      );
+      this.#sent.set(peer, own.sequence);
+    } catch (error) {
+      // A node that is still opening its Raft logs has no handlers either.
+      if (isUnknownType(error) && (await this.#hasStarted(peer))) {
+        if (!this.#received.has(peer)) this.#received.set(peer, 'unknown');
+        this.#sent.set(peer, own.sequence);
+      }
+    }
+    this.#inFlight.delete(peer);
+    if (this.#sent.get(peer) === own.sequence && own !== this.#own) this.#soon();
+    else if (this.#sent.get(peer) !== this.#own.sequence) this.#retry();
+  }
+
+  #hasStarted(peer: string): Promise<boolean> {
+    const { messenger } = this.#options;
+    return requestControl(
+      messenger,
+      peer,
+      controlMessages.nodeHealth,
+      new Uint8Array(0),
+      requestOptions,
+    ).then(
+      () => true,
+      () => false,
+    );
+  }
+}

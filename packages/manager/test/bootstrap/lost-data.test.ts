@@ -1,0 +1,60 @@
+// A cluster with data is never replaced by an empty one: whole nodes in virtual time.
+import { expect, it } from 'vitest';
+import type { ManagerConfigInput } from '../../src/generated/options.ts';
+import { SimulatedCluster } from '../simulated-cluster.ts';
+
+/** `a` is the only voter and has `key`. `x` and `y` have joined it. */
+async function withGateways(config: ManagerConfigInput = {}): Promise<SimulatedCluster> {
+  const cluster = new SimulatedCluster('a', 'x', 'y');
+  await cluster.start('a', {});
+  expect(await cluster.query('a', 'SET key 1')).toBe('ok');
+  for (const name of ['x', 'y']) await cluster.start(name, { join: cluster.seeds('a'), ...config });
+  await cluster.untilReady('x', 'y');
+  await cluster.world.pass(2000);
+  return cluster;
+}
+
+it('the other nodes wait for a voter whose log has failed, also after it has left', async () => {
+  const cluster = await withGateways();
+  const { world } = cluster;
+  world.perform({ type: 'diskFailing', node: 'a', rate: 1 });
+  expect(await cluster.query('x', 'SET key 2', 2000)).not.toBe('ok');
+  await world.pass(12_000);
+  expect(await cluster.query('y', 'SET key 3', 2000)).not.toBe('ok');
+  expect(await cluster.isReady('y')).toBe(false);
+  await cluster.leave('a');
+  await world.pass(12_000);
+  expect(await cluster.query('y', 'SET key 3', 2000)).not.toBe('ok');
+  world.perform({ type: 'diskFailing', node: 'a', rate: 0 });
+  await cluster.start('a');
+  await cluster.untilReady('a', 'y');
+  expect([1, 2]).toContain(await cluster.query('y', 'GET key'));
+});
+
+it.each(['auto', 'never'] as const)(
+  'gateways with bootstrap %s do not let the only voter start over with an empty disk, until it is removed',
+  async (bootstrap) => {
+    const cluster = await withGateways({ bootstrap });
+    cluster.wipe('a');
+    await cluster.start('a', { join: cluster.seeds('x') });
+    await cluster.world.pass(15_000);
+    for (const name of ['a', 'x']) {
+      expect(await cluster.query(name, 'SET key 2', 1000)).not.toBe('ok');
+      expect((await cluster.failing(name))['log']).toContain('waiting for a,');
+    }
+    expect(await cluster.outcome(cluster.at('a').removeNode('a'))).toMatchObject({ code: 'ok' });
+    await cluster.untilReady('a', 'x');
+    expect([await cluster.query('x', 'GET key'), await cluster.query('x', 'SET key 2')]).toEqual([
+      null,
+      'ok',
+    ]);
+  },
+);
+
+it('a wiped voter without `join` does not serve the gateways that find it from an empty log', async () => {
+  const cluster = await withGateways();
+  cluster.wipe('a');
+  await cluster.start('a');
+  await cluster.world.pass(20_000);
+  expect(await cluster.query('x', 'SET key 2', 2000)).not.toBe('ok');
+});

@@ -1,0 +1,53 @@
+// Nodes find each other again after graceful restarts: whole nodes in virtual time.
+import { expect, it } from 'vitest';
+import { SimulatedCluster } from '../simulated-cluster.ts';
+
+const names = ['n1', 'n2', 'n3'];
+const voters = { expect: 3 };
+
+it.each([
+  ['`join`', true],
+  ['joinCluster()', false],
+])('spares that joined by %s find the voters after all of them have restarted', async (_, hasJoin) => {
+  const cluster = new SimulatedCluster(...names, 's1', 's2');
+  await cluster.startAll(names, { voters });
+  await cluster.query('n1', 'SET key 1');
+  for (const name of ['s1', 's2']) {
+    await cluster.start(name, {
+      voters,
+      bootstrap: 'never',
+      ...(hasJoin && { join: cluster.seeds(...names) }),
+    });
+    if (!hasJoin) await cluster.join(name, 'n1');
+  }
+  await cluster.untilReady('s1', 's2');
+  for (const name of names) await cluster.leave(name);
+  await cluster.world.pass(3000);
+  for (const name of names) await cluster.start(name);
+  await cluster.until(
+    'the spare reads',
+    async () => (await cluster.query('s2', 'GET key', 1000)) === 1,
+    15_000,
+  );
+});
+
+it('a voter without `join` rejoins after leave(), and a removed one does not', async () => {
+  const cluster = new SimulatedCluster(...names, 'n4');
+  const all = [...names, 'n4'];
+  for (const name of all) await cluster.start(name, { voters: all });
+  for (const name of all.slice(1)) await cluster.join(name, 'n1');
+  await cluster.query('n1', 'SET key 1');
+  await cluster.world.settle(cluster.at('n1').removeNode('n4'));
+  await cluster.world.pass(2000);
+  for (const name of all.toReversed()) await cluster.leave(name);
+  for (const name of all) await cluster.start(name);
+  await cluster.untilReady(...names);
+  expect(await cluster.query('n3', 'GET key')).toBe(1);
+  await cluster.world.pass(6000);
+  expect(
+    cluster
+      .at('n4')
+      .getClusterMembers()
+      .map(({ id }) => id),
+  ).toEqual(['n4']);
+});

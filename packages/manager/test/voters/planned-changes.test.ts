@@ -1,0 +1,84 @@
+// Planned changes keep the quorum, and refused ones change nothing: whole nodes in virtual time.
+import { expect, it } from 'vitest';
+import type { ManagerConfigInput } from '../../src/generated/options.ts';
+import { SimulatedCluster } from '../simulated-cluster.ts';
+
+const names = ['n1', 'n2', 'n3'];
+const voters = { expect: 3 };
+
+async function formed(spares: readonly string[], config: ManagerConfigInput = {}): Promise<SimulatedCluster> {
+  const cluster = new SimulatedCluster(...names, ...spares, 'gateway');
+  await cluster.startAll(names, { voters, ...config });
+  expect(await cluster.query('n1', 'SET key 1')).toBe('ok');
+  for (const name of spares)
+    await cluster.start(name, { voters, bootstrap: 'never', join: cluster.seeds(...names) });
+  await cluster.untilReady(...names, ...spares);
+  return cluster;
+}
+
+/** Every committed set of voters from now on. */
+function history(cluster: SimulatedCluster, at: string): string[] {
+  const sets = [cluster.voters(at)];
+  cluster.at(at).onEvent((event) => {
+    const set = event.type === 'RosterChanged' ? event.voters.toSorted().join() : sets.at(-1);
+    if (set !== sets.at(-1)) sets.push(set as string);
+  });
+  return sets;
+}
+
+it('a voter that has left is replaced only when the next one waits to leave', async () => {
+  const cluster = await formed(['s1'], { spareMs: 20_000 });
+  const sets = history(cluster, 'n1');
+  await cluster.leave('n2');
+  await cluster.world.pass(15_000);
+  expect(sets).toEqual(['n1,n2,n3']);
+  await cluster.leave('n3');
+  expect(sets).toEqual(['n1,n2,n3', 'n1,n2,n3,s1', 'n1,n3,s1']);
+  expect(await cluster.query('s1', 'SET key 2')).toBe('ok');
+  expect(cluster.warnings.filter((line) => line.includes('costs the quorum'))).toEqual([]);
+});
+
+it('a leave that costs the quorum warns', async () => {
+  const cluster = await formed([]);
+  for (const name of ['n3', 'n2', 'n1']) await cluster.leave(name);
+  expect(cluster.warnings.filter((line) => line.includes('costs the quorum'))).toEqual([
+    'n2: this leave costs the quorum: writes stop until a voter returns',
+  ]);
+});
+
+it.each([
+  ['alone', false],
+  ['after addNode', true],
+])('removeNode %s replaces only the named voter, and never leaves fewer than three', async (_, isAdded) => {
+  const cluster = await formed(['s1']);
+  const sets = history(cluster, 'n3');
+  if (isAdded) await cluster.world.settle(cluster.at('s1').addNode({ id: 's1' }));
+  await cluster.world.pass(1000);
+  await cluster.world.settle(cluster.at('s1').removeNode('n1'));
+  await cluster.world.pass(12_000);
+  expect(sets).toEqual(['n1,n2,n3', 'n1,n2,n3,s1', 'n2,n3,s1']);
+});
+
+it('changes that cannot work are refused immediately, and change nothing', async () => {
+  const cluster = await formed([]);
+  await cluster.start('gateway', { voters: names, join: cluster.seeds('n1') });
+  await cluster.untilReady('gateway');
+  cluster.world.crash('n3');
+  await cluster.until('n3 is dead', () =>
+    cluster
+      .at('n1')
+      .getClusterMembers()
+      .some(({ state }) => state === 'Dead'),
+  );
+  const n1 = cluster.at('n1');
+  const changes: unknown[] = [];
+  n1.onEvent((event) => event.type === 'RosterChanged' && changes.push(event));
+  const outcomes = [
+    await cluster.outcome(n1.removeNode('n2')),
+    await cluster.outcome(n1.addNode({ id: 'gateway' })),
+  ];
+  expect(outcomes.map(({ code }) => code)).toEqual(['MANAGER_CHANGE_UNFINISHED', 'MANAGER_NOT_VOTER']);
+  for (const { tookMs } of outcomes) expect(tookMs).toBeLessThan(100);
+  await cluster.world.pass(2000);
+  expect(changes).toEqual([]);
+});
