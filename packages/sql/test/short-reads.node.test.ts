@@ -54,11 +54,12 @@ it.each([
       [5, 15],
     ],
   ],
+  ['SELECT count(*) FROM main.t AS x JOIN names ON names.id = x.a', [[100]]],
   // A thread reads those that pass over many rows, or do more with a value than to read it.
   ['SELECT count(*) FROM t', null],
   ["SELECT id FROM t WHERE b = 'text 5'", null],
   ['SELECT count(*) FROM t AS x JOIN t AS y ON y.a = x.a WHERE x.a = 5', null],
-  ['SELECT count(*) FROM main.t AS x JOIN names ON names.id = x.a', null],
+  ['WITH one AS (SELECT 1) SELECT count(*) FROM main.t AS x JOIN names ON names.id = x.a', null],
   ['SELECT id FROM t LIMIT 1 OFFSET 500', null],
   ['SELECT id FROM t ORDER BY b', null],
   ['SELECT id FROM t', null],

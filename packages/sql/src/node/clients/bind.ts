@@ -1,6 +1,7 @@
 /** Binds parameters as SQLite clients pass them: by position, by name, or both. */
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { sqlTokens } from '@cluster/transactions/thread';
+import { splitStatements } from '../../split.ts';
 import { isTiny } from '../../values.ts';
 import { SqliteError } from './sqlite-error.ts';
 
@@ -79,7 +80,11 @@ export function numbered(
   const spellings: string[] = [];
   const used = new Set<string>();
   let [text, copied] = ['', 0];
-  for (const { sign, number, start, end } of parametersOf(sql)) {
+  const parameters = [...parametersOf(sql)];
+  // SQLite finds a numbered parameter by a linear search. A string with several statements needs the numbers.
+  const isAnonymous =
+    first === undefined && parameters.every(({ sign }) => sign === '?') && !hasSeveralStatements(sql);
+  for (const { sign, number, start, end } of parameters) {
     const name = [sign, sign.slice(1)].find((one) => Object.hasOwn(named, one));
     const value = name === undefined ? values[number - 1] : named[name];
     if (value === undefined)
@@ -89,7 +94,7 @@ export function numbered(
       );
     if (name !== undefined) used.add(name);
     values[number - 1] = value;
-    const [expression, bound] = exactly(`?${number + (first ?? 1) - 1}`, value);
+    const [expression, bound] = exactly(isAnonymous ? '?' : `?${number + (first ?? 1) - 1}`, value);
     params[number - 1] = bound;
     spellings[number - 1] ??= sign;
     text += sql.slice(copied, start) + expression;
@@ -103,16 +108,19 @@ export function numbered(
   return { sql: text + sql.slice(copied), params: Array.from(params, (value) => value ?? null), spellings };
 }
 
-/** An expression and its parameter that yield the value, which the driver itself may not bind exactly. */
+const hasSeveralStatements = (sql: string): boolean => sql.includes(';') && splitStatements(sql).length > 1;
+
+/**
+ * An expression and its parameter that yield the value, which the driver itself may not bind exactly. The sign removes the affinity of the cast. With
+ * arithmetic, such as `? + 0.0`, compiling takes quadratic time: SQLite compares each constant operand with all earlier ones.
+ */
 function exactly(parameter: string, value: GivenValue): readonly [string, SqlValue] {
-  if (value instanceof WholeReal) return [`(${parameter}+0.0)`, value.value];
-  return isTiny(value) ? [`(0.0-${parameter})`, -value] : [parameter, value];
+  if (value instanceof WholeReal) return [`(+CAST(${parameter} AS REAL))`, value.value];
+  return isTiny(value) ? [`(-CAST(${parameter} AS REAL))`, -value] : [parameter, value];
 }
 
 /** SQLite names a column after its expression. This restores the parameters in such a name as the client wrote them. */
 export const columnName = (name: string, spellings: readonly string[]): string =>
-  name.replace(
-    /'[^']*'|\(\?(\d+)\+0\.0\)|\(0\.0-\?(\d+)\)|\?(\d+)/g,
-    (found, real?: string, tiny?: string, plain?: string) =>
-      spellings[Number(real ?? tiny ?? plain) - 1] ?? found,
+  name.replace(/'[^']*'|\([-+]CAST\(\?(\d*) AS REAL\)\)|\?(\d+)/g, (found, exact?: string, plain?: string) =>
+    exact === '' ? '?' : (spellings[Number(exact ?? plain) - 1] ?? found),
   );

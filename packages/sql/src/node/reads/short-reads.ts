@@ -1,7 +1,7 @@
 /**
  * Runs point reads and small joins on the main thread. A round trip to a worker thread would take ten times as long.
  *
- * The SQLite binding cannot interrupt a statement, so its bytecode is checked first: see `endsAtOnce` of `plans.ts`. A query that turns out to be longer,
+ * The SQLite binding cannot interrupt a statement, so its bytecode is checked first: see `row-meter.ts`. A query that turns out to be longer,
  * or to need a lock, goes to a worker thread.
  *
  * All reads of one event loop turn share a snapshot, which halves their cost. It ends before the event loop continues, and when a write is applied. So a
@@ -10,12 +10,13 @@
 import type { Statement, StatementResult } from '@cluster/transactions';
 import type { SqlColumn, SqlSuccess } from '../../results.ts';
 import { parseStatements } from '../../statements.ts';
+import { isBoundedProgram, type ProgramLimits } from '../sqlite/bounded-programs.ts';
 import { bound, Connection } from '../sqlite/connection.ts';
 import type { PreparedStatement } from '../sqlite/driver.ts';
 import { metaValue } from '../sqlite/internal-schema.ts';
-import { withCommonTables, withoutInternalTables } from '../sqlite/internal-tables.ts';
-import { compilesAtOnce, rowMeter } from '../sqlite/plans.ts';
-import { quotedName, rowIdOf } from '../sqlite/row-ids.ts';
+import { withoutInternalTables } from '../sqlite/internal-tables.ts';
+import { compilesAtOnce } from '../sqlite/plans.ts';
+import { RowMeter } from '../sqlite/row-meter.ts';
 import { RowCollector } from '../sqlite/rows.ts';
 
 /** Answers that always come at once would keep timers and sockets waiting. */
@@ -23,6 +24,7 @@ const turnMs = 1;
 const rowsMax = 100;
 /** Rows that a join or an aggregate may visit. */
 const visitsMax = 500;
+const limits: ProgramLimits = { operationsMax: 500, iterationsMax: 1000, allowsAnyFunction: false };
 /** A query that has visited more goes to a thread so many times, before it is tried again. */
 const skipsAfterExcess = 32;
 /** To read a larger value takes too long. */
@@ -49,6 +51,7 @@ interface ShortQuery {
 
 export class ShortReads {
   readonly #connection: Connection;
+  readonly #meter: RowMeter;
   readonly #version: PreparedStatement;
   /** Judged texts; null: one that may take longer. */
   readonly #known = new Map<string, ShortQuery | null>();
@@ -59,18 +62,13 @@ export class ShortReads {
   /** As of the last slow turn: on a busy machine, a turn is slow without any. */
   #diskReads = diskReads();
   #waiting: (() => void)[] = [];
-  #visits = 0;
 
   constructor(path: string) {
     this.#connection = new Connection(path, 'query', valueBytesMax);
     // Never waits for a lock.
     this.#connection.database.exec('PRAGMA busy_timeout = 0');
     this.#version = this.#connection.database.prepare('PRAGMA schema_version');
-    const visit = (): number => {
-      if (++this.#visits > visitsMax) throw new Error('the query visits too many rows');
-      return 1;
-    };
-    this.#connection.database.define(rowMeter, visit, false);
+    this.#meter = new RowMeter(this.#connection);
   }
 
   read(query: Statement, resultBytesMax: number, isTyped = false): ShortResult | Promise<ShortResult> {
@@ -79,11 +77,11 @@ export class ShortReads {
       return this.#inNextTurn(query, resultBytesMax, isTyped);
     return this.#ifShort(query.sql, nowMs, (short) => {
       if (short.skipsLeft-- > 0) return null;
-      this.#visits = 0;
+      this.#meter.start(visitsMax);
       try {
         return run(short, query, resultBytesMax, isTyped);
       } finally {
-        if (this.#visits > visitsMax) short.skipsLeft = skipsAfterExcess;
+        if (this.#meter.hasStopped) short.skipsLeft = skipsAfterExcess;
       }
     });
   }
@@ -167,34 +165,15 @@ export class ShortReads {
     const [query, ...others] = parseStatements(text);
     if (query === undefined || others.length > 0 || !query.readOnly || query.verb === 'explain') return null;
     const sql = withoutInternalTables(query.sql);
-    const { statement, tables } = this.#connection.prepareQuery(sql);
+    const { statement, sources } = this.#connection.prepareQuery(sql);
     const columns = statement.typedColumns;
-    const reach = this.#connection.comesAtOnceTo(sql);
-    if (reach !== null) return { statement, columns, isWhole: reach === 'end', skipsLeft: 0 };
-    const metered = this.#metered(sql, tables);
-    return metered && { statement: metered, columns, isWhole: false, skipsLeft: 0 };
-  }
-
-  /**
-   * A join or an aggregate is short if it visits few rows, which only running it shows. So each table is shadowed by one that counts its visited rows.
-   * @returns null unless the bytecode shows that every loop is counted.
-   */
-  #metered(sql: string, tables: ReadonlySet<string>): PreparedStatement | null {
-    // The shadows have no rowids, and would ignore `NOT INDEXED`.
-    if (/rowid|\b(?:oid|indexed)\b/i.test(sql) || sql.includes(rowMeter)) return null;
-    const shadows = [...tables].flatMap((table) => {
-      const [name, id] = [quotedName(table), rowIdOf(this.#connection, table)];
-      return id === null
-        ? []
-        : `${name} AS NOT MATERIALIZED (SELECT * FROM main.${name} WHERE ${rowMeter}(${id}))`;
-    });
-    try {
-      const counting = withCommonTables(sql, shadows);
-      return this.#connection.comesAtOnceTo(counting) && this.#connection.prepareQuery(counting).statement;
-    } catch {
-      // For example, the query has a common table expression with the name of a table.
-      return null;
-    }
+    const program = this.#connection.programOf(sql);
+    const isWhole = isBoundedProgram(program, 'end', limits);
+    if (isWhole || isBoundedProgram(program, 'row', limits))
+      return { statement, columns, isWhole, skipsLeft: 0 };
+    const metered = this.#meter.rewrite(sql, sources, 'row', limits);
+    if (metered === null) return null;
+    return { statement: this.#connection.prepareQuery(metered).statement, columns, isWhole, skipsLeft: 0 };
   }
 
   #inNextTurn(query: Statement, resultBytesMax: number, isTyped: boolean): Promise<ShortResult> | null {

@@ -9,8 +9,8 @@ import {
   functionsOfWrites,
 } from '../../functions.ts';
 import { scriptRules } from '../../script.ts';
+import { rowMeter } from './bounded-programs.ts';
 import { codes } from './driver.ts';
-import { rowMeter } from './plans.ts';
 
 /** Prefix of the internal tables. */
 export const reserved = '_cluster_';
@@ -153,7 +153,6 @@ function mayCall(purpose: Purpose, rules: number, { second, within }: Access): b
   const name = second.toLowerCase();
   const ofWrites = rules === 0 ? functionsOfOldWrites : functionsOfWrites;
   if ((isLocal(purpose) ? functionsOfQueries : ofWrites).has(name) || internal.test(name)) return true;
-  // Only the connection for short reads defines it.
   if (name === rowMeter) return isLocal(purpose);
   if (rules < scriptRules) return false;
   // Inside a trigger, SQLite's `changes()` counts the trigger's own statements, and ours cannot.

@@ -24,14 +24,7 @@ import {
   resultCodeOf,
 } from './driver.ts';
 import { isFull, isNodeFailure } from './node-failures.ts';
-import {
-  endsAtOnce,
-  insertsAtOnce,
-  isProportional,
-  isShort,
-  type Operation,
-  type PlanStep,
-} from './plans.ts';
+import { insertsAtOnce, isProportional, isShort, type Operation, type PlanStep } from './plans.ts';
 import { largestRowId, quotedName, rowIdOf } from './row-ids.ts';
 import { plainValue, RowCollector } from './rows.ts';
 
@@ -59,6 +52,7 @@ interface Table {
 interface Effects {
   /** By qualified name. */
   readonly insertsInto: Map<string, Table>;
+  /** Tables and views, and perhaps other names. */
   readonly readsFrom: Set<string>;
   callsLastRowId: boolean;
   readsStatistics: boolean;
@@ -164,7 +158,7 @@ export class Connection {
   isProportional(statements: readonly Statement[]): boolean | null {
     try {
       return statements.every(
-        ({ sql, verb }) => verb === 'explain' || isProportional(this.#planOf(sql), this.#programOf(sql)),
+        ({ sql, verb }) => verb === 'explain' || isProportional(this.#planOf(sql), this.programOf(sql)),
       );
     } catch {
       // One of several may use a table that an earlier one creates.
@@ -182,18 +176,19 @@ export class Connection {
     }
   }
 
-  /** How far a query gets in constant time; null: not to its first row. See `endsAtOnce` of `plans.ts`. */
-  comesAtOnceTo(sql: string): 'row' | 'end' | null {
-    const program = this.#programOf(sql);
-    if (endsAtOnce(program, 'end')) return 'end';
-    return endsAtOnce(program, 'row') ? 'row' : null;
+  /** The bytecode of a user's statement. */
+  programOf(sql: string): readonly Operation[] {
+    return this.#compiling('describe', () => rowsOf(this.database.prepare(`EXPLAIN ${sql}`)));
   }
 
   /** Compiles a user's query. Do not run it after a schema change, because SQLite then recompiles it without the authorizer. */
-  prepareQuery(sql: string): { readonly statement: PreparedStatement; readonly tables: ReadonlySet<string> } {
+  prepareQuery(sql: string): {
+    readonly statement: PreparedStatement;
+    readonly sources: ReadonlySet<string>;
+  } {
     this.#effects = noEffects();
     const statement = this.#compiling('query', () => this.database.prepare(sql));
-    return { statement, tables: this.#effects.readsFrom };
+    return { statement, sources: this.#effects.readsFrom };
   }
 
   /** The result columns of a user's statement, which is not executed. @throws Error if it does not compile */
@@ -399,6 +394,7 @@ export class Connection {
     }
     if (action === codes.SQLITE_FUNCTION && second === 'last_insert_rowid') effects.callsLastRowId = true;
     if (action === codes.SQLITE_READ) effects.readsFrom.add(first);
+    if (access.within !== null) effects.readsFrom.add(access.within);
     if (action === codes.SQLITE_READ && statistics.test(first)) effects.readsStatistics = true;
     if (isWrite(access) && !statistics.test(first)) effects.writesData = true;
     if (changesPlans(access)) this.#plansChanged = true;
@@ -507,7 +503,7 @@ export class Connection {
 
   #insertsAtOnce(sql: string): boolean {
     try {
-      return insertsAtOnce(this.#programOf(sql));
+      return insertsAtOnce(this.programOf(sql));
     } catch {
       // Its table is gone, or only writes of its version may run it.
       return false;
@@ -516,10 +512,6 @@ export class Connection {
 
   #planOf(sql: string): readonly PlanStep[] {
     return this.#compiling('describe', () => rowsOf(this.database.prepare(`EXPLAIN QUERY PLAN ${sql}`)));
-  }
-
-  #programOf(sql: string): readonly Operation[] {
-    return this.#compiling('describe', () => rowsOf(this.database.prepare(`EXPLAIN ${sql}`)));
   }
 
   /** Whether the table lacks the maximum rowid. */
@@ -574,7 +566,11 @@ const tableIsFull = (table: string): SqlResult => ({
 function rowsOf<Row>(statement: PreparedStatement, values: readonly SqlValue[] = []): Row[] {
   const rows = statement.all(values);
   const { columns } = statement;
-  return rows.map((row) => Object.fromEntries(row.map((value, i) => [columns[i], plainValue(value)])) as Row);
+  return rows.map((row) => {
+    const object: Record<string, SqlValue> = {};
+    for (const [at, name] of columns.entries()) object[name] = plainValue(row[at] ?? null);
+    return object as Row;
+  });
 }
 
 function cached<T>(cache: Map<string, T>, sql: string, make: () => T): T {

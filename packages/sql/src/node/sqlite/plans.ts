@@ -24,6 +24,7 @@ export interface Operation {
   readonly opcode: string;
   readonly p1: number;
   readonly p2: number;
+  readonly p3: number;
   readonly p4: string | null;
   readonly p5: number;
 }
@@ -130,59 +131,6 @@ function depthOf(plan: readonly PlanStep[], parent: number, counts = scans): num
 export function compilesAtOnce(sql: string): boolean {
   const selects = sql.match(/\bselect\b/gi)?.length ?? 0;
   return selects < 2 || (sql.length / (4 * selects)) ** selects <= 1e6;
-}
-
-/** Operations that take a moment, whatever the data, and then go on with the next one. */
-const quick = new Set(
-  `Add Affinity AggFinal AggStep And BeginSubrtn BitAnd BitNot BitOr Blob Cast Close CollSeq Column Concat Copy DeferredSeek Delete Divide Explain IdxInsert
-  IdxRowid Int64 IntCopy Integer IsTrue MakeRecord Move Multiply Noop Not Null NullRow OffsetLimit OpenEphemeral OpenRead Or Real RealAffinity
-  OpenPseudo Remainder ReopenIdx ResultRow Return Rowid SCopy Sequence ShiftLeft ShiftRight SoftNull SorterData SorterInsert SorterOpen String String8 Subtract Transaction Variable ZeroOrNull`.split(
-    /\s+/,
-  ),
-);
-/** They may go on at another place, too. */
-const quickJumps = new Set(
-  `DecrJumpZero Eq Found Ge Gt IdxGE IdxGT IdxLE IdxLT If IfNot IfNotZero IfNullRow IfPos IsNull Last Le Lt MustBeInt Ne Next NotExists NotFound NotNull Once Prev
-  Rewind SeekGE SeekGT SeekLE SeekLT SeekRowid Sort SorterNext SorterSort`.split(/\s+/),
-);
-/** Functions whose work is in proportion to the length of their values. */
-const quickFunctions =
-  /^(->>?|abs|coalesce|date|datetime|hex|ifnull|json|json_extract|json_type|julianday|length|lower|max|min|nullif|round|strftime|substr|substring|time|typeof|unicode|unixepoch|upper)\(|^trim\(1\)/;
-/** A function that counts the rows that a query visits, and fails it at a limit. */
-export const rowMeter = '_cluster_row';
-const isMetered = ({ opcode, p4 }: Operation): boolean => opcode === 'Function' && p4 === `${rowMeter}(-1)`;
-/** Lists of values are tables, too, which makes their loops as long as the program. */
-const operationsMax = 500;
-
-/**
- * Whether a query comes to its next row at once, or to its end. It does when its program has no loop on the way, in which it could count, filter or
- * sort many rows. A loop that calls {@link rowMeter} is bounded by that.
- */
-export function endsAtOnce(program: readonly Operation[], until: 'row' | 'end'): boolean {
-  if (program.length > operationsMax) return false;
-  const lists = new Set(program.filter(({ opcode }) => opcode === 'OpenEphemeral').map(({ p1 }) => p1));
-  /** Where the program goes on after an operation; null: the operation may take long. */
-  const following = (operation: Operation): readonly number[] | null => {
-    const { addr, opcode, p1, p2, p4 } = operation;
-    if (opcode === 'Halt' || isMetered(operation) || (opcode === 'ResultRow' && until === 'row')) return [];
-    if (opcode === 'Goto' || opcode === 'Init') return [p2];
-    if (opcode === 'Next' && lists.has(p1)) return [addr + 1];
-    if (quickJumps.has(opcode)) return [addr + 1, p2];
-    return quick.has(opcode) || (/^(Pure)?Func(tion)?$/.test(opcode) && quickFunctions.test(p4 ?? ''))
-      ? [addr + 1]
-      : null;
-  };
-  const state = new Map<number, 'entered' | 'left'>();
-  const ends = (at: number): boolean => {
-    const operation = program[at];
-    if (operation === undefined || state.has(at)) return state.get(at) !== 'entered';
-    state.set(at, 'entered');
-    const hasEnd = following(operation)?.every(ends) ?? false;
-    state.set(at, 'left');
-    return hasEnd;
-  };
-  const rows = program.filter((operation) => operation.opcode === 'ResultRow' || isMetered(operation));
-  return [0, ...rows.map(({ addr }) => addr + 1)].every(ends);
 }
 
 const changesTable = /^(Idx)?(Insert|Delete)$/;

@@ -2,7 +2,7 @@
 import { ClusterError } from '@cluster/core/thread';
 import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
 import type { Write } from '../../../commands.ts';
-import { noRows, type SqlFailure, type SqlResult } from '../../../results.ts';
+import { mayBeLong, noRows, type SqlFailure, type SqlResult } from '../../../results.ts';
 import {
   flagPragmas,
   type PragmaStep,
@@ -29,6 +29,7 @@ import { generalError, isSqliteError, triggerError } from '../../sqlite/driver.t
 import { foreignKeyViolations, newViolation } from './foreign-key-check.ts';
 import { withoutInternalTables } from '../../sqlite/internal-tables.ts';
 import { quotedName } from '../../sqlite/row-ids.ts';
+import { RowMeter } from '../../sqlite/row-meter.ts';
 import { bytesOf } from '../../sqlite/rows.ts';
 import { guardSchemaChange } from './schema-guard.ts';
 
@@ -36,6 +37,8 @@ import { guardSchemaChange } from './schema-guard.ts';
 const writeResultBytesMax = 1024 * 1024;
 /** Maximum rows of a script, in bytes, since many scripts can share a log entry. A client runs a batch with more as an interactive transaction. */
 const scriptRowBytesMax = 32 * 1024;
+/** Rows that a query in a transaction may visit although its plan does not bound them. Beyond them it needs a dry run. */
+const visitsMax = 100_000;
 const parsedMax = 1024;
 const longText = 16 * 1024;
 const savepointSql = { savepoint: 'SAVEPOINT', release: 'RELEASE', rollback: 'ROLLBACK TO' } as const;
@@ -50,7 +53,7 @@ export interface StepOptions {
   readonly readsLocally: boolean;
 }
 
-const writeOptions: StepOptions = {
+export const writeOptions: StepOptions = {
   output: 'plain',
   resultBytesMax: writeResultBytesMax,
   readsLocally: false,
@@ -69,9 +72,10 @@ export class Executor {
   readonly connection: Connection;
   readonly #functions: DeterministicFunctions;
   readonly #checks: CommitChecks;
+  readonly #meter: RowMeter;
   readonly #parsed = new Map<string, readonly Statement[]>();
-  /** SQL strings whose work is proportional to the data, under one schema. */
-  #bounded = { epoch: 0, strings: new Set<string>() };
+  /** Whether the work of SQL strings is proportional to the data, under one schema. */
+  #bounded = { epoch: 0, strings: new Map<string, boolean>() };
   /** Connection flags that the current script has turned on. */
   readonly #flags = new Set<string>();
 
@@ -79,6 +83,7 @@ export class Executor {
     this.connection = connection;
     this.#functions = new DeterministicFunctions(connection);
     this.#checks = new CommitChecks(connection);
+    this.#meter = new RowMeter(connection);
   }
 
   /** False after a statement has rolled back the whole SQLite transaction, as `INSERT OR ROLLBACK` does. */
@@ -175,12 +180,28 @@ export class Executor {
   isBounded(sql: string): boolean {
     const epoch = this.connection.schemaEpoch;
     if (this.#bounded.epoch !== epoch || this.#bounded.strings.size >= parsedMax)
-      this.#bounded = { epoch, strings: new Set() };
-    if (this.#bounded.strings.has(sql)) return true;
+      this.#bounded = { epoch, strings: new Map() };
+    const known = this.#bounded.strings.get(sql);
+    if (known !== undefined) return known;
     const statements = this.parse(sql);
     const isProportional = !followsSchemaChange(statements) && this.connection.isProportional(statements);
-    if (isProportional === true && sql.length <= longText) this.#bounded.strings.add(sql);
+    if (isProportional !== null && sql.length <= longText) this.#bounded.strings.set(sql, isProportional);
     return isProportional !== false;
+  }
+
+  /** Runs a query of a transaction that is not {@link isBounded}. @returns `mayBeLong` for a write, and for a query that visits many rows. */
+  readMetered(
+    statement: StatementWithValues & Inputs,
+    { output, resultBytesMax }: Pick<StepOptions, 'output' | 'resultBytesMax'>,
+  ): SqlResult {
+    const { connection } = this;
+    const [query, ...others] = this.parse(statement.sql);
+    if (query?.readOnly !== true || others.length > 0 || query.paramCount !== statement.params.length)
+      return mayBeLong;
+    connection.output = output;
+    this.#functions.set(statement);
+    const limits = { resultBytesMax, visitsMax, schema: connection.schemaEpoch };
+    return this.#meter.execute({ ...query, sql: withoutInternalTables(query.sql) }, statement.params, limits);
   }
 
   /** Whether COMMIT would succeed now. */

@@ -10,6 +10,7 @@ import { checkStructure } from '../../files/file-inspection.ts';
 import { metaValue } from '../../sqlite/internal-schema.ts';
 import type { ReaderCalls } from '../../threads/messages.ts';
 import { withoutInternalTables } from '../../sqlite/internal-tables.ts';
+import { RowMeter } from '../../sqlite/row-meter.ts';
 import { bytesOf, plainValue } from '../../sqlite/rows.ts';
 import { areProportionalInOrder } from '../../admission/worker/schema-simulation.ts';
 
@@ -19,6 +20,17 @@ const largeBytes = 256 * 1024 * 1024;
 /** Tables grow, and new statistics change the plan. */
 const judgedAgainMs = 60_000;
 const judgedMax = 1024;
+/** Rows that a query may visit although its plan does not bound them. Beyond them it starts again in a process, so they are wasted. */
+const visitsMax = { alone: 10_000, inTransaction: 100_000 };
+/** A query that has visited more goes to a process so many times, before it is tried again. */
+const skipsAfterExcess = 32;
+
+/** What the plan of a query shows, and how often the meter is not worth trying. */
+interface Verdict {
+  isShort?: boolean;
+  isProportional?: boolean;
+  skipsLeft: number;
+}
 
 /** Executes queries on one replica. */
 export class Reader implements ReaderCalls {
@@ -26,14 +38,16 @@ export class Reader implements ReaderCalls {
   readonly #isOnlyForShort: boolean;
   readonly #connection: Connection;
   #rows: Iterator<SqlValue[]> | null = null;
-  /** Whether queries end soon, by their text. */
-  readonly #isShort = new Map<string, boolean>();
+  readonly #meter: RowMeter;
+  /** By the text of the query. */
+  readonly #verdicts = new Map<string, Verdict>();
   #judged = { sinceMs: 0, schema: 0 };
 
   constructor(path: string, isOnlyForShort = false) {
     this.#path = path;
     this.#isOnlyForShort = isOnlyForShort;
     this.#connection = new Connection(path, 'query');
+    this.#meter = new RowMeter(this.#connection);
   }
 
   read(query: StatementWithValues, resultBytesMax: number): SqlResult {
@@ -123,6 +137,19 @@ export class Reader implements ReaderCalls {
     return this.judge(sql) !== false;
   }
 
+  /** As `readTyped`, inside a snapshot. `mayBeLong` unless its work is proportional to the data, or it visits few rows. */
+  readBounded(step: SqlStep, counters: Counters, resultBytesMax: number): SqlResult {
+    this.#checkSchema();
+    const verdict = this.#verdictOf(step.sql);
+    verdict.isProportional ??= this.isProportional(step.sql);
+    if (verdict.isProportional) return this.readTyped(step, counters, resultBytesMax);
+    this.#connection.output = 'typed';
+    this.#connection.counters = counters;
+    const queries = queriesOf(step.sql, step.params);
+    if ('error' in queries) return queries;
+    return this.#readMetered(queries, step.params, resultBytesMax, visitsMax.inTransaction);
+  }
+
   checkStructure(): void {
     checkStructure(this.#path);
   }
@@ -135,7 +162,7 @@ export class Reader implements ReaderCalls {
   #read({ sql, params }: StatementWithValues, resultBytesMax: number): SqlResult {
     const queries = queriesOf(sql, params);
     if ('error' in queries) return queries;
-    if (!this.#mayRun(queries)) return mayBeLong;
+    if (!this.#mayRun(queries)) return this.#tryMetered(queries, params, resultBytesMax);
     const run = (): SqlResult[] =>
       queries.map((query) =>
         this.#connection.execute(query, params.slice(0, query.paramCount), resultBytesMax),
@@ -143,6 +170,31 @@ export class Reader implements ReaderCalls {
     // EXPLAIN reads no data, so it would not notice a changed schema by itself.
     const results = queries.some(({ verb }) => verb === 'explain') ? this.#inSnapshot(run) : run();
     return results.find(({ ok }) => !ok) ?? (results.at(-1) as SqlResult);
+  }
+
+  #tryMetered(queries: readonly Statement[], params: readonly SqlValue[], resultBytesMax: number): SqlResult {
+    const verdict = this.#verdictOf(queries[0]?.sql ?? '');
+    if (verdict.skipsLeft-- > 0) return mayBeLong;
+    const result = this.#inSnapshot(() => {
+      this.#checkSchema();
+      return this.#readMetered(queries, params, resultBytesMax, visitsMax.alone);
+    });
+    if (result === mayBeLong) verdict.skipsLeft = skipsAfterExcess;
+    return result;
+  }
+
+  #readMetered(
+    [query, ...others]: readonly Statement[],
+    params: readonly SqlValue[],
+    resultBytesMax: number,
+    visits: number,
+  ): SqlResult {
+    if (query === undefined || others.length > 0) return mayBeLong;
+    return this.#meter.execute(query, params, {
+      resultBytesMax,
+      visitsMax: visits,
+      schema: this.#judged.schema,
+    });
   }
 
   #readScript(params: readonly SqlValue[], resultBytesMax: number): SqlResult {
@@ -173,27 +225,30 @@ export class Reader implements ReaderCalls {
 
   #mayRun(queries: readonly Statement[]): boolean {
     if (!this.#isOnlyForShort) return true;
+    this.#checkSchema();
+    const isShort = (query: Statement): boolean => {
+      const isLarge = statSync(this.#path).size > largeBytes;
+      return this.#inSnapshot(() => this.#connection.isShort(query, isLarge));
+    };
+    return queries.every((query) => (this.#verdictOf(query.sql).isShort ??= isShort(query)));
+  }
+
+  #verdictOf(sql: string): Verdict {
+    let verdict = this.#verdicts.get(sql);
+    if (verdict === undefined) this.#verdicts.set(sql, (verdict = { skipsLeft: 0 }));
+    return verdict;
+  }
+
+  /** Forgets the verdicts if they may be outdated. */
+  #checkSchema(): void {
     const nowMs = performance.now();
     const [{ schema_version: schema = 0 } = {}] = this.#connection.all<{ schema_version?: number }>(
       'PRAGMA schema_version',
     );
-    if (
-      this.#isShort.size >= judgedMax ||
-      nowMs > this.#judged.sinceMs + judgedAgainMs ||
-      schema !== this.#judged.schema
-    ) {
-      this.#isShort.clear();
-      this.#judged = { sinceMs: nowMs, schema };
-    }
-    return queries.every((query) => {
-      let isShort = this.#isShort.get(query.sql);
-      if (isShort === undefined) {
-        const isLarge = statSync(this.#path).size > largeBytes;
-        isShort = this.#inSnapshot(() => this.#connection.isShort(query, isLarge));
-        this.#isShort.set(query.sql, isShort);
-      }
-      return isShort;
-    });
+    const isOld = nowMs > this.#judged.sinceMs + judgedAgainMs || schema !== this.#judged.schema;
+    if (!isOld && this.#verdicts.size < judgedMax) return;
+    this.#verdicts.clear();
+    this.#judged = { sinceMs: nowMs, schema };
   }
 }
 

@@ -5,7 +5,7 @@
 import type { Write } from '../../../commands.ts';
 import { mayBeLong, type SqlResult } from '../../../results.ts';
 import { savepointStatement } from '../../sqlite/control-statements.ts';
-import type { Executor } from '../../apply/worker/executor.ts';
+import { type Executor, writeOptions } from '../../apply/worker/executor.ts';
 
 export interface Rehearsed {
   /** One per statement, up to the first that failed. */
@@ -37,16 +37,9 @@ export class Rehearsal {
     const results: SqlResult[] = [];
     for (const statement of statements) {
       const savepoint = savepointStatement(statement.sql);
-      const mayRun =
-        isAdmitted ||
-        statement !== statements.at(-1) ||
-        savepoint !== null ||
-        executor.isBounded(statement.sql);
       const result =
         savepoint === null
-          ? mayRun
-            ? executor.write(statement, true)
-            : mayBeLong
+          ? this.#run(statement, isAdmitted || statement !== statements.at(-1))
           : executor.savepoint(savepoint);
       results.push(result);
       if (!result.ok) break;
@@ -54,6 +47,16 @@ export class Rehearsal {
     }
     if (!executor.isOpen) this.end();
     return { results, isOpen: executor.isOpen, isRolledBack: !executor.isOpen };
+  }
+
+  #run(statement: Write, isAdmitted: boolean): SqlResult {
+    const executor = this.#executor;
+    const isQuery = executor.parse(statement.sql).every(({ readOnly }) => readOnly);
+    if ((isAdmitted && !isQuery) || executor.isBounded(statement.sql)) return executor.write(statement, true);
+    executor.connection.counters = {};
+    // Also when it is admitted: an earlier run under the meter may have had another plan, and so another order of rows.
+    const result = executor.readMetered(statement, writeOptions);
+    return result === mayBeLong && isAdmitted ? executor.write(statement, true) : result;
   }
 
   end(): void {

@@ -1,5 +1,5 @@
 /** The thread of read transactions. Each sees the data of its first read until it ends. Transactions that begin on the same data share a connection. */
-import { mayBeLong, type SqlFailure, type SqlResult } from '../../../results.ts';
+import type { SqlFailure, SqlResult } from '../../../results.ts';
 import type { Counters, SqlStep } from '../../../script.ts';
 import type { SnapshotCalls } from '../../threads/messages.ts';
 import { Reader } from '../../reads/worker/read-worker.ts';
@@ -42,8 +42,10 @@ export class SnapshotWorker implements SnapshotCalls {
     const snapshot = this.#byTransaction.get(transaction) ?? this.#begin(transaction);
     const { reader, version } = snapshot;
     if (!this.#open.includes(snapshot)) return { result: tooOld, version };
-    if (!isAdmitted && !reader.isProportional(step.sql)) return { result: mayBeLong, version };
-    return { result: reader.readTyped(step, counters, resultBytesMax), version };
+    return {
+      result: reader[isAdmitted ? 'readTyped' : 'readBounded'](step, counters, resultBytesMax),
+      version,
+    };
   }
 
   end(transaction: number): void {

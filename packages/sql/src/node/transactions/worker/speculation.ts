@@ -8,7 +8,7 @@
  * data has another. Safety therefore depends on neither the lock nor a clock. If the data changes under an open transaction, its statements run again,
  * and it continues only if their results are the ones that the client has seen.
  */
-import type { SqlFailure, SqlResult } from '../../../results.ts';
+import { mayBeLong, type SqlFailure, type SqlResult } from '../../../results.ts';
 import {
   type Counters,
   type ForeignKeys,
@@ -95,9 +95,10 @@ export class Speculation {
     const executor = this.#executor;
     const transaction = this.#resume(call);
     if (transaction === null) return conflict;
-    if (!isAdmitted && step.kind === 'sql' && !executor.isBounded(step.sql))
-      return { status: 'mayBeLong', writes: this.#writesOf(transaction) };
-    const result = executor.step(step, optionsOf(transaction));
+    const result = isAdmitted
+      ? executor.step(step, optionsOf(transaction))
+      : this.#runIfShort(transaction, step);
+    if (result === mayBeLong) return { status: 'mayBeLong', writes: this.#writesOf(transaction) };
     const counters = { ...transaction.counters, ...executor.connection.counters };
     if (!executor.isOpen) {
       this.forget(call.transaction);
@@ -216,8 +217,17 @@ export class Speculation {
     const executor = this.#executor;
     if (isSameData)
       return this.#isRead(step) || executor.continuesAfter(step, executor.step(step, replayOptions));
-    const now = executor.step(step, optionsOf(transaction));
+    const short = this.#runIfShort(transaction, step);
+    const now = short === mayBeLong ? executor.step(step, optionsOf(transaction)) : short;
     return executor.isOpen && isUnchanged(now, result);
+  }
+
+  #runIfShort(transaction: Transaction, step: Step): SqlResult {
+    const executor = this.#executor;
+    const options = optionsOf(transaction);
+    return step.kind !== 'sql' || executor.isBounded(step.sql)
+      ? executor.step(step, options)
+      : executor.readMetered(step, options);
   }
 
   #withdraw(transaction: Transaction): void {

@@ -1,0 +1,192 @@
+/**
+ * Stops a query that visits too many rows, although the SQLite binding cannot interrupt a statement.
+ *
+ * Whether a join or an aggregate is cheap depends on the data, and only running it shows that. So each of its tables is shadowed by a common table
+ * expression that calls a function for each visited row, and that function throws at the limit. The query runs in this form only if its bytecode shows
+ * that no loop escapes the function: see `bounded-programs.ts`. Recursive and window queries and virtual tables fail that check.
+ */
+import type { SqlValue } from '@cluster/transactions';
+import { sqlTokens } from '@cluster/transactions/thread';
+import { mayBeLong, type SqlColumn, type SqlResult } from '../../results.ts';
+import type { Statement } from '../../statements.ts';
+import { isBoundedProgram, type ProgramLimits, rowMeter } from './bounded-programs.ts';
+import type { Connection } from './connection.ts';
+import { withCommonTables } from './internal-tables.ts';
+import { quotedName, rowIdOf } from './row-ids.ts';
+
+const threadLimits: ProgramLimits = { operationsMax: 20_000, iterationsMax: 20_000, allowsAnyFunction: true };
+/** For a query whose rows are expensive, such as large strings. */
+const threadTimeMaxMs = 1000;
+const knownMax = 512;
+const keptTextLength = 16 * 1024;
+/** The shadows have no rowids, and would ignore `NOT INDEXED`. */
+const needsRealTable = /rowid|\b(?:oid|indexed)\b/i;
+
+interface Metered {
+  readonly sql: string;
+  /** Those of the original query. */
+  readonly columns: readonly SqlColumn[];
+}
+
+/** The meter of one connection. */
+export class RowMeter {
+  readonly #connection: Connection;
+  #visitsLeft = 0;
+  #dueMs = Infinity;
+  /** By their SQL, under one schema. Null: the query cannot be metered. */
+  #known = { schema: NaN, queries: new Map<string, Metered | null>() };
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+    const visit = (): number => {
+      if (this.#dueMs !== Infinity && performance.now() > this.#dueMs) this.#visitsLeft = 0;
+      if (--this.#visitsLeft < 0) throw new Error('the query visits too many rows');
+      return 1;
+    };
+    connection.database.define(rowMeter, visit, false);
+  }
+
+  /** Whether the last query was stopped. */
+  get hasStopped(): boolean {
+    return this.#visitsLeft < 0;
+  }
+
+  /** Sets the limits of the next query. */
+  start(visitsMax: number, timeMaxMs = Infinity): void {
+    this.#visitsLeft = visitsMax;
+    this.#dueMs = timeMaxMs === Infinity ? Infinity : performance.now() + timeMaxMs;
+  }
+
+  /**
+   * Runs a query in a worker thread, inside an open SQLite transaction.
+   * @param schema a number that changes with the schema.
+   * @returns `mayBeLong` if it cannot be metered, or was stopped.
+   */
+  execute(
+    query: Statement,
+    values: readonly SqlValue[],
+    { resultBytesMax, visitsMax, schema }: Record<'resultBytesMax' | 'visitsMax' | 'schema', number>,
+  ): SqlResult {
+    this.start(visitsMax, threadTimeMaxMs);
+    const metered = this.#find(query.sql, schema);
+    if (metered === null) return mayBeLong;
+    const result = this.#connection.execute({ ...query, sql: metered.sql }, values, resultBytesMax, 'query');
+    if (!result.ok) return this.hasStopped ? mayBeLong : result;
+    if (result.columns.length === 0) return result;
+    const { columns } = metered;
+    return {
+      ...result,
+      columns: columns.map(({ name }) => name),
+      ...(result.types && { types: columns.map(({ type }) => type) }),
+    };
+  }
+
+  /**
+   * The query with the meter in each loop; null if that is impossible.
+   * @param sources the tables and views that it reads.
+   */
+  rewrite(
+    sql: string,
+    sources: ReadonlySet<string>,
+    until: 'row' | 'end',
+    limits: ProgramLimits,
+  ): string | null {
+    try {
+      const names = new Set(
+        Array.from(sources, (name) => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase())),
+      );
+      const metered = withCommonTables(
+        unqualified(sql),
+        [...names].flatMap((name) => this.#shadowOf(name)),
+      );
+      return isBoundedProgram(this.#connection.programOf(metered), until, limits) ? metered : null;
+    } catch {
+      // For example, the query has a common table expression with the name of a table.
+      return null;
+    }
+  }
+
+  #find(sql: string, schema: number): Metered | null {
+    if (this.#known.schema !== schema || this.#known.queries.size >= knownMax)
+      this.#known = { schema, queries: new Map() };
+    let metered = this.#known.queries.get(sql);
+    if (metered === undefined) {
+      metered = this.#compile(sql);
+      if (sql.length <= keptTextLength) this.#known.queries.set(sql, metered);
+    }
+    return metered;
+  }
+
+  #compile(original: string): Metered | null {
+    try {
+      const { statement, sources } = this.#connection.prepareQuery(original);
+      const sql = this.rewrite(original, sources, 'end', threadLimits);
+      return sql === null ? null : { sql, columns: statement.typedColumns };
+    } catch {
+      return null;
+    }
+  }
+
+  /** None for what is no table or view of the database. @throws Error if a shadow could change the result. */
+  #shadowOf(source: string): readonly string[] {
+    const connection = this.#connection;
+    const found = connection.all<{ schema: string; type: string }>(
+      'SELECT schema, type FROM temp.pragma_table_list WHERE name = ? COLLATE NOCASE',
+      source,
+    );
+    if (found.some(({ schema }) => schema !== 'main')) throw new Error('it reads a temporary table');
+    const [row] = connection.all<{ name: string; sql: string }>(
+      "SELECT name, sql FROM main.sqlite_schema WHERE type IN ('table', 'view') AND name = ? COLLATE NOCASE",
+      source,
+    );
+    if (row === undefined) return [];
+    const name = quotedName(row.name);
+    if (found[0]?.type === 'view') {
+      const { columns, query } = partsOfView(row.sql);
+      return [`${name}${columns} AS NOT MATERIALIZED (${unqualified(query)}\n)`];
+    }
+    // The argument ties the call to the table's loop. Every index has the key, so the meter comes before any filter.
+    const key = rowIdOf(connection, row.name) ?? this.#firstKeyColumn(row.name);
+    return [`${name} AS NOT MATERIALIZED (SELECT * FROM main.${name} WHERE ${rowMeter}(${key}))`];
+  }
+
+  #firstKeyColumn(table: string): string {
+    const [column] = this.#connection.all<{ name: string }>(
+      "SELECT name FROM temp.pragma_table_info(?, 'main') WHERE pk = 1",
+      table,
+    );
+    if (column === undefined) throw new Error('the table has no key');
+    return quotedName(column.name);
+  }
+}
+
+const tokensOf = (sql: string): readonly { start: number; end: number; word: string }[] =>
+  Array.from(sqlTokens(sql), ({ start, end }) => ({ start, end, word: sql.slice(start, end).toLowerCase() }));
+
+/**
+ * Removes `main.`, which Prisma writes before every table, and which would bypass the shadows.
+ * @throws Error if the query needs the real tables.
+ */
+function unqualified(sql: string): string {
+  if (needsRealTable.test(sql)) throw new Error('it needs the real tables');
+  if (!/main/i.test(sql)) return sql;
+  const tokens = tokensOf(sql);
+  const places = tokens.flatMap(({ word }, at) => (/^["'`[]?main["'`\]]?$/.test(word) ? [at] : []));
+  // `main` may also be an alias, and a common table expression could capture the name.
+  if (places.some((at) => tokens[at + 1]?.word !== '.') || tokens.some(({ word }) => word === 'with'))
+    return sql;
+  let [text, copied] = ['', 0];
+  for (const at of places) {
+    text += `${sql.slice(copied, tokens[at]?.start)} `;
+    copied = tokens[at + 1]?.end ?? sql.length;
+  }
+  return text + sql.slice(copied);
+}
+
+/** Splits `CREATE VIEW name (columns) AS query`. */
+function partsOfView(sql: string): { readonly columns: string; readonly query: string } {
+  const tokens = tokensOf(sql);
+  const as = tokens.findIndex(({ word }) => word === 'as');
+  const open = tokens.slice(0, as).find(({ word }) => word === '(');
+  return { columns: open ? sql.slice(open.start, tokens[as]?.start) : '', query: sql.slice(tokens[as]?.end) };
+}
