@@ -21,7 +21,7 @@ const full = new ClusterError({
 });
 
 /** A copy whose work fails, and what came of it after some seconds. */
-function copy(attemptsThatFail: number, { isAlone = true, mayPass = true } = {}) {
+function copy(attemptsThatFail: number, { isAlone = true, mayPass = true, isShortage = false } = {}) {
   const seen = {
     attempts: 0,
     outcome: null as Outcome<string> | null,
@@ -35,6 +35,7 @@ function copy(attemptsThatFail: number, { isAlone = true, mayPass = true } = {})
           ++seen.attempts > attemptsThatFail ? { ok: true, value: 'applied' } : { ok: false, error: full },
         ),
       mayPass: () => seen.mayPass,
+      isShortage: () => isShortage,
       hasSucceededElsewhere: async () => !isAlone,
       onObstacle: (error) => (seen.obstacle = error),
     },
@@ -58,6 +59,12 @@ it('gives up after some attempts when another copy could', async () => {
   expect(seen.obstacle).toBeNull();
   await vi.advanceTimersByTimeAsync(10_000);
   expect(seen).toMatchObject({ attempts: 3, outcome: { ok: false, error: full } });
+});
+
+it('keeps retrying while it lacks disk space, also when another replica has applied the entries', async () => {
+  const seen = copy(100, { isAlone: false, isShortage: true });
+  await vi.advanceTimersByTimeAsync(100_000);
+  expect(seen).toMatchObject({ outcome: { ok: true, value: 'applied' }, obstacle: null });
 });
 
 it('ends with its database', async () => {

@@ -28,14 +28,14 @@ it('a node without free files is no result of a statement', () => {
   expect(isNodeFailure(new Error('UNIQUE constraint failed: t.a'))).toBe(false);
 });
 
-it('a write that meets a fault of this node runs again, without files, and happens once', () => {
+it('a write that meets a fault of this node runs again with other temporary files, and is applied once', () => {
   replica.run('CREATE TABLE t (a, at DEFAULT (random()))');
   const begun = vi.spyOn(Connection.prototype, 'inMemory');
   vi.spyOn(Connection.prototype, 'execute').mockImplementationOnce(() => {
     throw noFiles;
   });
   expect(replica.run('INSERT INTO t (a) VALUES (1) RETURNING a')).toMatchObject({ ok: true, rows: [[1]] });
-  expect(begun).toHaveBeenCalledOnce();
+  expect(begun).not.toHaveBeenCalled();
   expect(replica.run('SELECT count(*) FROM t')).toMatchObject({ rows: [[1]] });
 });
 
@@ -95,6 +95,29 @@ it('a write for which the disk is too small gives the space back, and runs again
   disk.bytes = 20 * mebibyte;
   expect(replica.run(makesMuch)).toMatchObject({ ok: true, rowsAffected: 5000 });
   expect(replica.run('SELECT count(*) FROM t')).toMatchObject({ rows: [[5000]] });
+});
+
+it('a write whose temporary files fit nowhere does not fall back to memory, and runs once they do', () => {
+  replica.run('CREATE TABLE t (a)');
+  const free = vi.spyOn(DiskSpace.prototype, 'freeBytes', 'get').mockReturnValue(20 * mebibyte);
+  const inMemory = vi.spyOn(Connection.prototype, 'inMemory');
+  const failing = vi.spyOn(Connection.prototype, 'execute').mockImplementation(() => {
+    throw full;
+  });
+  expect(() => replica.run('INSERT INTO t VALUES (1)')).toThrow(full.message);
+  expect(inMemory).not.toHaveBeenCalled();
+  failing.mockRestore();
+  free.mockReturnValue(30 * mebibyte);
+  expect(replica.run('INSERT INTO t VALUES (1)')).toMatchObject({ ok: true, rowsAffected: 1 });
+});
+
+it('a table without free rowids gives a result, also on a disk with little space', () => {
+  replica.run('CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT)');
+  replica.run('INSERT INTO t VALUES (1); UPDATE sqlite_sequence SET seq = 9223372036854775807');
+  vi.spyOn(DiskSpace.prototype, 'freeBytes', 'get').mockReturnValue(20 * mebibyte);
+  expect(replica.run('INSERT INTO t DEFAULT VALUES')).toMatchObject({
+    error: expect.stringContaining('maximum rowid') as string,
+  });
 });
 
 it('a file system that does not tell its free space keeps nobody from writing', () => {

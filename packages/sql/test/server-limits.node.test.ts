@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { Agent, type IncomingMessage, request } from 'node:http';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -90,7 +90,7 @@ describe('limits', () => {
   it('closes the oldest idle connections for new ones, and never an authenticated one', async () => {
     const server = await serve({ connectionsMax: 8 });
     const { ask } = await socketTo(server);
-    const idle = [];
+    const idle: Socket[] = [];
     for (let i = 0; i < 12; i++)
       await once((idle[i] = connect(portOf(server), '127.0.0.1').on('error', () => undefined)), 'connect');
     expect((await post(server, [])).status).toBe(200);

@@ -48,6 +48,7 @@ import type { Batch } from './apply/batch-parts.ts';
 import { BlockChecksums } from './integrity/block-checksums.ts';
 import { serveGateways } from './clients/gateway-service.ts';
 import { savepointStatement } from './sqlite/control-statements.ts';
+import { DiskPause } from './apply/disk-pause.ts';
 import { DiskSpace } from './apply/disk-space.ts';
 import type { Applied, ApplyOptions } from './engine.ts';
 import { inCurrentWording } from './legacy/error-wording.ts';
@@ -64,7 +65,8 @@ import { settle } from './threads/settle.ts';
 import type { ShortResult } from './reads/short-reads.ts';
 import { type DryRunCall, DryRuns } from './admission/dry-runs.ts';
 import { LongWork } from './apply/long-work.ts';
-import { checkVacuumSpace, isVacuum, vacuumSettings, vacuumSql } from './apply/vacuum.ts';
+import { isVacuum, vacuumSettings, vacuumSql } from './apply/vacuum.ts';
+import { checkVacuumSpace } from './apply/vacuum-space.ts';
 
 /** The data directory and the limits of a database. */
 export interface SqliteOptions {
@@ -194,6 +196,7 @@ export class SqliteDatabase implements Database {
   readonly #sharable = new BlockCopier();
   #hasAppliedElsewhere: (index: number) => Promise<boolean> = () => Promise.resolve(false);
   readonly #disk: DiskSpace;
+  readonly #pause: DiskPause;
   #obstacle: ClusterError | null = null;
   /** Of the batch that was applied last. */
   #lockOutcomes: readonly LockOutcome[] = [];
@@ -213,6 +216,7 @@ export class SqliteDatabase implements Database {
     this.#applying = { skipEntries, currentEntry: new SharedArrayBuffer(8) };
     this.#dir = dir;
     this.#disk = new DiskSpace(dir);
+    this.#pause = new DiskPause(dir);
     this.logDir = join(dir, 'log');
     this.#resultBytesMax = resultBytesMax;
     this.#program = worker;
@@ -260,6 +264,7 @@ export class SqliteDatabase implements Database {
     this.#snapshots = new Snapshots({
       path,
       files: this.#files,
+      pause: this.#pause,
       replace: (index) => this.#replace(index),
     });
   }
@@ -389,8 +394,8 @@ export class SqliteDatabase implements Database {
       queueDepth: Math.max(0, pending - 1) + (reading?.waiting ?? 0),
       utilization: Math.min(1, pending),
       stuckMs: reading?.stuckMs ?? 0,
-      // While no replica can apply the entry, the attempts are no progress.
-      ...(applying !== undefined && this.#obstacle === null && { applying }),
+      // While the entry cannot be applied, the attempts are no progress.
+      ...(applying !== undefined && this.#obstacle === null && this.#pause.error === null && { applying }),
       ...(hasLongTransaction && { hasLongTransaction }),
     };
   }
@@ -443,6 +448,7 @@ export class SqliteDatabase implements Database {
         {
           work: (tried) => this.#apply(batch, tried),
           mayPass: () => this.#open?.writer.hasFailed === false,
+          isShortage: (error) => this.#pause.report(error),
           hasSucceededElsewhere: () => this.#hasAppliedElsewhere(batch.lastIndex),
           onObstacle: (error) => this.#setObstacle(error),
         },
@@ -488,13 +494,20 @@ export class SqliteDatabase implements Database {
 
   /** @returns a ClusterError `SQL_WRITES_WAIT` or `SQL_DISK_FULL` while writes would block, or fill the disk */
   obstacle(): ClusterError | null {
-    return this.#obstacle ?? (this.#open !== null && this.#disk.isUsedUp ? diskFull(this.#dir) : null);
+    const { error } = this.#pause;
+    const isFull = error?.code === 'DISK_FULL' || (this.#open !== null && this.#disk.isUsedUp);
+    return this.#obstacle ?? (isFull ? diskFull(this.#dir) : error);
+  }
+
+  /** Calls the listener when this replica pauses for lack of disk space or file descriptors, and with null when it resumes. */
+  onDiskProblem(listener: (error: ClusterError | null) => void): () => void {
+    return this.#pause.listen(listener);
   }
 
   /** Called by the manager when it is created. */
   attach(host: DatabaseHost): void {
     this.#local.host = host;
-    serveGateways(host);
+    serveGateways(host, this.#disk);
   }
 
   /** Called by the manager when it has started. */
@@ -564,8 +577,9 @@ export class SqliteDatabase implements Database {
     return this.#dryRuns?.admit(script, call);
   }
 
-  #checkVacuumSpace(): void {
-    checkVacuumSpace(this.#open?.reading.position()?.usedBytes ?? 0, this.#disk.freeBytes);
+  #checkVacuumSpace(): Promise<void> {
+    const usedBytes = this.#open?.reading.position()?.usedBytes ?? 0;
+    return checkVacuumSpace({ usedBytes, freeBytes: this.#disk.freeBytes }, this.#local.host?.channel);
   }
 
   /** Waits until the cluster has agreed on the newest command version, but only in the first moments: a mixed cluster will not. */

@@ -26,9 +26,9 @@ import { hasSecureSeed, secureSeedRules } from '../seed.ts';
 import { usualSettings } from '../settings.ts';
 import { type Batch, type Part, partsOf } from './apply/batch-parts.ts';
 import { Connection } from './sqlite/connection.ts';
-import { DiskSpace } from './apply/disk-space.ts';
 import { DivergenceCheck } from './integrity/worker/divergence-check.ts';
 import { Executor } from './apply/worker/executor.ts';
+import { FaultRecovery } from './apply/worker/fault-recovery.ts';
 import { writeOnce } from './apply/worker/idempotency-keys.ts';
 import {
   metaValue,
@@ -36,7 +36,7 @@ import {
   refuseOlderReleases,
   setMetaValue,
 } from './sqlite/internal-schema.ts';
-import { full, isCorrupt, isNodeFailure } from './sqlite/node-failures.ts';
+import { full, isCorrupt, isFull } from './sqlite/node-failures.ts';
 import type { PageChecksums } from './integrity/worker/page-checksums.ts';
 import { Rehearsal, type Rehearsed } from './transactions/worker/rehearsal.ts';
 import { Speculation } from './transactions/worker/speculation.ts';
@@ -106,7 +106,7 @@ export class SqlEngine {
   readonly #rehearsal: Rehearsal;
   readonly #speculation: Speculation;
   readonly #divergence: DivergenceCheck;
-  readonly #disk: DiskSpace;
+  readonly #faults: FaultRecovery;
   #holder: RuledHolder | null = null;
   #rules = 0;
   /** Identifies the last write, by its log index or its script id; see `speculation.ts`. 0 until the first command of version 3. */
@@ -140,7 +140,7 @@ export class SqlEngine {
       () => this.#rules,
     );
     this.wal = new WalFile(this.#connection.database, path, pageChecksums);
-    this.#disk = new DiskSpace(dirname(path));
+    this.#faults = new FaultRecovery(this.#connection, this.wal, path);
     openInternalTables(this.#connection);
     this.#loadState();
     checkRules(this.#rules);
@@ -227,8 +227,7 @@ export class SqlEngine {
       return rehearsal.run(statements, isAdmitted);
     } catch (error) {
       rehearsal.end();
-      if (!isNodeFailure(error) || this.#hasFilledDisk(error)) throw error;
-      return this.#connection.inMemory(() => {
+      return this.#faults.retry(error, () => {
         try {
           const again = rehearsal.run([...earlier, ...statements], isAdmitted);
           return { ...again, results: again.results.slice(earlier.length), isOpen: false };
@@ -247,7 +246,7 @@ export class SqlEngine {
       return work(this.#speculation);
     } catch (error) {
       this.#speculation.suspend();
-      this.#hasFilledDisk(error);
+      this.#faults.hasFilledDisk(error);
       throw error;
     }
   }
@@ -264,11 +263,11 @@ export class SqlEngine {
   }
 
   #applyWithSettings(part: Part): Applied {
-    if (this.#disk.isTooLarge(part.lastIndex)) throw new Error(full);
+    if (this.#faults.disk.isTooLarge(part.lastIndex)) throw new Error(full);
     const vacuums =
       part.settings.vacuum === true && this.#holder === null && !this.#skipped.has(part.lastIndex);
     this.#currentEntry[0] = part.entries[0]?.entry.index ?? 0;
-    this.#vacuumed = vacuums ? this.#despiteFaults(part, () => vacuum(this.#connection)) : null;
+    this.#vacuumed = vacuums ? this.#despiteFaults(part, () => vacuum(this.#connection), false) : null;
     this.#connection.settings = part.settings;
     try {
       return this.#despiteFaults(part, () => this.#apply(part));
@@ -277,29 +276,18 @@ export class SqlEngine {
     }
   }
 
-  /**
-   * After an apparent failure of this node's memory or files, repeats the work in memory. That needs no further file, and shows whether a statement
-   * is the cause.
-   * @throws Error for a failure of this node
-   */
-  #despiteFaults<T>(part: Part, work: () => T): T {
+  /** @throws Error for a failure of this node; see {@link FaultRecovery} */
+  #despiteFaults<T>(part: Part, work: () => T, hasStatements = true): T {
     try {
       return work();
-    } catch (error) {
-      if (!isNodeFailure(error)) throw error;
-      if (this.#hasFilledDisk(error)) {
-        this.#disk.noteTooLarge(part.lastIndex);
+    } catch (failure) {
+      try {
+        return this.#faults.retry(failure, work, hasStatements);
+      } catch (error) {
+        if (isFull(error)) this.#faults.disk.noteTooLarge(part.lastIndex);
         throw error;
       }
-      return this.#connection.inMemory(work);
     }
-  }
-
-  /** If the disk is full, also frees the space that the rolled-back work has taken. */
-  #hasFilledDisk(error: unknown): boolean {
-    const isFull = this.#disk.isCauseOf(error);
-    if (isFull) this.wal.cutOffUndone();
-    return isFull;
   }
 
   /** Applies a part of a batch in one SQLite transaction. */

@@ -3,7 +3,7 @@
  *
  * It cannot share a transaction with the applied index. A replica that crashes in between runs it again, which changes nothing: the rowids are dense.
  */
-import { ClusterError, describeError } from '@cluster/core/thread';
+import { describeError } from '@cluster/core/thread';
 import { noRows, type SqlResult } from '../../results.ts';
 import { type Settings, usualSettings } from '../../settings.ts';
 import type { Connection } from '../sqlite/connection.ts';
@@ -37,19 +37,5 @@ export function vacuum(connection: Connection): SqlResult {
   }
 }
 
-/**
- * A committed `VACUUM` that fits on no disk would block all writes. It copies the pages in use twice: to a temporary file, and to the WAL.
- * @throws ClusterError `SQL_DISK_FULL`
- */
-export function checkVacuumSpace(usedBytes: number, freeBytes: number): void {
-  const neededBytes = 2 * usedBytes + 32 * mebibyte;
-  if (freeBytes >= neededBytes) return;
-  throw new ClusterError({
-    code: 'SQL_DISK_FULL',
-    fault: 'environment',
-    message: `VACUUM needs ${Math.ceil(neededBytes / mebibyte)} MiB of free disk space, and this node has ${Math.floor(freeBytes / mebibyte)} MiB.`,
-    advice:
-      'Free disk space on every replica, or delete more rows first. New rows reuse the space of deleted ones without VACUUM.',
-    retry: 'useless',
-  });
-}
+/** The free space that it needs. It copies the pages in use twice: to a temporary file, and to the WAL. */
+export const vacuumBytesOf = (usedBytes: number): number => 2 * usedBytes + 32 * mebibyte;

@@ -20,11 +20,16 @@ interface Served extends Pick<TransactionOptions, 'client' | 'state'> {
 
 const unavailable: GatewayResponse = { isUnavailable: true };
 
-export function serveGateways({ channel, manager }: DatabaseHost): void {
+export function serveGateways(
+  { channel, manager }: DatabaseHost,
+  disk: { readonly freeBytes: number },
+): void {
   const service = new GatewayService(manager);
-  channel.serve(async (bytes) =>
-    packResponse(await service.answer(readRequest(bytes)).catch(failureResponse)),
-  );
+  channel.serve(async (bytes) => {
+    const request = readRequest(bytes);
+    if (request.type === 'space') return packResponse({ freeBytes: disk.freeBytes });
+    return packResponse(await service.answer(request).catch(failureResponse));
+  });
 }
 
 class GatewayService {
@@ -36,7 +41,7 @@ class GatewayService {
     this.#cluster = cluster;
   }
 
-  async answer(request: GatewayRequest): Promise<GatewayResponse> {
+  async answer(request: Exclude<GatewayRequest, { type: 'space' }>): Promise<GatewayResponse> {
     if (request.type === 'begin') return this.#begin(request);
     if (request.type === 'describe') {
       const access = ClusterAccess.of(this.#cluster);

@@ -23,6 +23,8 @@ const request = z.discriminatedUnion('type', [
   z.object({ type: z.literal('run'), id, script }),
   z.object({ type: z.enum(['commit', 'rollback']), id }),
   z.object({ type: z.literal('describe'), sql: z.string() }),
+  /** From any node, before a `VACUUM`. */
+  z.object({ type: z.literal('space') }),
 ]);
 
 export type GatewayRequest = z.infer<typeof request>;
@@ -35,6 +37,7 @@ export interface GatewayResponse {
   readonly counters?: Counters;
   readonly result?: SqlSuccess;
   readonly columns?: readonly SqlColumn[];
+  readonly freeBytes?: number;
   readonly error?: Pick<SqliteError, 'code' | 'reason' | 'extendedCode' | 'rawCode'>;
 }
 

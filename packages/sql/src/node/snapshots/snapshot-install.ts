@@ -5,6 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import { toPromise } from '@cluster/core';
 import { renameDurably } from '@cluster/core/node';
 import type { StateImages } from '@cluster/transactions';
+import { DiskSpace } from '../apply/disk-space.ts';
 import { checksumFileOf, encodeChecksums } from '../integrity/checksum-file.ts';
 import { markerOf } from '../integrity/corruption.ts';
 import { DatabaseFile } from '../sqlite/driver.ts';
@@ -22,6 +23,9 @@ import { failed } from '../threads/thread.ts';
 
 export type ByteSource = Parameters<StateImages['install']>[1];
 
+/** Runs a step, and repeats it while the disk is full or the process has no free file descriptor. */
+export type Retry = <T>(step: () => Promise<T> | T) => Promise<T>;
+
 /** One large flush at the end would delay the flushes of the Raft log. */
 const chunksPerSync = 16;
 
@@ -32,17 +36,20 @@ const stagedOf = (path: string): string => `${path}.installing`;
  * Writes the snapshot and its checksums beside the database, for {@link finishInstall}.
  * @param index the last Raft log entry that the snapshot covers.
  */
-export async function stageSnapshot(path: string, index: number, source: ByteSource): Promise<void> {
+export async function stageSnapshot(
+  path: string,
+  index: number,
+  source: ByteSource,
+  retry: Retry,
+): Promise<void> {
   const received = `${path}.image-new`;
   try {
-    const checksums = await receive(received, source);
-    const version = checkpointedVersionOf(received);
+    const checksums = await receive(received, source, retry);
+    const version = await retry(() => checkpointedVersionOf(received));
     if (version.appliedIndex > index)
       throw failed(`a snapshot for Raft log entry ${index} contains the later entry ${version.appliedIndex}`);
-    await writeFile(checksumFileOf(received), encodeChecksums({ ...checksums, version }), {
-      mode: 0o600,
-      flush: true,
-    });
+    const encoded = encodeChecksums({ ...checksums, version });
+    await retry(() => writeFile(checksumFileOf(received), encoded, { mode: 0o600, flush: true }));
   } catch (error) {
     await Promise.all([received, checksumFileOf(received)].map((file) => rm(file, { force: true })));
     throw error;
@@ -89,10 +96,15 @@ async function copyStaged(path: string): Promise<void> {
     rmSync(file, { force: true });
 }
 
-async function receive(path: string, source: ByteSource): Promise<{ pageBytes: number; ofPages: number[] }> {
+async function receive(
+  path: string,
+  source: ByteSource,
+  retry: Retry,
+): Promise<{ pageBytes: number; ofPages: number[] }> {
   const ofPages: number[] = [];
   let [pageBytes, chunks] = [0, 0];
-  const file = await open(path, 'w', 0o600);
+  const disk = new DiskSpace(dirname(path));
+  const file = await retry(() => open(path, 'w', 0o600));
   try {
     for await (const chunk of wholeChunks(source)) {
       if (chunks === 0 && chunk.length >= headerBytes) {
@@ -101,6 +113,7 @@ async function receive(path: string, source: ByteSource): Promise<{ pageBytes: n
       }
       if (!isPageSize(pageBytes) || chunk.length % pageBytes !== 0) throw notDatabase();
       for (const page of pagesIn(chunk, pageBytes)) ofPages.push(checksumOf(page));
+      await retry(() => disk.checkRoomFor(chunk.length));
       await file.appendFile(chunk);
       if (++chunks % chunksPerSync === 0) await file.datasync();
     }

@@ -1,6 +1,7 @@
 /** Raft snapshots: the whole database as a SQLite file, for a replica that lags or is corrupt, and for backups. */
 import { open, rm } from 'node:fs/promises';
 import { type Done, toPromise } from '@cluster/core';
+import type { DiskPause } from '../apply/disk-pause.ts';
 import type { PinnedPages } from '../integrity/worker/page-checksums.ts';
 import type { ReplicaFiles } from '../files/replica-files.ts';
 import { settle } from '../threads/settle.ts';
@@ -11,6 +12,7 @@ export interface SnapshotsOptions {
   /** The database file. */
   readonly path: string;
   readonly files: ReplicaFiles;
+  readonly pause: DiskPause;
   /** Switches to the staged snapshot. */
   readonly replace: (index: number) => Promise<void>;
 }
@@ -63,10 +65,10 @@ export class Snapshots {
   }
 
   async #install(index: number, image: ByteSource): Promise<void> {
-    const { path, files, replace } = this.#options;
+    const { path, files, pause, replace } = this.#options;
     try {
       await files.lock();
-      await stageSnapshot(path, index, image);
+      await stageSnapshot(path, index, image, (step) => pause.retry(step, () => files.isLocked));
     } finally {
       image.close();
     }

@@ -1,0 +1,66 @@
+/** Tracks whether this replica is paused for lack of disk space or file descriptors. It resumes by itself. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type ClusterError, describeError, diskError } from '@cluster/core';
+import { full } from '../sqlite/node-failures.ts';
+
+const retryMs = 500;
+
+export class DiskPause {
+  readonly #dir: string;
+  readonly #listeners = new Set<(error: ClusterError | null) => void>();
+  #error: ClusterError | null = null;
+
+  constructor(dir: string) {
+    this.#dir = dir;
+  }
+
+  /** Null: it is not paused. */
+  get error(): ClusterError | null {
+    return this.#error;
+  }
+
+  listen(listener: (error: ClusterError | null) => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** @param failure of the last attempt; null: it has succeeded. @returns whether that is a reason to pause. */
+  report(failure: unknown): boolean {
+    const error = failure === null ? null : this.#shortageOf(failure);
+    if (error?.code === this.#error?.code) return error !== null;
+    this.#error = error;
+    for (const listener of this.#listeners) listener(error);
+    return error !== null;
+  }
+
+  /** Repeats a step while it fails for such a reason. @param isOpen whether the database is still in use. */
+  async retry<T>(step: () => Promise<T> | T, isOpen: () => boolean): Promise<T> {
+    try {
+      for (;;) {
+        try {
+          return await step();
+        } catch (error) {
+          if (!this.report(error) || !isOpen()) throw error;
+        }
+        await sleep(retryMs);
+      }
+    } finally {
+      this.report(null);
+    }
+  }
+
+  /** Failures of the writer thread arrive as text. */
+  #shortageOf(failure: unknown): ClusterError | null {
+    const text = describeError(failure);
+    const paused = `The database in ${this.#dir} is paused`;
+    if (text.includes(full) || /\b(?:ENOSPC|EDQUOT)\b/.test(text))
+      return diskError('DISK_FULL', `${paused}, because its disk is full.`, failure);
+    if (/\b(?:EMFILE|ENFILE)\b/.test(text))
+      return diskError(
+        'DISK_TOO_MANY_FILES',
+        `${paused}, because the process has no free file descriptor.`,
+        failure,
+      );
+    return null;
+  }
+}
