@@ -1,5 +1,5 @@
 /** The client of a running node's admin socket, which is in its data directory. */
-import { type IncomingMessage, request } from 'node:http';
+import { type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
@@ -22,7 +22,7 @@ interface NodeConversation {
 /**
  * Sends a request to the node that is running on a local data directory.
  * @param path an endpoint such as `/status` or `/readyz`; with a body, a command such as `/add`.
- * @param options `timeoutMs`: how long to wait for the response. Default: no limit.
+ * @param options `timeoutMs`: how long to wait for the response. Default: as long as the node answers liveness probes.
  * @throws ClusterError `MANAGER_CONNECT_FAILED` if no node responds there, or the node's error with its code.
  */
 export async function askRunning(
@@ -70,8 +70,9 @@ async function open(
       const call = request({ socketPath: socket.path, path, method }, (response) =>
         resolve({ response, call }),
       );
-      call.on('error', (cause) => reject(noNode(cause)));
-      if (timeoutMs !== undefined)
+      call.on('error', (cause) => reject(ClusterError.is(cause) ? cause : noNode(cause)));
+      if (timeoutMs === undefined) void cancelIfFrozen(dataDir, call);
+      else
         call.setTimeout(timeoutMs, () => {
           reject(
             managerError(
@@ -93,6 +94,26 @@ async function open(
   }
 }
 
+/** A command may take hours, but a suspended node would keep it waiting forever. */
+async function cancelIfFrozen(dataDir: string, call: ClientRequest): Promise<void> {
+  const over = new AbortController();
+  let response: IncomingMessage | undefined;
+  call.once('response', (given) => (response = given)).once('close', () => over.abort());
+  try {
+    for (;;) {
+      await setTimeout(probeMs, undefined, { signal: over.signal });
+      await askRunning(dataDir, '/livez', undefined, { timeoutMs: responseMs }).catch(
+        (error: ClusterError) => {
+          // A node without a free connection or file descriptor refuses the probe, and is alive.
+          if (error.cause === undefined) throw error;
+        },
+      );
+    }
+  } catch (error) {
+    if (!over.signal.aborted) (response ?? call).destroy(error as ClusterError);
+  }
+}
+
 /** The error that the node has sent, as this process throws it. */
 function errorOf(failure: unknown): ClusterError {
   const parsed = failureSchema.safeParse(failure);
@@ -106,6 +127,7 @@ function errorOf(failure: unknown): ClusterError {
 
 /** How long a node may take to respond, beyond the timeout of the request itself. */
 const responseMs = 30_000;
+const probeMs = 10_000;
 
 /** Executes one statement on the node that is running on a local data directory. */
 export async function queryRunning(

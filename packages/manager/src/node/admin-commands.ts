@@ -22,13 +22,21 @@ const jsonValue = z.union([
     .strictObject({ base64: z.base64() })
     .transform(({ base64 }) => new Uint8Array(Buffer.from(base64, 'base64'))),
 ]);
+/** SQLite's limit. It is checked first, since an array reports every invalid item. */
+const paramsMax = 32_766;
+const params = z
+  .custom<unknown[]>(
+    (given) => Array.isArray(given) && given.length <= paramsMax,
+    `expected at most ${paramsMax} values`,
+  )
+  .pipe(z.array(jsonValue));
 const timeoutMs = z.number().min(1).optional();
 
 const bodies = {
   node: z.strictObject({ id: z.string().min(1).max(128), timeoutMs }),
   remove: z.strictObject({ id: z.string().min(1).max(128), bar: z.boolean().optional(), timeoutMs }),
   certificate: z.strictObject({ id: z.string(), timeoutMs }),
-  sql: z.strictObject({ sql: z.string(), params: z.array(jsonValue).default([]), timeoutMs }),
+  sql: z.strictObject({ sql: z.string(), params: params.default([]), timeoutMs }),
   restart: z.strictObject({ delayMs: z.number().min(0).optional(), soakMs: z.number().min(0).optional() }),
 };
 
@@ -90,7 +98,10 @@ function parsed<S extends z.ZodType>(schema: S, text: string): z.output<S> {
   try {
     return schema.parse(JSON.parse(text));
   } catch (cause) {
-    const why = cause instanceof z.ZodError ? z.prettifyError(cause) : describeError(cause);
+    const why =
+      cause instanceof z.ZodError
+        ? z.prettifyError({ issues: cause.issues.slice(0, 1) })
+        : describeError(cause);
     throw managerError('MANAGER_ARGUMENT_INVALID', `Invalid request body: ${why}`, { cause });
   }
 }

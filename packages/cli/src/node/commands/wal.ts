@@ -1,6 +1,7 @@
 import type { WalReport } from '@cluster/raft/node';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
+import { withElapsedTime } from '../transfer.ts';
 
 interface Options {
   readonly cut?: boolean;
@@ -15,14 +16,15 @@ export const walCommand: MakeCommand = ({ out, err }, done) =>
     .argument('<dataDir>', 'data directory of the node')
     .option(
       '--cut',
-      'truncate the WAL at the first corrupt frame, and save the rest in separate files. This can lose acknowledged writes: first read "A damaged log" in the README of @cluster/raft',
+      'truncate the WAL at the first corrupt frame, and save the rest in separate files. This can lose acknowledged writes: first read "Truncate a corrupt log" in docs/guides/disk-faults.md',
     )
     .option('--directory <name>', 'subdirectory of the WAL', 'wal')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .action(async (dataDir: string, { cut = false, directory, json }: Options) => {
       const { cutLog, inspectLog } = await import('@cluster/raft/node');
       const { dataFolderAt } = await import('@cluster/manager/node');
-      const report = await (cut ? cutLog : inspectLog)(await dataFolderAt(dataDir), directory);
+      const work = (cut ? cutLog : inspectLog)(await dataFolderAt(dataDir), directory);
+      const report = await withElapsedTime('checking', err, work);
       const isSound = report.problem === null && report.segments.every(({ damage }) => damage === null);
       const isCut = cut && report.segments.some(({ damage }) => damage !== null);
       (json ? err : out)(`${lines(report, isCut).join('\n')}\n`);
