@@ -1,4 +1,4 @@
-import { type ErrorKind, errorMaker, sharedErrors } from '@cluster/core';
+import { type ClusterError, type ErrorKind, errorMaker, sharedErrors } from '@cluster/core';
 
 /** The error codes of this package, each with its fault and advice. */
 export const leasesErrors = {
@@ -49,3 +49,9 @@ export const leasesErrors = {
 export type LeasesErrorCode = keyof typeof leasesErrors;
 
 export const leasesError = errorMaker<LeasesErrorCode>(leasesErrors);
+
+export const nodeStopped = (): ClusterError =>
+  leasesError('MANAGER_STOPPED', 'This node has left or stopped.');
+
+export const lockLost = (name: string): ClusterError =>
+  leasesError('MANAGER_LEASE_LOST', `Lock ${name} may be lost: this node's lease was not renewed in time.`);

@@ -28,7 +28,17 @@ export type { EtcdConfigInput } from './generated/options.ts';
 export { localCoordination } from './local-coordination.ts';
 export { type Claim, type ClaimListener, Claims, type ClaimsOptions } from './locks/claims.ts';
 export { ClaimsCore, type ClaimsEffect, type ClaimsInput } from './locks/claims-core.ts';
-export { type HeldLease, leaseCalls, type LeaseHolder, Leases, type NamedLeases } from './locks/leases.ts';
+export type { Jobs, OnceKey, OnceOptions, OnceResult, OnceRun } from './locks/jobs.ts';
+export {
+  type HeldLease,
+  leaseCalls,
+  type LeaseHolder,
+  Leases,
+  type Locks,
+  type NamedLeases,
+} from './locks/leases.ts';
+export type { LeasesOptions } from './locks/node-jobs.ts';
+export type { SingletonRun } from './locks/singletons.ts';
 export type { Line, Place } from './locks/lock-queues.ts';
 export type { NodeLease, NodeLeaseChange, LeaseNeed } from './node-lease/node-lease.ts';
 export { LeaseKeeper, type LeaseKeeperOptions } from './node-lease/lease-keeper.ts';

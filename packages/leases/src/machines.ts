@@ -2,5 +2,7 @@
 export { failoverMachine } from './controller/failover.machine.ts';
 export { electionMachine } from './controller/election.machine.ts';
 export { claimMachine } from './locks/claim.machine.ts';
+export { onceMachine } from './locks/once.machine.ts';
+export { singletonMachine } from './locks/singleton.machine.ts';
 export { suspicionMachine } from './controller/suspicion.machine.ts';
 export { nodeLeaseMachine } from './node-lease/node-lease.machine.ts';

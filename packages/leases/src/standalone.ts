@@ -9,6 +9,7 @@
 import { type AnyLogger, type Clock, guardedLogger, type TimerHandle, type WallClock } from '@cluster/core';
 import { formatVersion } from './coordination.ts';
 import { Leases } from './locks/leases.ts';
+import { randomId } from './locks/node-jobs.ts';
 import { LeaseKeeper } from './node-lease/lease-keeper.ts';
 import type { ControlStore } from './store/control-store.ts';
 import { nodeLeaseRecord } from './store/keys.ts';
@@ -27,8 +28,6 @@ export interface StandaloneOptions {
   readonly ttlMs?: number;
   readonly logger?: AnyLogger;
 }
-
-const randomId = (): string => Math.random().toString(36).slice(2, 14).padEnd(12, '0');
 
 /** Distributed locks on a control store that you provide. */
 export class StandaloneLeases extends Leases {

@@ -3,7 +3,18 @@
  * to Node.
  */
 export { type BrokenConstraint, brokenConstraint, type CallOptions } from '@cluster/core';
-export type { HeldLease, LeaseHolder, NamedLeases } from '@cluster/leases';
+export type {
+  HeldLease,
+  Jobs,
+  LeaseHolder,
+  Locks,
+  NamedLeases,
+  OnceKey,
+  OnceOptions,
+  OnceResult,
+  OnceRun,
+  SingletonRun,
+} from '@cluster/leases';
 export type {
   ListenOptions,
   OpenSession,

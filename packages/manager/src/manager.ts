@@ -1,6 +1,6 @@
 /** The public API of a node. It validates arguments and delegates to the features that `runtime.ts` connects. */
 import { type Address, type CallOptions, type Clients, rules, throwIfAborted } from '@cluster/core';
-import type { NamedLeases } from '@cluster/leases';
+import type { Locks } from '@cluster/leases';
 import type { Sessions } from '@cluster/sessions';
 import {
   type AppliedEntry,
@@ -67,8 +67,8 @@ const noEndpoint = (): never => {
 export class PortableManager implements AsyncDisposable {
   /** Stateful sessions: each has one owner node and a backup replica on another. */
   readonly sessions: Sessions;
-  /** Distributed locks with fencing tokens. */
-  readonly leases: NamedLeases;
+  /** Distributed locks with fencing tokens, and jobs that run on one node. */
+  readonly leases: Locks;
   /** Atomic transactions across several databases. */
   readonly transactions: Transactions;
   /** The Raft leader, as this node sees it. Using it permanently disables quiescence, unless `raft.rests` is set. */
@@ -104,7 +104,7 @@ export class PortableManager implements AsyncDisposable {
     );
     this.metadata = new ClusterMetadata(
       environment.nodeId,
-      () => runtime.running('metadata').components.membership.metadata,
+      () => this.#readable('metadata').components.membership.metadata,
     );
     this.database?.attach?.({
       manager: this,
@@ -126,12 +126,12 @@ export class PortableManager implements AsyncDisposable {
 
   /** The gossip address of this node, through which others join. @throws ClusterError `MANAGER_NOT_RUNNING` */
   get gossipAddress(): Address {
-    return this.#runtime.running('gossipAddress').components.membership.address;
+    return this.#readable('gossipAddress').components.membership.address;
   }
 
   /** The address to which clients and nodes connect. @throws ClusterError `MANAGER_NOT_RUNNING` */
   get transportAddress(): Address {
-    return this.#runtime.running('transportAddress').components.messenger.address;
+    return this.#readable('transportAddress').components.messenger.address;
   }
 
   /**
@@ -160,7 +160,7 @@ export class PortableManager implements AsyncDisposable {
 
   /** All known members, including this node. Members that are dead or have left are listed until they are reaped. */
   getClusterMembers(): readonly NodeInfo[] {
-    return this.#runtime.running('getClusterMembers').members.nodes();
+    return this.#readable('getClusterMembers').members.nodes();
   }
 
   /** The members in state `Alive`, including this node. */
@@ -482,7 +482,7 @@ export class PortableManager implements AsyncDisposable {
 
   /** The fault tolerance of the current voters, for node and datacenter failures, with advice on improving it. */
   survives(): Survival {
-    return this.#runtime.health.survives(this.#runtime.running('survives'));
+    return this.#runtime.health.survives(this.#readable('survives'));
   }
 
   /**
@@ -646,12 +646,12 @@ export class PortableManager implements AsyncDisposable {
 
   /** The revoked names and fingerprints, as far as this node knows. */
   revoked(): readonly string[] {
-    return this.#revocations('revoked').names();
+    return (this.#readable('revoked').components.revocations ?? controlStoreMissing('revoked')).names();
   }
 
   /** Whether this node is on the side of a partition that holds quorum; null unless `quorum` is configured. */
   get quorum(): QuorumView | null {
-    return this.#runtime.running('quorum').components.quorum?.view ?? null;
+    return this.#readable('quorum').components.quorum?.view ?? null;
   }
 
   /**
@@ -701,6 +701,11 @@ export class PortableManager implements AsyncDisposable {
   ): Promise<T> {
     const { tracing } = this.#environment;
     return tracing === undefined ? work() : tracing.span({ kind: 'client', ...describe(tracing) }, work);
+  }
+
+  /** For calls that need only local state. Unlike the others, they work until `leave()` has finished. */
+  #readable(what: string): ReturnType<Runtime['running']> {
+    return (this.state === 'leaving' ? this.#runtime.node : null) ?? this.#runtime.running(what);
   }
 
   #revocations(what: string): RevocationsComponent {

@@ -306,6 +306,21 @@ describe('a node that leaves', () => {
     await manager.stop();
   });
 
+  it('keeps its getters working while it announces the leave', async () => {
+    const { manager, membership } = await started();
+    const read = (): unknown => [
+      manager.gossipAddress,
+      manager.transportAddress,
+      manager.quorum,
+      manager.getAliveMembers().length,
+    ];
+    const seen = [read()];
+    membership.leave = async () => void seen.push(read());
+    await manager.leave();
+    expect(seen).toEqual([seen[0], seen[0]]);
+    await manager.stop();
+  });
+
   it('does not wait for a call that never ends', async () => {
     const { manager, membership, clock, log } = await started({ leaveTimeoutMs: 4000 });
     log.plan = () => new Promise(() => undefined);

@@ -194,7 +194,7 @@ await transaction.abort();
 console.log(await manager.transactions.inDoubt()); // → []
 //: force
 
-//# manager.leases: NamedLeases
+//# manager.leases: Locks
 //## Hold a name
 //: acquire
 const lease = await manager.leases.acquire('nightly-report', { timeoutMs: 30_000 });
@@ -202,6 +202,10 @@ if (lease.isHeld()) console.log('mine'); // → mine
 //: tryAcquire
 console.log(await n2.leases.tryAcquire('nightly-report')); // → null
 await lease.release();
+//## Run a job on one node
+//: once
+console.log(await manager.leases.once('report', '2030-01-01', () => 'sent')); // → { ran: true, value: 'sent' }
+//: singleton
 //## Look at it
 //: holder
 console.log(await manager.leases.holder('nightly-report')); // → null

@@ -9,6 +9,7 @@ import { bootstrapWorldWith } from './manager/bootstrap-world.ts';
 import { lapseIgnored } from './manager/claims-mutants.ts';
 import * as divergence from './manager/divergence-mutants.ts';
 import { divergenceWorldWith } from './manager/divergence-world.ts';
+import { keyCheckedThenWritten, lossNotReported } from './manager/jobs-mutants.ts';
 import { managerWorldWith } from './manager/manager-world.ts';
 import { checkedOnlyBeforeDrain, permitNeverExpires } from './manager/planned-stops-mutants.ts';
 import { answersWithoutCopy, lifeIgnored } from './manager/sessions-mutants.ts';
@@ -77,6 +78,8 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
         answersWithoutCopy,
         lifeIgnored,
         lapseIgnored,
+        lossNotReported,
+        keyCheckedThenWritten,
         checkedOnlyBeforeDrain,
         permitNeverExpires,
       },

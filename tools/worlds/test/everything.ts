@@ -4,6 +4,7 @@ export * from '../src/index.ts';
 export * as bootstrapMutants from '../src/manager/bootstrap-mutants.ts';
 export { bootstrapWorldWith } from '../src/manager/bootstrap-world.ts';
 export * as claimsMutants from '../src/manager/claims-mutants.ts';
+export * as jobsMutants from '../src/manager/jobs-mutants.ts';
 export * as leasesMutants from '../src/manager/leases-mutants.ts';
 export * as machineMutants from '../src/raft/machine-mutants.ts';
 export * as sessionsMutants from '../src/manager/sessions-mutants.ts';

@@ -12,7 +12,7 @@ import {
   type TimerHandle,
   type Tracer,
 } from '@cluster/core';
-import { leasesError } from '../errors.ts';
+import { nodeStopped } from '../errors.ts';
 import type { NodeLease, NodeLeaseChange } from '../node-lease/node-lease.ts';
 import type { Cancellable, Commit, ControlStore } from '../store/control-store.ts';
 import { claimRecord } from '../store/keys.ts';
@@ -173,7 +173,7 @@ export class Claims {
     this.#driver.stop();
     for (const [claim, { listener, released }] of this.#claims) {
       if (this.#core.stateOf(claim) === 'held') listener.lost();
-      else listener.failed(leasesError('MANAGER_STOPPED', 'This node has left or stopped.'));
+      else listener.failed(nodeStopped());
       for (const done of released) done();
     }
     this.#claims.clear();
@@ -339,6 +339,25 @@ export class Claims {
       if (!outcome.ok && !this.#isStopped) for (const key of remove) this.#addOrphan(key);
     });
   }
+}
+
+/**
+ * Releases a claim. Without a quorum it cannot be removed, so `done` is also called when the node lease lapses, and the removal continues
+ * in the background.
+ */
+export function releaseClaim(lease: NodeLease, claim: Claim, done: () => void): void {
+  let isDone = false;
+  const finish = (): void => {
+    watch.cancel();
+    if (isDone) return;
+    isDone = true;
+    done();
+  };
+  const watch = lease.onChange(({ type }) => {
+    if (type !== 'held') finish();
+  });
+  claim.release(finish);
+  if (!lease.isHeld()) finish();
 }
 
 /** By this part of their keys a node knows the claims of its lease. */

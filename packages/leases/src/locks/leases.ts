@@ -9,13 +9,16 @@ import {
   rules,
   throwIfAborted,
   toPromise,
-  type ValueRule,
   waitRules,
 } from '@cluster/core';
-import { leasesError } from '../errors.ts';
+import { leasesError, lockLost, nodeStopped } from '../errors.ts';
 import { nodeOfLease } from '../store/keys.ts';
-import { type Claim, Claims, type ClaimsOptions } from './claims.ts';
+import { Claims, type ClaimsOptions, releaseClaim } from './claims.ts';
+import type { Jobs, OnceKey, OnceOptions, OnceResult, OnceRun } from './jobs.ts';
+import { lockName } from './lock-name.ts';
 import type { Line } from './lock-queues.ts';
+import { type LeasesOptions, NodeJobs } from './node-jobs.ts';
+import type { SingletonRun } from './singletons.ts';
 
 /** The holder of a lock. */
 export interface LeaseHolder {
@@ -48,19 +51,9 @@ export interface HeldLease extends AsyncDisposable {
   release(): Promise<void>;
 }
 
-/** The longest name. With it the key of a claim stays within the limits of every store. */
-const nameLengthMax = 128;
-// UTF-8 replaces half of a surrogate pair by another character, so two names could become one.
-const loneSurrogate = /\p{Surrogate}/u;
-const name: ValueRule = {
-  accepts: (value) =>
-    typeof value === 'string' && value !== '' && value.length <= nameLengthMax && !loneSurrogate.test(value),
-  expected: `a well-formed string of 1 to ${nameLengthMax} characters`,
-};
-
 /** Validates the arguments of lock calls. */
 export const leaseCalls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
-  arguments: { name },
+  arguments: { name: lockName },
   options: {
     'leases.acquire': waitRules,
     'leases.tryAcquire': { signal: rules.signal },
@@ -84,23 +77,28 @@ export interface NamedLeases {
   watch(name: string, options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<LeaseHolder | null>;
 }
 
+/** Distributed locks, and the jobs that they coordinate. */
+export interface Locks extends NamedLeases, Jobs {}
+
 /** The distributed locks of one node. */
-export class Leases implements NamedLeases {
+export class Leases implements Locks {
   readonly #options: ClaimsOptions;
   /** The callback-based layer under these methods. */
   readonly claims: Claims;
+  readonly #jobs: NodeJobs;
   /** Wake the readers of `watch`. */
   readonly #readers = new Set<() => void>();
-  /** One entry per claim that is waiting or held. It cancels the wait, or asks the holder to release. */
+  /** One entry per job, and per claim that is waiting or held. It cancels the wait, or asks the holder to release. */
   readonly #interrupts = new Set<() => void>();
   /** Set while `drain` waits for the holders. */
   #onAllReleased: (() => void) | null = null;
   #isDraining = false;
   #isStopped = false;
 
-  constructor(options: ClaimsOptions) {
+  constructor(options: LeasesOptions) {
     this.#options = options;
     this.claims = new Claims(options);
+    this.#jobs = new NodeJobs(options, this.claims, (interrupt) => this.#track(interrupt));
   }
 
   async acquire(name: string, options: CallOptions = {}): Promise<HeldLease> {
@@ -134,9 +132,27 @@ export class Leases implements NamedLeases {
     return interruptible(options.signal, (signal) => this.#watch(name, signal));
   }
 
+  singleton(
+    name: string,
+    job: (run: SingletonRun) => unknown,
+    options?: Pick<CallOptions, 'signal'>,
+  ): Promise<void> {
+    return this.#jobs.singleton(name, job, options);
+  }
+
+  once<T>(
+    name: string,
+    key: OnceKey,
+    job: (run: OnceRun) => T | PromiseLike<T>,
+    options?: OnceOptions,
+  ): Promise<OnceResult<T>> {
+    return this.#jobs.once(name, key, job, options);
+  }
+
   /**
    * Prepares a graceful leave: rejects waiting and later claims, aborts the signal of each held lock, and resolves when
    * all are released, or after `timeoutMs`. The locks stay held until then, so that a holder can finish its current step.
+   * It waits for calls of `once` too, and aborts them only after `timeoutMs`.
    */
   async drain(timeoutMs: number): Promise<void> {
     this.#isDraining = true;
@@ -149,29 +165,37 @@ export class Leases implements NamedLeases {
         resolve();
       };
     });
+    this.#jobs.stop();
   }
 
   /** Rejects pending calls. Locks held here become free when this node's lease ends. */
   stop(): void {
     this.#isStopped = true;
+    this.#jobs.stop();
     this.claims.stop();
     for (const wake of this.#readers) wake();
   }
 
+  /** Makes `drain` interrupt a call and wait for it. @returns a function to call at its end. */
+  #track(interrupt: () => void): () => void {
+    if (this.#isStopped || this.#isDraining) throw nodeStopped();
+    this.#interrupts.add(interrupt);
+    return () => {
+      this.#interrupts.delete(interrupt);
+      if (this.#interrupts.size === 0) this.#onAllReleased?.();
+    };
+  }
+
   #claim(name: string, { signal, timeoutMs }: CallOptions, waits: boolean): Promise<HeldLease | null> {
     throwIfAborted(signal);
-    if (this.#isStopped || this.#isDraining) throw stopped();
     const lost = new AbortController();
     return new Promise((resolve, reject) => {
       let [isQueued, isAcquired] = [false, false];
       const interrupt = (): void => {
-        if (!isAcquired) return cancel(stopped());
+        if (!isAcquired) return cancel(nodeStopped());
         lost.abort(leasesError('MANAGER_LEASE_LOST', `Lock ${name} must be released: this node is leaving.`));
       };
-      const forget = (): void => {
-        this.#interrupts.delete(interrupt);
-        if (this.#interrupts.size === 0) this.#onAllReleased?.();
-      };
+      const forget = this.#track(interrupt);
       const end = (): void => {
         timer?.cancel();
         stopWaiting();
@@ -186,18 +210,14 @@ export class Leases implements NamedLeases {
         held: (fence) => {
           isAcquired = true;
           end();
-          const release = (): Promise<void> => this.#release(claim).then(forget);
+          const release = (): Promise<void> =>
+            new Promise<void>((released) => releaseClaim(this.#options.lease, claim, released)).then(forget);
           const isHeld = (): boolean => claim.isHeld();
           resolve({ name, fence, signal: lost.signal, isHeld, release, [Symbol.asyncDispose]: release });
         },
         lost: () => {
           forget();
-          lost.abort(
-            leasesError(
-              'MANAGER_LEASE_LOST',
-              `Lock ${name} may be lost: this node's lease was not renewed in time.`,
-            ),
-          );
+          lost.abort(lockLost(name));
         },
         failed: (error) => {
           end();
@@ -218,24 +238,7 @@ export class Leases implements NamedLeases {
               cancel(isQueued ? waitTimedOut(name, timeoutMs) : storeTimedOut(name, timeoutMs)),
             );
       const stopWaiting = onAbort(signal, () => cancel(aborted(signal as AbortSignal)));
-      this.#interrupts.add(interrupt);
       claim.begin();
-    });
-  }
-
-  /** Without a quorum the claim cannot be removed. The removal then continues in the background. */
-  #release(claim: Claim): Promise<void> {
-    const { lease } = this.#options;
-    return new Promise((resolve) => {
-      const finish = (): void => {
-        watch.cancel();
-        resolve();
-      };
-      const watch = lease.onChange(({ type }) => {
-        if (type !== 'held') finish();
-      });
-      claim.release(finish);
-      if (!lease.isHeld()) finish();
     });
   }
 
@@ -268,8 +271,6 @@ export class Leases implements NamedLeases {
     }
   }
 }
-
-const stopped = (): ClusterError => leasesError('MANAGER_STOPPED', 'This node has left or stopped.');
 
 const waitTimedOut = (name: string, timeoutMs: number): ClusterError =>
   leasesError('MANAGER_LEASE_TIMEOUT', `Timed out after ${timeoutMs} ms waiting for lock ${name}.`);

@@ -1,12 +1,23 @@
 /** `manager.leases`: available from construction, and rejects calls while the manager is not running. */
 import type { CallOptions } from '@cluster/core';
-import { type HeldLease, leaseCalls, type LeaseHolder, type NamedLeases } from '@cluster/leases';
+import {
+  type HeldLease,
+  leaseCalls,
+  type LeaseHolder,
+  type Locks,
+  type NamedLeases,
+  type OnceKey,
+  type OnceOptions,
+  type OnceResult,
+  type OnceRun,
+  type SingletonRun,
+} from '@cluster/leases';
 
-export class LeaseAccess implements NamedLeases {
-  readonly #running: (what: string) => NamedLeases;
+export class LeaseAccess implements Locks {
+  readonly #running: (what: string) => Locks;
 
   /** @param running throws where leases cannot be used now. */
-  constructor(running: (what: string) => NamedLeases) {
+  constructor(running: (what: string) => Locks) {
     this.#running = running;
   }
 
@@ -24,6 +35,23 @@ export class LeaseAccess implements NamedLeases {
 
   watch(name: string, options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<LeaseHolder | null> {
     return this.#leases('leases.watch', name, options).watch(name, options);
+  }
+
+  async singleton(
+    name: string,
+    job: (run: SingletonRun) => unknown,
+    options?: Pick<CallOptions, 'signal'>,
+  ): Promise<void> {
+    return this.#running('leases.singleton').singleton(name, job, options);
+  }
+
+  async once<T>(
+    name: string,
+    key: OnceKey,
+    job: (run: OnceRun) => T | PromiseLike<T>,
+    options?: OnceOptions,
+  ): Promise<OnceResult<T>> {
+    return this.#running('leases.once').once(name, key, job, options);
   }
 
   /** A wrong argument is told first. */

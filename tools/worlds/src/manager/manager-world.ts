@@ -11,6 +11,7 @@ import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKi
 import { type Calls, simulatedCalls } from './calls.ts';
 import { claims } from './claims-part.ts';
 import type { Frame, ManagerNode, Part, PartKind } from './frame.ts';
+import { jobs } from './jobs-part.ts';
 import { leases } from './leases-part.ts';
 import type { LogHabits } from './log-simulation.ts';
 import { RecordsLogSimulation } from './records-log.ts';
@@ -67,8 +68,8 @@ export interface ManagerMutant {
   readonly parts?: readonly PartKind[];
 }
 
-/** All parts of this world. */
-const allParts: readonly PartKind[] = [leases, claims, sessions, transactions, restarts];
+/** All parts of this world. `jobs` must release its lock before `claims` can settle. */
+const allParts: readonly PartKind[] = [leases, jobs, claims, sessions, transactions, restarts];
 const quietParts: readonly string[] = [leases.name, sessions.name];
 
 class ManagerRun implements Frame {

@@ -1,0 +1,131 @@
+/** This node's callers of `once()`. Executes the actions of their machines against the control store. */
+import { ClusterError, type Done, Stepper, type WallClock } from '@cluster/core';
+import { leasesError } from '../errors.ts';
+import type { CommitResult, ControlStore, Snapshot } from '../store/control-store.ts';
+import { CallMachines } from './call-machines.ts';
+import type { ClaimsOptions } from './claims.ts';
+import { encodeName } from './lock-queues.ts';
+import { OnceExpiry, onceRecord } from './once-expiry.ts';
+import { onceMachine } from './once.machine.ts';
+import { Throttle } from './throttle.ts';
+
+export interface OnceKeysOptions extends Omit<ClaimsOptions, 'lease' | 'claimsCore' | 'controlStore'> {
+  readonly controlStore: Pick<ControlStore, 'read' | 'commit'>;
+  readonly wallClock: WallClock;
+  readonly randomId: () => string;
+  /** The time between two searches for expired keys. Default: a minute. */
+  readonly sweepMs?: number | undefined;
+}
+
+export interface OnceRequest {
+  readonly name: string;
+  readonly key: string;
+  readonly rememberMs: number;
+  readonly timeoutMs: number;
+}
+
+const stepper = new Stepper(onceMachine);
+
+export class OnceKeys {
+  readonly expiry: OnceExpiry;
+  readonly #options: OnceKeysOptions;
+  readonly #machines: CallMachines<typeof onceMachine>;
+  readonly #requests = new Throttle();
+  /** Different in every process. */
+  readonly #id: string;
+  #count = 0;
+
+  constructor(options: OnceKeysOptions) {
+    this.#options = options;
+    this.#machines = new CallMachines('once', stepper, options);
+    this.#id = `${options.nodeId}.${options.randomId()}`;
+    this.expiry = new OnceExpiry(options);
+  }
+
+  /**
+   * @param done true for at most one caller of a name and key.
+   * @returns a function that fails the call, unless it is decided.
+   */
+  claim(
+    { name, key, rememberMs, timeoutMs }: OnceRequest,
+    done: Done<boolean>,
+  ): (error: ClusterError) => void {
+    const { clock, controlStore, records, wallClock } = this.#options;
+    const [startedMs, startedWallMs] = [clock.nowMs(), wallClock.nowMs()];
+    const by = `${this.#id}.${++this.#count}`;
+    // A record's key must not end with a slash.
+    const put = onceRecord.put(`${encodeName(name)}/${key}.`, {
+      by,
+      until: Math.ceil(startedWallMs + rememberMs),
+    });
+    // A call that is slower could win a key that another caller has run, and that has expired since.
+    const limitMs = rememberMs / 2;
+    const machine = this.#machines.create(name);
+    let failure: ClusterError;
+    let isOver = false;
+    const cancel = (error: ClusterError): void => {
+      failure = error;
+      machine.send('CANCELLED');
+    };
+    const waitMs = Math.max(0, Math.min(timeoutMs, limitMs));
+    const expire = (): void => cancel(timedOut(name, waitMs));
+    const timer = clock.setTimer(waitMs, expire);
+    const finish: Done<boolean> = (outcome) => {
+      isOver = true;
+      timer.cancel();
+      machine.end();
+      done(outcome);
+    };
+    // After a pause, a response can precede the timer. During a suspend, only the wall clock advances.
+    const win = (): void =>
+      Math.max(clock.nowMs() - startedMs, wallClock.nowMs() - startedWallMs) > limitMs
+        ? expire()
+        : machine.send('WON');
+    const request = <T>(send: (done: Done<T>) => void, received: (value: T) => void): void =>
+      this.#requests.run<T>(
+        (respond) => (isOver ? respond({ ok: false, error: failure }) : send(respond)),
+        (outcome) => {
+          if (outcome.ok) received(outcome.value);
+          else if (outcome.error.retry === 'useless' || outcome.error.code === 'MANAGER_RECORDS_LIMIT')
+            cancel(outcome.error);
+          else machine.send('UNDECIDED');
+        },
+      );
+    records.start();
+    this.expiry.start();
+    machine.start({
+      write: () =>
+        request<CommitResult>(
+          (respond) =>
+            controlStore.commit({ if: [{ key: put.key, revision: 0 }], put: [put], remove: [] }, respond),
+          ({ committed }) => (committed ? win() : machine.send('REFUSED')),
+        ),
+      read: () =>
+        request<Snapshot>(
+          (respond) => controlStore.read([put.key], respond),
+          ({ entries: [entry] }) => {
+            if (onceRecord.tryDecode(entry)?.by === by) win();
+            else machine.send(entry === undefined ? 'UNDECIDED' : 'TAKEN');
+          },
+        ),
+      run: () => finish({ ok: true, value: true }),
+      skip: () => finish({ ok: true, value: false }),
+      fail: () => finish({ ok: false, error: failure }),
+    });
+    return (error) => cancel(undecided(error));
+  }
+}
+
+const advice =
+  'The job did not run here, but the key may be used up, so that it runs nowhere. A retry cannot run it twice.';
+
+const timedOut = (name: string, timeoutMs: number): ClusterError =>
+  undecided(
+    leasesError(
+      'MANAGER_LEASE_TIMEOUT',
+      `Could not claim a key of job ${name}: the control store did not respond within ${timeoutMs} ms.`,
+    ),
+  );
+
+const undecided = ({ code, fault, message, cause }: ClusterError): ClusterError =>
+  new ClusterError({ code, fault, message, advice, cause, stateChanged: true, retry: 'safe' });

@@ -1,0 +1,16 @@
+import { expect, test } from 'vitest';
+import { jobInvariants } from '../src/manager/jobs-part.ts';
+import { bundledWorlds } from './bundled-worlds.ts';
+import { hunt } from './hunt.ts';
+
+const { jobsMutants, managerWorldWith } = await bundledWorlds();
+
+test.each([
+  { mutant: jobsMutants.keyCheckedThenWritten, invariant: jobInvariants.atMostOnce },
+  { mutant: jobsMutants.keysExpireEarly, invariant: jobInvariants.atMostOnce },
+  { mutant: jobsMutants.refusalTakenForLoss, invariant: jobInvariants.winnerRuns },
+  { mutant: jobsMutants.lossNotReported, invariant: jobInvariants.aborted },
+  { mutant: jobsMutants.lockPerNode, invariant: jobInvariants.oneRunner },
+])('a planted bug is found: $mutant.name', ({ mutant, invariant }) => {
+  expect(hunt(managerWorldWith(mutant), { last: 60, invariant })).not.toBeNull();
+});
