@@ -1,80 +1,154 @@
-// An HTTP reverse proxy. The balancer retries and ejects on failed requests. Health checks drain a backend that is down.
+// An HTTP and WebSocket reverse proxy with sticky sessions. The balancer retries and ejects on failed requests.
+// Health checks drain a backend that is down.
 //
 //   npm install ../cluster/release/single/cluster-{balancer,core,health}-*.tgz
 //   npx tsx http-proxy.ts
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, request, type RequestListener } from 'node:http';
+import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { pipeline } from 'node:stream/promises';
+import { finished } from 'node:stream/promises';
+import type { Attempt } from '@cluster/balancer';
 import { startBalancer } from '@cluster/balancer/node';
-import { startHealth } from '@cluster/health/node';
+import { httpProber, startHealth } from '@cluster/health/node';
 
-async function serve(listener: RequestListener) {
-  const server = createServer(listener).listen(0, '127.0.0.1');
-  await once(server, 'listening');
+async function listen(server: Server) {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
   const close = () => server.close().closeAllConnections();
-  return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, close };
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, close };
 }
 
-const blue = await serve((_request, response) => response.end('blue'));
-const green = await serve((_request, response) => response.end('green'));
-const backends = [blue.address, green.address];
+const cutsBodies = new Set<string>();
+const backend = (name: string) =>
+  listen(
+    createServer(({ url }, response) => {
+      if (url !== '/healthz' && cutsBodies.has(name)) response.write(name, () => response.destroy());
+      else response.end(name);
+    }).on('upgrade', (_request, socket) => {
+      socket.write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: echo\r\n\r\n');
+      socket.on('error', () => socket.destroy()).pipe(socket);
+    }),
+  );
+const backends = { blue: await backend('blue'), green: await backend('green'), red: await backend('red') };
+const endpoints = Object.values(backends).map(({ url }) => url);
 
 const shutdown = new AbortController();
-const { signal } = shutdown;
-const balancer = await startBalancer({ endpoints: backends, strategy: 'round-robin', signal });
-const monitor = await startHealth({
-  hosts: backends,
-  intervalMs: 1000,
-  timeoutMs: 800,
-  retryMs: 100,
-  signal,
+const balancer = await startBalancer({
+  endpoints,
+  strategy: 'round-robin',
+  ejection: { baseMs: 30_000 },
+  signal: shutdown.signal,
 });
+const monitor = await startHealth(
+  { endpoints, intervalMs: 2000, timeoutMs: 1500, retryMs: 100, signal: shutdown.signal },
+  { prober: httpProber({ path: '/healthz' }) },
+);
 monitor.onEvent(({ type, peer }) => {
   if (type === 'Down') balancer.drain(peer);
   if (type === 'Up' || type === 'Degraded') balancer.resume(peer);
 });
 
-async function forward(incoming: IncomingMessage): Promise<IncomingMessage> {
+/** Runs `send` on a backend. A client that disconnects cancels it, which does not count against the backend. */
+function route(
+  { method, headers }: IncomingMessage,
+  client: ServerResponse | Duplex,
+  send: (attempt: Attempt) => Promise<void>,
+) {
+  const gone = new AbortController();
+  client.once('close', () => gone.abort());
+  return balancer.run(send, {
+    attempts: method === 'GET' || method === 'HEAD' ? 3 : 1, // only idempotent requests are retried
+    attemptTimeoutMs: 10_000, // until the response headers
+    sessionId: headers['x-user'] as string | undefined,
+    signal: gone.signal,
+  });
+}
+
+async function forward(incoming: IncomingMessage, response: ServerResponse) {
   const { method, url: path, headers } = incoming;
   const body = await buffer(incoming); // buffered so that it can be sent again; limit its size in production
-  return balancer.run(
-    ({ nodeId, signal }) =>
-      new Promise<IncomingMessage>((resolve, reject) => {
-        request(`http://${nodeId}`, { method, path, headers, signal }, (upstream) => {
-          if (upstream.statusCode !== 503) return resolve(upstream);
-          upstream.destroy();
-          reject(new Error(`${nodeId} is unavailable`));
-        })
-          .on('error', reject)
-          .end(body);
-      }),
-    // Only idempotent requests are retried.
-    { attempts: method === 'GET' || method === 'HEAD' ? 3 : 1, attemptTimeoutMs: 10_000 },
-  );
+  await route(incoming, response, async ({ nodeId, signal, streaming }) => {
+    const upstream = await new Promise<IncomingMessage>((resolve, reject) => {
+      request(nodeId, { method, path, headers, signal }, resolve).on('error', reject).end(body);
+    });
+    if (upstream.statusCode === 503) {
+      upstream.destroy();
+      throw new Error(`${nodeId} is unavailable`);
+    }
+    streaming(); // the request ends with its body, however long that takes
+    // Not `pipeline`, which would close the response on an error, as if the client had disconnected.
+    upstream.pipe(response.writeHead(upstream.statusCode ?? 502, upstream.headers));
+    await finished(upstream);
+  });
 }
 
-const proxy = await serve((incoming, response) => {
-  forward(incoming)
-    .then((upstream) => pipeline(upstream, response.writeHead(upstream.statusCode ?? 502, upstream.headers)))
-    .catch(() => (response.headersSent ? response.destroy() : response.writeHead(502).end('bad gateway')));
-});
-
-async function send(method: string) {
-  const responses = Array.from({ length: 4 }, () => fetch(`http://${proxy.address}/`, { method }));
-  return (await Promise.all(responses.map(async (response) => (await response).text()))).sort().join(' ');
+async function tunnel(incoming: IncomingMessage, client: Duplex, head: Buffer) {
+  const { url: path, headers } = incoming;
+  client.on('error', () => client.destroy()).unshift(head);
+  await route(incoming, client, async ({ nodeId, signal, streaming }) => {
+    const [upstream, socket] = await new Promise<[IncomingMessage, Duplex?]>((resolve, reject) => {
+      request(nodeId, { path, headers, signal }, (refusal) => resolve([refusal]))
+        .on('upgrade', (accepted, socket, first) => (socket.unshift(first), resolve([accepted, socket])))
+        .on('error', reject)
+        .end();
+    });
+    streaming();
+    const status = `HTTP/1.1 ${upstream.statusCode} ${upstream.statusMessage}\r\n`;
+    if (socket === undefined) {
+      upstream.destroy();
+      return void client.end(`${status}connection: close\r\n\r\n`);
+    }
+    const lines = upstream.rawHeaders.map((text, i) => (i % 2 === 0 ? `${text}: ` : `${text}\r\n`));
+    client.write(`${status}${lines.join('')}\r\n`);
+    signal.addEventListener('abort', () => socket.destroy());
+    client.pipe(socket).pipe(client);
+    await finished(socket);
+  });
 }
 
-console.log('both up:', await send('GET')); // → both up: blue blue green green
+const proxy = await listen(
+  createServer((incoming, response) => {
+    forward(incoming, response).catch(() =>
+      response.headersSent ? response.destroy() : response.writeHead(502).end('bad gateway'),
+    );
+  }).on(
+    'upgrade',
+    (incoming, client, head) => void tunnel(incoming, client, head).catch(() => client.destroy()),
+  ),
+);
 
+/** Sends requests one after another. */
+async function send(count: number, init: RequestInit = {}) {
+  const bodies: string[] = [];
+  while (bodies.length < count)
+    bodies.push(
+      await fetch(proxy.url, init)
+        .then((response) => response.text())
+        .catch(() => 'cut'),
+    );
+  return bodies;
+}
+
+console.log('all up:', ...(await send(3)).sort()); // → all up: blue green red
+
+const upgrade = request(proxy.url, { headers: { connection: 'upgrade', upgrade: 'echo' } }).end();
+const [, socket] = (await once(upgrade, 'upgrade')) as [IncomingMessage, Duplex];
+console.log('tunnel:', String(await buffer(socket.end('hello')))); // → tunnel: hello
+
+cutsBodies.add('red');
+const cut = (await send(60)).filter((body) => body === 'cut');
+console.log('cut bodies until red is ejected:', cut.length); // → cut bodies until red is ejected: 5
+
+const ann = { method: 'POST', headers: { 'x-user': 'ann' } };
+const home = backends[(await send(1, ann))[0] as 'blue' | 'green'];
 const events = monitor.events();
-green.close();
-console.log('GET is retried:', await send('GET')); // → GET is retried: blue blue blue blue
+home.close();
+console.log('GET is retried:', !(await send(2)).includes('bad gateway')); // → GET is retried: true
 
-for await (const event of events) if (event.type === 'Down' && event.peer === green.address) break;
-console.log('POST avoids green:', await send('POST')); // → POST avoids green: blue blue blue blue
+for await (const event of events) if (event.type === 'Down' && event.peer === home.url) break;
+const failed = (await send(20, ann)).filter((body) => body === 'bad gateway');
+console.log('ann moves after at most five failures:', failed.length <= 5); // → ann moves after at most five failures: true
 
 shutdown.abort(); // stops the balancer and the monitor
-proxy.close();
-blue.close();
+for (const server of [proxy, ...Object.values(backends)]) server.close();
