@@ -175,6 +175,21 @@ export const controlMessages = {
     ),
     response: json('sample response', z.object({ checksum: z.number().nullable() })),
   },
+  /** One chunk of a backup, for a node without replicas. `stream` names the next one, and is null after the last. */
+  backupChunk: {
+    id: extended(6),
+    from: nodes,
+    request: json(
+      'backup request',
+      z.discriminatedUnion('step', [
+        z.object({ step: z.literal('open'), stale: z.boolean() }),
+        z.object({ step: z.enum(['next', 'close']), stream: index }),
+      ]),
+    ),
+    response: result(withPayload(json('backup chunk', z.object({ stream: index.nullable() })))),
+  },
+  /** A request of `cluster sql` for `Database.serveConnection`. An empty response: the node has none for this client. */
+  connection: { id: extended(7), from: clients, ...binary },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */
