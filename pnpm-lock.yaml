@@ -877,6 +877,9 @@ importers:
       '@cluster/nemesis':
         specifier: workspace:^
         version: link:../nemesis
+      '@cluster/programs':
+        specifier: workspace:^
+        version: link:../programs
       '@cluster/raft':
         specifier: workspace:^
         version: link:../../packages/raft
@@ -886,6 +889,9 @@ importers:
       '@cluster/sim':
         specifier: workspace:^
         version: link:../../packages/sim
+      '@cluster/sql':
+        specifier: workspace:^
+        version: link:../../packages/sql
       '@cluster/swim':
         specifier: workspace:^
         version: link:../../packages/swim
@@ -895,6 +901,9 @@ importers:
       '@cluster/transport':
         specifier: workspace:^
         version: link:../../packages/transport
+      '@photostructure/sqlite':
+        specifier: 'catalog:'
+        version: 1.2.1
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
@@ -904,10 +913,6 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
-    devDependencies:
-      '@cluster/programs':
-        specifier: workspace:^
-        version: link:../programs
 
 packages:
 

@@ -17,6 +17,7 @@ export {
   type GroupsMutant,
   staleBeyondItsBound,
 } from './groups/mutants.ts';
+export { clusterWorld } from './cluster/cluster-world.ts';
 export { showDatacenters } from './datacenters/show-datacenters.ts';
 export { groupsWorld, groupsWorldWith } from './groups/groups-world.ts';
 export { raftWorld, raftWorldWith } from './raft/raft-world.ts';

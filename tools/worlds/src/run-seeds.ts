@@ -19,7 +19,7 @@ export interface Violation {
   /** The step of the trace after which the invariant was found broken. */
   readonly step: number;
   readonly message: string;
-  /** File with the trace. */
+  /** File with the trace, or a `.log` file with the timeline. */
   readonly trace: string;
   /** The fewest faults found with which the seed breaks the same invariant. */
   readonly script?: readonly ScriptedFault[];

@@ -3,9 +3,10 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { SeedRange, SeedsReport } from './run-seeds.ts';
 import { failurePrefix, progress } from './run-sim.ts';
+import type { SimKind } from './sim-kind.ts';
 import { planSim, type RunSimOptions } from './sim-plan.ts';
 import { tellReports } from './sim-report.ts';
-import { addCounts, type WorldKind } from './world-kind.ts';
+import { addCounts } from './world-kind.ts';
 
 export interface ProcessesOptions extends RunSimOptions {
   /** How many run at once. */
@@ -24,7 +25,7 @@ const errorsKept = 4000;
 
 /** As `runSim`, with the same output for the same seeds. */
 export async function runSimInProcesses(
-  kinds: readonly WorldKind[],
+  kinds: readonly SimKind[],
   names: readonly string[],
   options: ProcessesOptions,
 ): Promise<number> {
@@ -66,7 +67,7 @@ function split({ first, last }: SeedRange, countMax: number): readonly SeedRange
   return Array.from({ length: count }, (_, part) => ({ first: beginOf(part), last: beginOf(part + 1) - 1 }));
 }
 
-function sum(kind: WorldKind, parts: readonly SeedsReport[]): SeedsReport {
+function sum(kind: SimKind, parts: readonly SeedsReport[]): SeedsReport {
   const coverage: Record<string, number> = {};
   for (const part of parts) addCounts(coverage, part.coverage);
   return {
@@ -80,7 +81,7 @@ function sum(kind: WorldKind, parts: readonly SeedsReport[]): SeedsReport {
 
 function runPart(
   [command = '', ...before]: readonly string[],
-  { name: world, bug }: WorldKind,
+  { name: world, bug }: SimKind,
   { first, last }: SeedRange,
   failures: string,
   err: (text: string) => void,

@@ -2,28 +2,20 @@
 import type { SimulationFailure } from '@cluster/sim';
 import { runOwnSeeds } from './own-worlds.ts';
 import { runSeeds, type SeedsReport } from './run-seeds.ts';
+import type { SimKind } from './sim-kind.ts';
 import { planSim, type RunSimOptions, type SimPlan } from './sim-plan.ts';
 import { tellReports, type WorldReport } from './sim-report.ts';
-import { addCounts, type WorldKind } from './world-kind.ts';
+import { addCounts } from './world-kind.ts';
 
-type WholeNodes = Parameters<typeof runOwnSeeds>[0];
-
-/** Every so many seeds of these worlds, whole nodes run as well. They take much longer, and the lab does not load them. */
-const wholeNodesEvery = 50;
-const wholeNodesOf: Readonly<Record<string, () => Promise<readonly WholeNodes[]>>> = {
-  manager: async () => [
-    (await import('./manager/whole-nodes.ts')).wholeNodes,
-    (await import('./manager/long-writes.ts')).longWrites,
-  ],
-  bootstrap: async () => [(await import('./manager/elastic-cluster.ts')).default],
-};
+/** Every so many seeds of `manager`, `long-writes.ts` runs as well. It takes much longer, and the lab does not load it. */
+const longWritesEvery = 50;
 
 /**
  * @param names worlds to run; none = all.
  * @returns the exit code: 0 = every check held and everything happened, 1 = some did not, 2 = wrong usage.
  */
 export async function runSim(
-  kinds: readonly WorldKind[],
+  kinds: readonly SimKind[],
   names: readonly string[],
   options: RunSimOptions,
 ): Promise<number> {
@@ -34,22 +26,22 @@ export async function runSim(
   const reports: WorldReport[] = [];
   for (const kind of chosen) {
     const onSeed = progress(kind.name, err);
+    const tell = (message: string): void => err(`${failurePrefix}${kind.name}: ${message}\n`);
     const onFailure = (_seed: number, failure: SimulationFailure): void =>
-      err(`${failurePrefix}${kind.name}: ${failure.message}; shrinking the fault script\n`);
-    let report = runSeeds(kind, range, { failures, traces, onSeed, onFailure });
-    const wholeNodes = kind.bug === undefined ? await wholeNodesOf[kind.name]?.() : undefined;
-    for (const world of wholeNodes ?? []) report = await withWholeNodes(world, report, plan);
-    reports.push({ name: kind.name, report });
+      tell(`${failure.message}; shrinking the fault script`);
+    const report =
+      'runSeeds' in kind
+        ? await kind.runSeeds(range, { failures, traces, onSeed, onFailure: tell, bug: kind.bug })
+        : runSeeds(kind, range, { failures, traces, onSeed, onFailure });
+    const hasLongWrites = kind.name === 'manager' && kind.bug === undefined;
+    reports.push({ name: kind.name, report: hasLongWrites ? await withLongWrites(report, plan) : report });
   }
   return tellReports(reports, plan);
 }
 
-async function withWholeNodes(
-  wholeNodes: WholeNodes,
-  report: SeedsReport,
-  plan: SimPlan,
-): Promise<SeedsReport> {
-  const { steps, coverage, violations } = await runOwnSeeds(wholeNodes, plan, undefined, wholeNodesEvery);
+async function withLongWrites(report: SeedsReport, plan: SimPlan): Promise<SeedsReport> {
+  const { longWrites } = await import('./manager/long-writes.ts');
+  const { steps, coverage, violations } = await runOwnSeeds(longWrites, plan, undefined, longWritesEvery);
   const all = { ...report.coverage };
   addCounts(all, coverage);
   return {

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { plantedBugs } from './planted-bugs.ts';
 import { parseSeeds, type SeedRange } from './run-seeds.ts';
-import type { WorldKind } from './world-kind.ts';
+import type { SimKind } from './sim-kind.ts';
 
 export interface RunSimOptions {
   /** `A..B` or a single seed. */
@@ -52,26 +52,30 @@ export function planSeeds(options: RunSimOptions): SimPlan | null {
 
 /** The same, with the worlds that are named. */
 export function planSim(
-  kinds: readonly WorldKind[],
+  kinds: readonly SimKind[],
   names: readonly string[],
   options: RunSimOptions,
-): (SimPlan & { readonly chosen: readonly WorldKind[] }) | null {
+): (SimPlan & { readonly chosen: readonly SimKind[] }) | null {
   const plan = planSeeds(options);
   if (plan === null) return null;
   const refuse = (line: string): null => {
     plan.err(`${line}\n`);
     return null;
   };
-  const chosen: WorldKind[] = [];
+  const chosen: SimKind[] = [];
   for (const name of names.length === 0 ? kinds.map((kind) => kind.name) : names) {
     const kind = kinds.find((one) => one.name === name);
     if (kind === undefined) {
       const known = kinds.map((one) => one.name).join(', ');
       return refuse(`SIM_WORLD_UNKNOWN: there is no world ${name}. There are: ${known}.`);
     }
-    const planted = options.bug === undefined ? kind : plantedBugs[name]?.[options.bug];
+    const bugs: Readonly<Record<string, SimKind>> =
+      'bugs' in kind
+        ? Object.fromEntries(kind.bugs.map((bug) => [bug, { ...kind, bug }]))
+        : (plantedBugs[name] ?? {});
+    const planted = options.bug === undefined ? kind : bugs[options.bug];
     if (planted === undefined) {
-      const known = Object.keys(plantedBugs[name] ?? {}).join(', ') || 'none';
+      const known = Object.keys(bugs).join(', ') || 'none';
       return refuse(`SIM_BUG_UNKNOWN: ${name} has no bug ${options.bug}. It has: ${known}.`);
     }
     chosen.push(planted);

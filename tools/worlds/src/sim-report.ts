@@ -58,7 +58,8 @@ function printReport(
     out(`  ${key.padEnd(width)}  ${String(count).padStart(9)}${zero}\n`);
   }
   for (const { message, trace, script, shrunkFrom } of report.violations) {
-    out(`  ${message}\n    ${step} ${trace}, or ${lab} ${trace}, explains it\n`);
+    const explanation = trace.endsWith('.log') ? trace : `${step} ${trace}, or ${lab} ${trace},`;
+    out(`  ${message}\n    ${explanation} explains it\n`);
     if (script === undefined) continue;
     out(`    ${script.length} of its ${shrunkFrom} faults are enough:\n${renderScript(script)}`);
   }

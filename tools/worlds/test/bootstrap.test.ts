@@ -4,22 +4,9 @@ import { bundledWorlds } from './bundled-worlds.ts';
 import { hunt } from './hunt.ts';
 import { describeSeeds } from './seeds.ts';
 
-const { bootstrapMutants: mutants, bootstrapWorldWith, elasticCluster, OwnRun } = await bundledWorlds();
+const { bootstrapMutants: mutants, bootstrapWorldWith } = await bundledWorlds();
 
 await describeSeeds('bootstrap', 1, 100);
-
-test.each([1, 2, 3, 4, 5, 6])(
-  'whole nodes form one cluster and repair it, seed %i',
-  async (seed) => {
-    const run = new OwnRun({ world: elasticCluster.name, seed, faults: true }, elasticCluster, {
-      trace: false,
-    });
-    await run.ended;
-    expect(run.failure).toBeNull();
-    expect(run.world.counters.snapshot()['writesAcknowledged']).toBeGreaterThan(0);
-  },
-  120_000,
-);
 
 describe('planted bugs of bootstrap are found', () => {
   test.each([

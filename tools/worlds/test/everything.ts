@@ -11,7 +11,6 @@ export * as sessionsMutants from '../src/manager/sessions-mutants.ts';
 export * as transactionsMutants from '../src/manager/transactions-mutants.ts';
 export * as autopilotMutants from '../src/manager/autopilot-mutants.ts';
 export { autopilotInvariants, autopilotWorldWith } from '../src/manager/autopilot-world.ts';
-export { default as elasticCluster } from '../src/manager/elastic-cluster.ts';
 export { OwnRun } from '../src/lab/own.ts';
 export * as divergenceMutants from '../src/manager/divergence-mutants.ts';
 export { divergenceInvariants, divergenceWorldWith } from '../src/manager/divergence-world.ts';

@@ -13,7 +13,7 @@ export const simCommand: MakeCommand = ({ out, err }, done) =>
     .description('simulate clusters under faults, and check safety after every step')
     .argument(
       '[worlds...]',
-      'raft, raft-groups, raft-repair, swim, metadata, quorum, transport, manager, bootstrap, autopilot, divergence, write-queue, balancer; default: all; or a file that defines your own world',
+      'raft, raft-groups, raft-repair, swim, metadata, quorum, transport, manager, bootstrap, autopilot, divergence, write-queue, balancer, cluster; default: all; or a file that defines your own world',
     )
     .option('--seeds <range>', 'a range of seeds, A..B, or a single one', '1..500')
     .option(
@@ -24,14 +24,23 @@ export const simCommand: MakeCommand = ({ out, err }, done) =>
     .option('--bug <name>', 'inject a known bug to test the checkers; an unknown name lists the bugs')
     .option('--json', 'print one line of JSON at the end')
     .action(async (worlds: string[], options: Options) => {
-      const { asTyped, isWorldFile, loadWorld, runOwnWorld, runSim, runSimInProcesses, worldKinds } =
-        await import('@cluster/worlds');
+      const {
+        asTyped,
+        clusterWorld,
+        isWorldFile,
+        loadWorld,
+        runOwnWorld,
+        runSim,
+        runSimInProcesses,
+        worldKinds,
+      } = await import('@cluster/worlds');
       const [file = ''] = worlds;
       if (isWorldFile(file))
         return done(await runOwnWorld(await loadWorld(asTyped(file)), { ...options, out, err }));
+      const kinds = [...worldKinds, clusterWorld];
       const isOneSeed = !options.seeds.includes('..');
       if (options.workers === 1 || isOneSeed)
-        return done(await runSim(worldKinds, worlds, { ...options, out, err }));
+        return done(await runSim(kinds, worlds, { ...options, out, err }));
       const program = [process.execPath, ...process.execArgv, process.argv[1] ?? ''];
-      done(await runSimInProcesses(worldKinds, worlds, { ...options, program, out, err }));
+      done(await runSimInProcesses(kinds, worlds, { ...options, program, out, err }));
     });

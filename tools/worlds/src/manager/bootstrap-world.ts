@@ -1,6 +1,6 @@
 /**
  * Simulates `manager.bootstrap` on three to seven nodes that start in any order, crash, pause, lose their disks and are partitioned, while
- * clients write. The nodes start alone, wait for one another, or expect three voters. `elastic-cluster.ts` does the same with whole nodes.
+ * clients write. The nodes start alone, wait for one another, or expect three voters. The `cluster` world does the same with whole nodes.
  */
 import type { Prng } from '@cluster/core';
 import { nemesis, type NodePorts, type Process, World } from '@cluster/sim';

@@ -1,0 +1,52 @@
+/** `pnpm sim cluster`: whole production nodes with SQL, clients, faults and an operator. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Violation, writeTrace } from '../run-seeds.ts';
+import type { BundledKind } from '../sim-kind.ts';
+import { addCounts } from '../world-kind.ts';
+import { clusterMutants } from './mutants.ts';
+
+const name = 'cluster';
+
+const mustHappen = [
+  ['statements', 'interactive', 'distributed', 'locks', 'sessions', 'replicasRead'],
+  ['restartNode', 'restartAll', 'replaceDisk', 'scaleOut', 'scaleIn', 'moveNode', 'rollingRestart'],
+  ['nemesis', 'killTolerated', 'breakLink', 'cutOffMinority', 'outage', 'loseDisk', 'loseQuorum'],
+  ['fillDisks', 'failDisks', 'corruptLog', 'corruptDatabase', 'backup', 'restore', 'restoreWrongBackup'],
+  ['restoreStaging', 'startEmptyCluster'],
+].flat();
+
+export const clusterWorld: BundledKind = {
+  name,
+  mustHappen,
+  bugs: Object.keys(clusterMutants),
+  runSeeds: async ({ first, last }, { bug, failures, onFailure, onSeed, traces }) => {
+    const { buildCluster } = await import('./build.ts');
+    const { runCluster } = await buildCluster(clusterMutants[bug ?? ''] ?? {});
+    const seeds = last - first + 1;
+    const coverage: Record<string, number> = {};
+    const violations: Violation[] = [];
+    let steps = 0;
+    for (let seed = first; seed <= last; seed++) {
+      const { timeline, world } = await runCluster(seed, traces !== undefined);
+      const { broke } = world;
+      const path = join(failures, `${name}-${seed}.log`);
+      steps += world.steps;
+      addCounts(coverage, world.counters.snapshot());
+      if (traces !== undefined) writeTrace(traces, name, seed, world.trace(`${name}, seed ${seed}`));
+      if (broke !== null || traces !== undefined) {
+        mkdirSync(failures, { recursive: true });
+        writeFileSync(path, `${timeline.join('\n')}\n`);
+      }
+      if (broke !== null) {
+        const { invariant, says, seq: step, t } = broke;
+        const message = `Seed ${seed} failed at ${t.toFixed(3)} ms: ${invariant}: ${says}`;
+        violations.push({ world: name, seed, invariant, step, message, trace: path });
+        onFailure(message);
+      }
+      onSeed(seed - first + 1, seeds, violations.length);
+    }
+    const missing = seeds === 1 ? [] : mustHappen.filter((counter) => (coverage[counter] ??= 0) === 0);
+    return { seeds, steps, coverage, missing, violations };
+  },
+};

@@ -1,0 +1,21 @@
+/** What the whole-node simulation checks. Every invariant is about something that a client or an operator can see. */
+export const invariants = {
+  serializable: 'transactions are strictly serializable',
+  dataKept: 'a cluster with data is never replaced by an empty one',
+  backupConsistent: 'a restored backup is one consistent cut',
+  oneHolder: 'a lock has one holder, and its fencing tokens rise',
+  sessionsExact: 'a session applies each request once, and a planned change loses none',
+  oneLeader: 'a term has one leader',
+  available: 'planned changes keep the cluster available',
+  votersKept: 'replacing a node never lowers the number of voters',
+  tolerant: 'a cluster that reports fault tolerance survives a kill',
+  recovers: 'every node recovers, or its status names the fix',
+  serves: 'every ready node serves all calls',
+  unreadyWhenCutOff: 'a node that is cut off from the quorum is not ready',
+  linkHarmless: 'one broken link blocks no other node',
+  strangerHarmless: 'another cluster does not harm this one',
+  votersRestored: 'the expected voters are up, and spread over the datacenters',
+  noStorm: 'the nodes cause no retry storm',
+  noErrors: 'without disk faults or strangers, no error is logged',
+  noUnhandledRejection: 'no promise rejection is unhandled',
+} as const;

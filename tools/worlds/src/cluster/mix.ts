@@ -1,0 +1,104 @@
+/** Swarm testing (Groce et al., 2012): each seed draws its own configuration, and leaves out most workloads, faults and procedures. */
+import type { Prng } from '@cluster/core';
+import type { NemesisFault } from '@cluster/sim';
+
+/**
+ * How the voters are chosen. `expect`: `voters: { expect }`. `alone`: as `create(address)`. `listed`: a list on every node. `grown`: from
+ * `voters: ['n1']` by `addNode`. `unset`: no `voters`.
+ */
+export type Form = 'expect' | 'alone' | 'listed' | 'grown' | 'unset';
+
+export const workloads = ['statements', 'interactive', 'distributed', 'locks', 'sessions'] as const;
+export type Workload = (typeof workloads)[number];
+
+const faults: readonly NemesisFault[] = [
+  'crash',
+  'crashAtDisk',
+  'crashTwice',
+  'blackout',
+  'pause',
+  'slow',
+  'starve',
+  'drift',
+  'partition',
+  'isolate',
+  'bridge',
+  'deafen',
+  'cut',
+  'network',
+  'link',
+  'diskFull',
+  'diskFailing',
+];
+
+export interface Mix {
+  readonly form: Form;
+  readonly nodes: number;
+  readonly voters: number;
+  readonly replaceAfterMs: number;
+  /** How many of the oldest nodes are in `join`. */
+  readonly seeds: number;
+  /** The operator forgets to update `join` when nodes are replaced. */
+  readonly hasStaleJoin: boolean;
+  /** The operator sets `bootstrap: 'never'` once the cluster exists. */
+  readonly sealsBootstrap: boolean;
+  readonly spareMs: number;
+  readonly shards: number;
+  readonly datacenters: number;
+  readonly hasRelays: boolean;
+  readonly hasQuorum: boolean;
+  /** Logs are compacted early and snapshots are slow, as in an old cluster with much data. */
+  readonly isAged: boolean;
+  /** The default of 50 ms costs more. */
+  readonly heartbeatMs: number;
+  readonly workloads: readonly Workload[];
+  /** The mean pause of a client between two operations. */
+  readonly thinkMs: number;
+  readonly faultWeights: Readonly<Partial<Record<NemesisFault, number>>>;
+}
+
+export const pick = <T>(prng: Prng, items: readonly T[]): T => prng.pick(items) as T;
+
+export const sample = <T>(prng: Prng, items: readonly T[], count: number): T[] =>
+  prng.shuffle([...items]).slice(0, count);
+
+export function drawMix(prng: Prng): Mix {
+  const form = pick<Form>(prng, [
+    'expect',
+    'expect',
+    'expect',
+    'alone',
+    'listed',
+    'listed',
+    'grown',
+    'unset',
+  ]);
+  const voters =
+    form === 'unset' ? 1 : form === 'alone' || form === 'grown' ? 3 : pick(prng, [1, 3, 3, 3, 3, 3, 3, 5]);
+  // The cost of a seed grows with the square of its nodes.
+  const nodes = prng.chance(0.03)
+    ? prng.between(12, 15)
+    : Math.max(2, voters + pick(prng, [0, 0, 1, 1, 2, 3]));
+  const shards = pick(prng, [0, 0, 1, 1, 2]);
+  const drawn = workloads.filter((name) => prng.chance(name === 'distributed' && shards > 0 ? 0.8 : 0.4));
+  const enabled = sample(prng, faults, pick(prng, [0, 1, 2, 3, 6, faults.length]));
+  return {
+    form,
+    nodes,
+    voters,
+    replaceAfterMs: pick(prng, [3000, 10_000, 60_000]),
+    seeds: pick(prng, [1, 3, 15]),
+    hasStaleJoin: prng.chance(0.3),
+    sealsBootstrap: prng.chance(0.4),
+    spareMs: pick(prng, [0, 20_000]),
+    shards,
+    datacenters: pick(prng, [0, 0, 2, 3]),
+    hasRelays: prng.chance(0.2),
+    hasQuorum: form === 'listed' && voters >= 3 && prng.chance(0.3),
+    isAged: prng.chance(0.5),
+    heartbeatMs: prng.chance(0.2) ? 50 : 100,
+    workloads: [...new Set<Workload>(['statements', ...drawn])],
+    thinkMs: pick(prng, [1000, 3000]) * Math.max(1, nodes / 3),
+    faultWeights: Object.fromEntries(faults.map((name) => [name, enabled.includes(name) ? 1 : 0])),
+  };
+}

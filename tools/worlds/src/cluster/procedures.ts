@@ -1,0 +1,172 @@
+/** Planned changes, as the guides describe them. Each first waits for the status that its guide demands, and is skipped without it. */
+import type { ClusterStatus } from '@cluster/manager';
+import { invariants } from './invariants.ts';
+import type { Machine } from './machine.ts';
+import { pick } from './mix.ts';
+import type { Operator } from './operator.ts';
+
+export type Procedure = (operator: Operator) => Promise<void>;
+
+const nodesMax = 15;
+
+/** Mostly a voter. */
+export const victimIn = (operator: Operator, status: ClusterStatus): Machine =>
+  (operator.prng.chance(0.8) ? operator.prng.pick(operator.votersIn(status)) : null) ?? operator.anyMember();
+
+/** Whether the cluster is large enough to tolerate a failure at all. */
+export const isRedundant = ({ deployment }: Operator): boolean => deployment.mix.voters >= 3;
+
+/** The status, once one node may be taken down. */
+export const whenTolerant = (operator: Operator): Promise<ClusterStatus | null> =>
+  isRedundant(operator) ? operator.whenReady(1) : Promise.resolve(null);
+
+/** Repeats `addNode` or `removeNode`, which are idempotent, until it succeeds. */
+export async function reconfigure(
+  operator: Operator,
+  change: 'add' | 'addLearner' | 'remove',
+  { name }: Machine,
+): Promise<void> {
+  await operator.expect(invariants.recovers, 150_000, async () => {
+    const result = await operator.anyMember().call((manager) => {
+      const options = { timeoutMs: 20_000 };
+      if (change === 'remove') return manager.removeNode(name, options);
+      return manager.addNode({ id: name }, { ...options, voter: change === 'add' });
+    }, 21_000);
+    if (!result.ok) await operator.repair();
+    return result.ok ? null : `${change} ${name}: ${result.error}`;
+  });
+}
+
+const restartNode: Procedure = async (operator) => {
+  const status = await operator.whenReady(isRedundant(operator) ? 1 : 0);
+  if (status === null) return;
+  const machine = victimIn(operator, status);
+  operator.did('restartNode', machine.name);
+  if (!isRedundant(operator)) operator.deployment.disturb();
+  await machine.shutDown();
+  await operator.wait(operator.prng.exponential(1000));
+  operator.start(machine);
+};
+
+/** Maintenance of all voters or of all nodes at once. */
+const restartAll: Procedure = async (operator) => {
+  const { deployment, prng } = operator;
+  const status = await operator.whenReady();
+  if (status === null) return;
+  const machines = prng.chance(0.7) ? operator.votersIn(status) : deployment.members;
+  const leaves = prng.chance(0.7);
+  operator.did('restartAll', `${machines.map(({ name }) => name).join()}${leaves ? ' with leave()' : ''}`);
+  deployment.disturb();
+  await Promise.all(machines.map((machine) => machine.shutDown(leaves)));
+  for (const machine of prng.shuffle([...machines])) {
+    await operator.wait(prng.exponential(1000));
+    operator.start(machine);
+  }
+};
+
+const replaceDisk: Procedure = async (operator) => {
+  const status = await whenTolerant(operator);
+  if (status === null) return;
+  const machine = victimIn(operator, status);
+  operator.did('replaceDisk', machine.name);
+  await machine.shutDown();
+  machine.wipe();
+  operator.start(machine);
+};
+
+/** Adds spares, or gateways and learners. */
+const scaleOut: Procedure = async (operator) => {
+  const { deployment, prng } = operator;
+  const status = await operator.whenReady();
+  if (status === null || deployment.members.length > nodesMax - 2) return;
+  const isLearner = !deployment.hasAutopilot && prng.chance(0.5);
+  const voters = isLearner ? [] : operator.votersIn(status).map(({ name }) => name);
+  for (let left = isLearner ? 1 : prng.between(1, 2); left > 0; left--) {
+    const machine = operator.newMachine(voters);
+    operator.did(isLearner ? 'addLearner' : 'scaleOut', machine.name);
+    operator.start(machine);
+    if (isLearner) await reconfigure(operator, 'addLearner', machine);
+  }
+};
+
+/** An orchestrator stops a node for good, and leaves it to `spareMs` and the automatic voters to keep the quorum. */
+const scaleIn: Procedure = async (operator) => {
+  const { deployment } = operator;
+  const { spareMs, voters } = deployment.mix;
+  if (!deployment.hasAutopilot || spareMs === 0 || !isRedundant(operator)) return;
+  if (deployment.members.length <= voters) await scaleOut(operator);
+  const status = await operator.whenReady();
+  // Under faults, the wait for the leader's permit may time out.
+  if (status === null || deployment.members.length <= voters || deployment.calmSinceMs === null) return;
+  const machine = victimIn(operator, status);
+  operator.did('scaleIn', machine.name);
+  await machine.shutDown();
+};
+
+/** `new-machines.md`, with new node IDs. */
+const moveNode: Procedure = async (operator) => {
+  const { deployment, prng } = operator;
+  if (deployment.members.length >= nodesMax || (await operator.whenReady()) === null) return;
+  const added = operator.newMachine();
+  operator.start(added);
+  await operator.wait(prng.exponential(1000));
+  const status = await operator.status(pick(prng, deployment.members.slice(0, -1)));
+  const voters = status === null ? [] : operator.votersIn(status).filter((voter) => voter !== added);
+  const [old, witness] = prng.shuffle([...voters]);
+  operator.did('moveNode', `${old?.name} to ${added.name}`);
+  const [beganMs, fewest] = [deployment.world.nowMs, Math.min(voters.length, deployment.mix.voters)];
+  const watching = await witness?.call((manager) =>
+    manager.onEvent((event) => {
+      if (event.type === 'RosterChanged' && event.voters.length < fewest && deployment.wasCalmSince(beganMs))
+        void deployment.fail(invariants.votersKept, `the voters are ${event.voters.join(', ')}`);
+    }),
+  );
+  await reconfigure(operator, 'add', added);
+  if (old !== undefined) {
+    await reconfigure(operator, 'remove', old);
+    await old.shutDown();
+  }
+  if (watching?.ok === true) await witness?.call(watching.value);
+};
+
+const rollingRestart: Procedure = async (operator) => {
+  const { deployment } = operator;
+  const { world } = deployment;
+  if (deployment.members.length > 6 || (await whenTolerant(operator)) === null) return;
+  const [coordinator, beganMs] = [operator.anyMember(), world.nowMs];
+  operator.did('rollingRestart', `at ${coordinator.name}`);
+  const restarts: Promise<void>[] = [];
+  const restartMachine = async (name: string): Promise<void> => {
+    const machine = deployment.machines.get(name);
+    await operator.wait(0);
+    if (machine?.isEnabled !== true) return;
+    await machine.shutDown();
+    operator.start(machine);
+  };
+  const result = await coordinator.call(
+    (manager) =>
+      manager.rollingRestart({
+        soakMs: 200,
+        restart: async ({ id }) => void restarts.push(restartMachine(id)),
+      }),
+    120_000,
+  );
+  await Promise.all(restarts);
+  // The coordinator restarts itself last, which may end the call.
+  if (!result.ok && restarts.length < deployment.members.length && deployment.wasCalmSince(beganMs))
+    await deployment.fail(invariants.available, `rollingRestart: ${result.error}`);
+  await operator.whenReady();
+  // Another node watches the coordinator return, and then ends the record.
+  await operator.wait(2000);
+  await operator.anyMember().call((manager) => manager.rollingRestart({ abandon: true }));
+};
+
+export const procedures = {
+  restartNode,
+  restartAll,
+  replaceDisk,
+  scaleOut,
+  scaleIn,
+  moveNode,
+  rollingRestart,
+};

@@ -1,0 +1,196 @@
+/**
+ * One seed: a cluster forms, and goes through a few rounds. A round is some planned changes, with or without faults of the nemesis, or one
+ * incident. After each round the faults end, and the cluster has to recover.
+ */
+import { nemesis } from '@cluster/sim';
+import type { ManagerConfigInput } from '@cluster/manager';
+import { readSteps } from './history.ts';
+import { invariants } from './invariants.ts';
+import type { Machine } from './machine.ts';
+import { type Mix, sample } from './mix.ts';
+import type { Operator } from './operator.ts';
+import { actions, type Round } from './plan.ts';
+import { isRedundant, reconfigure } from './procedures.ts';
+import { createTable, scan } from './sql-workload.ts';
+
+/** A node under the usual load handles a tenth of this. */
+const eventsPerNodeSecondMax = 1500;
+const stormSeconds = 3;
+
+export async function runScenario(operator: Operator, rounds: readonly Round[]): Promise<void> {
+  const { clients, deployment } = operator;
+  void watchEventRate(operator);
+  await form(operator);
+  for (const round of rounds) {
+    const faults = round.test === 'nemesis' ? runNemesis(operator) : null;
+    for (const action of round.actions) await actions[action](operator);
+    await faults;
+    if (round.test === 'kill') await killIfTolerated(operator);
+    await operator.settle();
+    await operator.expectService(invariants.serves, [operator.anyMember()], deployment.mix.workloads);
+  }
+  for (const machine of deployment.members)
+    await operator.expectService(invariants.serves, [machine], deployment.mix.workloads);
+  clients.isActive = false;
+  await checkVoters(operator);
+  await checkHistory(operator);
+}
+
+/** Nodes that retry or forward in a loop show as CPU load. */
+async function watchEventRate(operator: Operator): Promise<void> {
+  const { machines, world } = operator.deployment;
+  for (let busySeconds = 0; busySeconds < stormSeconds;) {
+    const before = world.steps;
+    await operator.wait(1000);
+    busySeconds = world.steps - before > eventsPerNodeSecondMax * machines.size ? busySeconds + 1 : 0;
+  }
+  await operator.deployment.fail(
+    invariants.noStorm,
+    `over ${eventsPerNodeSecondMax} events per node and second for ${stormSeconds} s`,
+  );
+}
+
+function settingsOf({ form, replaceAfterMs, voters }: Mix, at: number): ManagerConfigInput {
+  const expected = { expect: voters, replaceAfterMs };
+  return {
+    expect: { voters: expected },
+    alone: { voters: expected, bootstrap: 'alone' as const },
+    listed: { voters: Array.from({ length: voters }, (_, index) => `n${index + 1}`) },
+    grown: { voters: at === 0 || at >= voters ? ['n1'] : [] },
+    unset: {},
+  }[form];
+}
+
+async function form(operator: Operator): Promise<void> {
+  const { clients, deployment, prng } = operator;
+  const { mix } = deployment;
+  const machines = Array.from({ length: mix.nodes }, (_, at) => deployment.add(settingsOf(mix, at)));
+  const [first, ...others] = machines as [Machine, ...Machine[]];
+  for (const machine of machines)
+    machine.settings = { ...machine.settings, join: deployment.seedsAmong(machines) };
+  // In the other forms, and with twice the voters, a partition can lead to two clusters: see `start.md`.
+  const mayBeStormy =
+    isRedundant(operator) && (mix.form === 'listed' || (mix.form === 'expect' && mix.nodes < 2 * mix.voters));
+  const storm = mayBeStormy && prng.chance(0.3) ? runNemesis(operator, machines) : null;
+  // The first node may work alone for a while, with data and locks, before the cluster grows.
+  const growsLater = mix.form === 'alone' || mix.form === 'grown' || mix.voters === 1;
+  const { settings } = first;
+  if (growsLater) first.settings = { ...settings, join: [] };
+  first.start();
+  first.settings = settings;
+  if (growsLater) await createTables(operator, first);
+  await Promise.all(
+    others.map((machine) => operator.wait(prng.exponential(500)).then(() => machine.start())),
+  );
+  await storm;
+  if (mix.form === 'grown')
+    for (const machine of machines.slice(1, mix.voters)) await reconfigure(operator, 'add', machine);
+  if (clients.isActive && prng.chance(0.5)) await killIfTolerated(operator);
+  await operator.settle();
+  if (!clients.isActive) await createTables(operator, first);
+  deployment.isFormed = true;
+}
+
+async function createTables(operator: Operator, machine: Machine): Promise<void> {
+  const { clients, deployment } = operator;
+  for (const { name: participant } of deployment.databases)
+    await operator.expect(invariants.serves, 45_000, async () => {
+      const result = await machine.call(async (manager) => {
+        // A transaction opens the control store, which a seed without shards may never do.
+        if (participant === 'main') await manager.query(createTable);
+        else await manager.transactions.run((transaction) => transaction.query(createTable, { participant }));
+      });
+      return result.ok ? null : `CREATE TABLE in ${participant} at ${machine.name}: ${result.error}`;
+    });
+  clients.isActive = true;
+  await operator.expectService(invariants.serves, [machine], ['locks']);
+  clients.spike(deployment.mix.isAged ? 150 : 30);
+}
+
+/** Faults of the kinds that the seed has drawn. They end by themselves, whatever the operator is doing. */
+async function runNemesis(operator: Operator, machines = operator.deployment.members): Promise<void> {
+  const { clients, deployment, prng } = operator;
+  const { mix, world } = deployment;
+  if (!Object.values(mix.faultWeights).includes(1)) return;
+  const durationMs = prng.between(3000, 10_000);
+  const nodes = machines.map(({ name }) => name);
+  const weights = mix.faultWeights;
+  const script = nemesis(prng, { nodes, durationMs, everyMs: 1200, lastsMaxMs: 6000, weights });
+  deployment.disturb();
+  deployment.expectsErrors ||= script.some(({ type }) => type === 'diskFull' || type === 'diskFailing');
+  for (const { atMs } of sample(prng, script, 1)) world.after(atMs - 50, () => clients.spike(80));
+  world.schedule(script, (fault) => {
+    deployment.note(`fault ${JSON.stringify(fault)}`);
+    deployment.disturb();
+    return true;
+  });
+  operator.did('nemesis');
+  await operator.wait(durationMs + 1);
+}
+
+/** As soon as the nodes report that one failure is tolerated, kills any one. */
+async function killIfTolerated(operator: Operator): Promise<void> {
+  const { deployment, prng } = operator;
+  if (!isRedundant(operator)) return;
+  const { members, world } = deployment;
+  const beganMs = world.nowMs;
+  const says = async (machine: Machine): Promise<boolean> => {
+    const result = await machine.call((manager) => manager.survives());
+    return result.ok && result.value.nodes >= 1;
+  };
+  // A single node is believed only when gossip has had time to tell it of the latest change.
+  const isTolerant = await operator.until(6000, async () => {
+    const witnesses = world.nowMs - beganMs < 3000 ? members : [operator.anyMember()];
+    return (await Promise.all(witnesses.map(says))).every(Boolean) || null;
+  });
+  if (isTolerant === null) return;
+  const status = await operator.status();
+  const victim =
+    deployment.machines.get((prng.chance(0.5) && status?.leaderId) || '') ?? operator.anyMember();
+  operator.did('killTolerated', victim.name);
+  deployment.disturb();
+  victim.kill(true);
+  await operator.expectService(invariants.tolerant, deployment.members, [
+    'statements',
+    'locks',
+    'distributed',
+  ]);
+  operator.start(victim);
+}
+
+/** Adds a read of every replica to the history, and checks it. */
+async function checkHistory(operator: Operator): Promise<void> {
+  const { clients, deployment } = operator;
+  const { history } = clients;
+  const status = await operator.status();
+  const replicas = deployment.members.filter(({ name }) =>
+    status?.nodes.some(({ id, health }) => id === name && health?.role !== 'none'),
+  );
+  const reads = replicas.flatMap((machine) =>
+    deployment.databases.map(async (database) => {
+      const read = history.begin(`${machine.name} reads ${database.name}`);
+      const result = await machine.call((manager) => scan(manager, database));
+      if (result.ok) read.steps.push(...readSteps(result.value));
+      if (result.ok) deployment.world.counters.add('replicasRead');
+      history.end(read, result.ok ? 'ok' : 'fail');
+    }),
+  );
+  await Promise.all(reads);
+  const anomaly = history.anomaly();
+  if (anomaly !== null) await deployment.fail(invariants.serializable, anomaly);
+}
+
+async function checkVoters(operator: Operator): Promise<void> {
+  const { hasAutopilot, members, mix } = operator.deployment;
+  if (!hasAutopilot) return;
+  const datacentersOf = (machines: readonly Machine[]): number =>
+    new Set(machines.map(({ settings }) => settings.datacenter)).size;
+  await operator.expect(invariants.votersRestored, mix.replaceAfterMs + 60_000, async () => {
+    const status = await operator.status();
+    const voters = status === null ? [] : operator.votersIn(status);
+    const isSpread = datacentersOf(voters) >= Math.min(mix.voters, datacentersOf(members));
+    return voters.length === mix.voters && isSpread
+      ? null
+      : `the running voters are ${voters.map(({ name }) => name).join(', ')}`;
+  });
+}
