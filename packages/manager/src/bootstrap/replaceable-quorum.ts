@@ -46,6 +46,9 @@ export async function replaceableQuorum(
     get roster() {
       return current.roster;
     },
+    get log() {
+      return isStopped ? undefined : current.log;
+    },
     onEvent: (listener) => void listeners.push(listener),
     stop: async () => {
       if (isStopped) return;

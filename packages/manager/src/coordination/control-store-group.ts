@@ -7,6 +7,7 @@ import { type Clock, type ClusterError, describeError, type Logger } from '@clus
 import { type LeaseTimings, LogStore, RecordsReplica } from '@cluster/leases';
 import type { Raft, RaftChannel } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
+import { asClusterError } from '../errors.ts';
 import type { LogComponent, LogStatus } from '../replication/ports.ts';
 import { followMembers } from '../replication/follow-members.ts';
 import { logComponent } from '../replication/raft-adapter.ts';
@@ -56,7 +57,7 @@ export class ControlStoreGroup {
   #opening: Promise<Opened | null> | null = null;
   #opened: Opened | null = null;
   #closed = false;
-  #isBroken = false;
+  #failure: ClusterError | null = null;
 
   constructor(options: ControlStoreGroupOptions) {
     this.#options = options;
@@ -97,7 +98,12 @@ export class ControlStoreGroup {
   /** The state of the log, which opens for it, also where this node is no member: null while it opens, undefined where it cannot. */
   get status(): LogStatus | null | undefined {
     if (this.#opened === null) this.#open();
-    return this.#opened?.log.status() ?? (this.#isBroken ? undefined : null);
+    return this.#opened?.log.status() ?? (this.#failure === null ? null : undefined);
+  }
+
+  /** Why the log has stopped or cannot be opened; null otherwise. */
+  get failure(): ClusterError | null {
+    return this.#failure;
   }
 
   async stop(): Promise<void> {
@@ -111,7 +117,7 @@ export class ControlStoreGroup {
   #open(): void {
     if (this.#opening !== null || this.#closed) return;
     this.#opening = this.#start().catch((error: unknown) => {
-      this.#isBroken = true;
+      this.#failure = asClusterError(error, 'MANAGER_LOG_FAILED');
       this.#options.logger.log(
         'error',
         `the control store failed to open its Raft log: ${describeError(error)}`,
@@ -126,7 +132,7 @@ export class ControlStoreGroup {
     this.#options.logger.log('error', error.line);
     this.#opened?.following.cancel();
     this.#opened = null;
-    this.#isBroken = true;
+    this.#failure = error;
   }
 
   async #start(): Promise<Opened> {
@@ -151,7 +157,7 @@ export class ControlStoreGroup {
       replica,
       timings,
     );
-    this.#isBroken = false;
+    this.#failure = null;
     this.#opened = { store, log, following: followMembers(data, log, clock, this.#options.expectedVoters) };
     this.#options.onChange();
     return this.#opened;

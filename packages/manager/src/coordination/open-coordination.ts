@@ -146,6 +146,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     problem: () => etcdStore?.problem ?? null,
     log: () => group?.log ?? null,
     logStatus: () => group?.status,
+    logFailure: () => group?.failure ?? null,
     locateWith: (create) => {
       if (etcd !== undefined) return;
       const log = (): LogComponent | null => group?.log ?? null;

@@ -1,4 +1,5 @@
 /** The ports of the control store and of certificate revocation. */
+import type { ClusterError } from '@cluster/core';
 import type { Coordination } from '@cluster/leases';
 import type { Deadline } from '../deadline.ts';
 import type { GroupLocator, GroupLocatorOptions } from '../replication/group-locator.ts';
@@ -13,6 +14,8 @@ export interface CoordinationComponent {
   log?(): LogComponent | null;
   /** The state of that log, also where this node is no member: null while it opens, undefined where there is none. */
   logStatus?(): LogStatus | null | undefined;
+  /** Why that log has stopped or cannot be opened; null otherwise. */
+  logFailure?(): ClusterError | null;
   /** Lets the control store find its members and its leader like every other Raft group. */
   locateWith?(
     create: (parts: Pick<GroupLocatorOptions, 'group' | 'log' | 'onDetached'>) => GroupLocator,

@@ -106,6 +106,8 @@ export interface HealthInput {
   /** Null on a node that takes part in no log. */
   readonly log: LogHealth | null;
   readonly logFailure: ClusterError | null;
+  /** The other Raft groups whose log has stopped at this node. */
+  readonly failedGroups?: ReadonlyMap<string, ClusterError> | undefined;
   /** The corrupt parts of this node's replicas. */
   readonly corruption?: readonly { readonly error: ClusterError }[];
   /** The databases whose replica has diverged, while no majority agrees on their contents. */
@@ -178,6 +180,13 @@ function ownChecks(input: HealthInput): HealthCheck[] {
     const detail = stopped.map(({ name, error }) => `${name} has stopped: ${error.line}`).join(' ');
     checks.unshift({ name: 'components', ok: false, detail, isRequired: true });
   }
+  for (const [group, error] of input.failedGroups ?? [])
+    checks.push({
+      name: 'log',
+      ok: false,
+      detail: `the Raft log of ${group} has failed: ${error.line}`,
+      isRequired: true,
+    });
   for (const { error } of input.corruption ?? [])
     checks.push({
       name: 'integrity',
@@ -271,7 +280,7 @@ const replicaProblems: Readonly<Record<VoterReport['replicas'][number]['state'],
   wiped: 'waits to be readmitted',
   corrupt: 'is corrupt',
   unverified: 'was changed by another program, and waits for a healthy voter to replace it',
-  failed: 'has failed',
+  failed: null,
 };
 
 /** A rollout stops the next voter as soon as this one is ready. So a voter, present or future, must be able to vote in every group. */
@@ -281,14 +290,14 @@ function voteChecks({ log, logFailure, nodeId, reports, voters }: HealthInput): 
   // A wiped voter learns that it is one only from the others.
   const isListed = voters.some((id) => {
     const { state, staging = [], voters: listed = [] } = replicaIn(reports?.get(id), dataGroupName) ?? {};
-    return state === 'voting' && [...listed, ...staging].includes(nodeId);
+    return state !== 'wiped' && [...listed, ...staging].includes(nodeId);
   });
   const isMember = (replicaIn(own, dataGroupName)?.state ?? 'none') !== 'none';
   if (!isMember && !isListed) return [];
   // The other checks describe the data group of a voter in more detail.
   const isDescribed = log?.status.standing === 'voter' && log.status.isLogIncomplete !== true;
   const problems = own.replicas.flatMap(({ group, state }) =>
-    state === 'voting' || (group === dataGroupName && isDescribed && state !== 'unverified')
+    replicaProblems[state] === null || (group === dataGroupName && isDescribed && state !== 'unverified')
       ? []
       : `${group} ${replicaProblems[state]}`,
   );
@@ -396,7 +405,10 @@ function quorumChecks(input: HealthInput): HealthCheck[] {
   const needed = log === null ? 1 : majority;
   const detail = `${reachable.length} of ${voters.length} voters reachable, ${needed} needed`;
   if (reachable.length < needed)
-    return check(false, searchProblem === null ? detail : `${detail}: ${searchProblem}`);
+    return check(
+      false,
+      searchProblem === null ? detail : `${detail}; no other node found yet: ${searchProblem}`,
+    );
   if (log !== null || reports === undefined) return check(true, detail);
   const hasLeader = reachable.some((id) => {
     const report = reports.get(id);

@@ -134,6 +134,7 @@ export class HealthReporter {
               leaderlessMs: status.leaderId === null ? (data.freshness.leaderlessMs ?? 0) : null,
             },
       corruption: (node?.replicas.groups ?? []).flatMap(({ name, log }) => corruptParts(name, log.status())),
+      failedGroups: node?.reports.failures,
       logFailure: started?.replicas.failure ?? null,
       voters: node?.replicas.voters() ?? [],
       reports,

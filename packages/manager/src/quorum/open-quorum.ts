@@ -110,6 +110,7 @@ export async function openQuorum(parts: QuorumParts): Promise<QuorumComponent | 
     });
     engine.onEvent(({ type, side, missing }) => publish({ type, side, missing }));
     return {
+      log,
       roster,
       view: engine,
       onEvent: (listener) => void listeners.push(listener),

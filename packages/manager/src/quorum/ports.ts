@@ -1,5 +1,5 @@
 /** The quorum port, which `open-quorum.ts` implements with `@cluster/swim`. */
-import type { RosterComponent } from '../replication/ports.ts';
+import type { LogComponent, RosterComponent } from '../replication/ports.ts';
 import type { QuorumChange } from '../types.ts';
 
 /** How a node sees a partition, and whether it may act for the cluster. */
@@ -28,6 +28,8 @@ export interface QuorumComponent {
   readonly view: QuorumView;
   /** Changes the roster, which consists of the voters of the coordinator's log. */
   readonly roster: RosterComponent;
+  /** The Raft group. Bootstrap may replace it. */
+  readonly log?: LogComponent | undefined;
   onEvent(listener: (change: QuorumChange) => void): void;
   stop(): Promise<void>;
 }

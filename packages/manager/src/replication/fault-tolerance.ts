@@ -3,7 +3,7 @@ import type { VoterReport } from '../messaging/control-schemas.ts';
 
 /** A set of voters of which a Raft group needs a majority. A group has two during a joint configuration. */
 export interface VoterSet {
-  /** `data`, `records` or `shard <n>`. */
+  /** `data`, `shard <n>`, `records` (the control store) or `quorum`. */
   readonly group: string;
   readonly voters: readonly string[];
   /** The voters that are reachable, and have their data and their vote. */

@@ -2,7 +2,7 @@
  * Tells every node which voters have their data and their vote, in each Raft group. A member sends its report to the connected nodes whenever
  * it changes, so an idle cluster sends none, and `survives()` and `healthCheck()` need no request. A report counts while its node is connected.
  */
-import type { TimerHandle } from '@cluster/core';
+import type { ClusterError, TimerHandle } from '@cluster/core';
 import type { NodeContext } from '../context.ts';
 import { isUnknownType } from '../errors.ts';
 import { tagNames } from '../membership/node-info.ts';
@@ -26,7 +26,12 @@ export interface VoterReportsOptions {
   readonly replicas: Replicas;
   readonly log: LogComponent | null;
   readonly shards?: ReadonlyMap<number, LogComponent> | undefined;
-  readonly coordination?: { log?(): LogComponent | null; logStatus?(): LogStatus | null | undefined } | null;
+  readonly coordination?: {
+    log?(): LogComponent | null;
+    logStatus?(): LogStatus | null | undefined;
+    logFailure?(): ClusterError | null;
+  } | null;
+  readonly quorum: { readonly log?: LogComponent | undefined } | null;
 }
 
 /** Longer than an election takes. */
@@ -57,13 +62,14 @@ export class VoterReports {
   #isDue = true;
   /** This node has been a member, so its peers may hold a report that says so. */
   #hasBeenMember = false;
-  #controlStore: LogComponent | null = null;
+  readonly #watched = new WeakSet<LogComponent>();
+  readonly #failures = new WeakMap<LogComponent, ClusterError>();
   #timer: { readonly handle: TimerHandle; readonly atMs: number } | null = null;
   #isStopped = false;
 
   constructor(options: VoterReportsOptions) {
     this.#options = options;
-    const { log, membership, messenger, shards } = options;
+    const { membership, messenger } = options;
     this.#own = {
       boot: membership.self().tags[tagNames.boot] ?? '',
       sequence: 0,
@@ -81,7 +87,7 @@ export class VoterReports {
       this.#soon();
     });
     membership.onEvent(() => this.#soon());
-    for (const one of [log, ...(shards?.values() ?? [])]) one?.onEvent(() => this.#soon());
+    this.#watchLogs();
     this.#soon();
   }
 
@@ -117,6 +123,18 @@ export class VoterReports {
     return voterSetsOf(voters, new Map<string, PeerReport>([...assumed, ...this.all]));
   }
 
+  /** The Raft groups other than the data group whose log has stopped at this node, with the cause. */
+  get failures(): ReadonlyMap<string, ClusterError> {
+    const { coordination, quorum, shards = [] } = this.#options;
+    const failureOf = (log: LogComponent | undefined) => log && this.#failures.get(log);
+    const all = [
+      ...Array.from(shards, ([group, log]) => [groupName(group), failureOf(log)] as const),
+      ['records', coordination?.logFailure?.()] as const,
+      ['quorum', failureOf(quorum?.log)] as const,
+    ];
+    return new Map(all.flatMap(([group, error]) => (error ? [[group, error]] : [])));
+  }
+
   /** Calls the listener when a peer's report has arrived. */
   onReport(listener: () => void): void {
     this.#listeners.push(listener);
@@ -137,7 +155,7 @@ export class VoterReports {
   }
 
   #replicas(): Replica[] {
-    const { context, coordination, log, replicas, shards } = this.#options;
+    const { context, coordination, log, quorum, replicas, shards } = this.#options;
     if (log === null) return [];
     if (replicas.failure !== null) return [{ group: dataGroupName, state: 'failed', ...noMembers }];
     const of = (group: string, status: LogStatus, isCaughtUp = true): Replica => {
@@ -151,8 +169,6 @@ export class VoterReports {
       const local = replicas.of(group);
       const replica = of(groupName(group), one.status(), local?.freshness.isCaughtUp === true);
       if (replica.state === 'none' || replica.state === 'wiped') return replica;
-      // Raft still names the members of a log that has stopped.
-      if (!replicas.groups.some((open) => open.log === one)) return { ...replica, state: 'failed' };
       return local?.shard?.database.checksums?.isUnverified?.() === true
         ? { ...replica, state: 'unverified' }
         : replica;
@@ -162,7 +178,14 @@ export class VoterReports {
       data.membersIndex > 0 ? coordination?.logStatus?.() : (coordination?.log?.()?.status() ?? undefined);
     if (controlStore === null) all.push({ group: 'records', state: 'none', ...noMembers });
     else if (controlStore !== undefined) all.push(of('records', controlStore));
-    return all;
+    if (quorum?.log !== undefined) all.push(of('quorum', quorum.log.status()));
+    const { failures } = this;
+    const failed = Array.from(failures.keys(), (group): Replica => ({
+      group,
+      state: 'failed',
+      ...noMembers,
+    }));
+    return [...all.filter(({ group }) => !failures.has(group)), ...failed];
   }
 
   #receive(from: string, report: VoterReport): void {
@@ -202,7 +225,7 @@ export class VoterReports {
     const { members, messenger, replicas } = this.#options;
     if (this.#isStopped) return;
     const { own } = this;
-    this.#watchControlStore();
+    this.#watchLogs();
     if (this.#isDue) {
       this.#isDue = false;
       const peers = new Set([...replicas.hosts(), ...(this.#hasBeenMember ? members.othersAlive() : [])]);
@@ -214,19 +237,25 @@ export class VoterReports {
     const [data] = own.replicas;
     const isChanging = own.replicas.some(
       ({ outgoing, state, voters }) =>
-        state === 'catchingUp' || outgoing.length > 0 || voters.join() !== data?.voters.join(),
+        state !== 'failed' &&
+        (state === 'catchingUp' || outgoing.length > 0 || voters.join() !== data?.voters.join()),
     );
     const isLeaderless = own.hasLeader && replicas.data?.log.status().leaderId === null;
     if (isChanging || isLeaderless)
       this.#pollAfter(isChanging && own.hasLeader ? pollMs.changing : pollMs.unsettled);
   }
 
-  /** It opens on first use. */
-  #watchControlStore(): void {
-    const log = this.#options.coordination?.log?.() ?? null;
-    if (log === null || log === this.#controlStore) return;
-    this.#controlStore = log;
-    log.onEvent(() => this.#soon());
+  /** The control store opens on first use, and bootstrap may replace the quorum group. */
+  #watchLogs(): void {
+    const { coordination, log, quorum, shards } = this.#options;
+    for (const one of [log, ...(shards?.values() ?? []), coordination?.log?.(), quorum?.log]) {
+      if (!one || this.#watched.has(one)) continue;
+      this.#watched.add(one);
+      one.onEvent((change) => {
+        if (change.type === 'Failed') this.#failures.set(one, change.error);
+        this.#soon();
+      });
+    }
   }
 
   async #exchange(peer: string, own: VoterReport): Promise<void> {

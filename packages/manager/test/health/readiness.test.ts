@@ -96,3 +96,21 @@ it('every node names `cluster recover` once a majority has lost its data, and no
   await cluster.world.pass(8000);
   for (const name of names) expect(await advice(name)).toEqual([true, true]);
 });
+
+it('a voter whose control store has failed is not ready and does not count, although its data log works', async () => {
+  const cluster = await formed();
+  const { world } = cluster;
+  await world.settle(cluster.at('n1').leases.acquire('first'));
+  await world.pass(3000);
+  world.perform({ type: 'diskFailing', node: 'n3', rate: 1 });
+  await world.settle(cluster.at('n1').leases.acquire('second'));
+  await world.pass(500);
+  world.perform({ type: 'diskFailing', node: 'n3', rate: 0 });
+  expect((await cluster.at('n3').healthCheck()).reasons).toEqual([
+    expect.stringMatching(/^log: the Raft log of records has failed: .*restart/is),
+  ]);
+  expect(cluster.at('n2').survives()).toMatchObject({
+    nodes: 0,
+    advice: expect.stringContaining('group records'),
+  });
+});
