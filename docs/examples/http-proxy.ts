@@ -6,7 +6,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { Duplex } from 'node:stream';
+import type { Duplex, Writable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { finished } from 'node:stream/promises';
 import type { Attempt } from '@cluster/balancer';
@@ -52,7 +52,7 @@ monitor.onEvent(({ type, peer }) => {
 /** Runs `send` on a backend. A client that disconnects cancels it, which does not count against the backend. */
 function route(
   { method, headers }: IncomingMessage,
-  client: ServerResponse | Duplex,
+  client: Writable,
   send: (attempt: Attempt) => Promise<void>,
 ) {
   const gone = new AbortController();
@@ -77,8 +77,8 @@ async function forward(incoming: IncomingMessage, response: ServerResponse) {
       throw new Error(`${nodeId} is unavailable`);
     }
     streaming(); // the request ends with its body, however long that takes
-    // Not `pipeline`, which would close the response on an error, as if the client had disconnected.
-    upstream.pipe(response.writeHead(upstream.statusCode ?? 502, upstream.headers));
+    response.writeHead(upstream.statusCode ?? 502, upstream.headers).flushHeaders();
+    upstream.pipe(response); // `pipeline` would close the response on an error, as if the client had disconnected
     await finished(upstream);
   });
 }
