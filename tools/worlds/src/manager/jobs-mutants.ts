@@ -1,12 +1,14 @@
 /** Planted bugs of `singleton()` and `once()`. The checker has to find each of them. */
-import type { ControlStore } from '@cluster/leases';
+import type { OnceKeysOptions } from '@cluster/leases/internal';
 import { type JobsMutant, jobsWith } from './jobs-part.ts';
 import { leases } from './leases-part.ts';
 import type { ManagerMutant } from './manager-world.ts';
 
 const mutant = (name: string, bug: JobsMutant): ManagerMutant => ({ name, parts: [leases, jobsWith(bug)] });
 
-const withStore = (change: (store: ControlStore) => Partial<ControlStore>): JobsMutant => ({
+type Store = OnceKeysOptions['controlStore'];
+
+const withStore = (change: (store: Store) => Partial<Store>): JobsMutant => ({
   once: ({ controlStore: store }) => ({
     controlStore: {
       read: (spans, done) => store.read(spans, done),
