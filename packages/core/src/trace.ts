@@ -40,7 +40,10 @@ export interface TraceHeader {
 
 /** What a violated invariant is about. The lab filters the trace by it, and lists the steps that decided it. */
 export interface TraceSubject {
-  /** `log index`, `term`, `transaction`, `member` or `lock`. With any other kind, `id` names a machine instance. */
+  /**
+   * `log index`, `term`, `transaction`, `member`, `lock`, `slot`, `node`, `link` (with an ID like `n1↔n2`) or `read` (the replica and the
+   * time of the request, like `n2@1203.5`). With any other kind, `id` names a machine instance.
+   */
   readonly kind: string;
   readonly id: string | number;
 }

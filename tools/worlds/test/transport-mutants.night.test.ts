@@ -73,7 +73,7 @@ describe('planted bugs of the transport are found', () => {
     const holding = (bytes: number): string | null => {
       const world = new World({ seed: 1 });
       const checker = new TransportChecker(world, ['n1'], { ...bounds, ...others });
-      return brokenBy(world, () => checker.reads('a stream', bytes));
+      return brokenBy(world, () => checker.reads('n1', 'a stream', bytes));
     };
     expect(holding(2000)).toBeNull();
     expect(holding(2001)).toBe('streams hold no more than their windows');

@@ -4,6 +4,7 @@
  * The state of a session in this world is the epoch at which it began, and all requests that it has run, in order. Each
  * answer contains the whole state, which is compared with earlier answers.
  */
+import type { TraceSubject } from '@cluster/core';
 import type { World } from '@cluster/sim';
 
 /** `<epoch at which it began>:<request>,<request>,…` */
@@ -36,10 +37,12 @@ export interface Before {
 
 export class SessionHistory {
   readonly #world: World;
+  readonly #subjectOf: (sessionId: string) => TraceSubject;
   readonly #sessions = new Map<string, Known>();
 
-  constructor(world: World) {
+  constructor(world: World, subjectOf: (sessionId: string) => TraceSubject) {
     this.#world = world;
+    this.#subjectOf = subjectOf;
   }
 
   /** The state that is known when a request is sent. The answer must contain at least that. */
@@ -52,7 +55,11 @@ export class SessionHistory {
     const { told, begunFor, dropped } = this.#of(sessionId);
     const { begun, requests } = parseState(text);
     const wrong = (detail: string): void =>
-      this.#world.fail('what a session has told stays true', `${sessionId}: ${detail}`);
+      this.#world.fail(
+        'what a session has told stays true',
+        `${sessionId}: ${detail}`,
+        this.#subjectOf(sessionId),
+      );
     if (new Set(requests).size !== requests.length) wrong(`a request ran twice in ${text}`);
     if (requests.at(-1) !== request) wrong(`${request} was answered with ${text}`);
     const late = requests.find((one) => (dropped.get(one) ?? Infinity) <= begun);

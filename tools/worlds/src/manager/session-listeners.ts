@@ -2,6 +2,7 @@
  * Listens to the sessions of the simulated manager. Each request is emitted as an event, so a listener has to hear every answered request once, in
  * order, and under one number, whichever nodes serve the session meanwhile.
  */
+import type { TraceSubject } from '@cluster/core';
 import { answerKinds, decodeEventPage, type SessionEngine } from '@cluster/sessions';
 import type { World } from '@cluster/sim';
 
@@ -11,6 +12,7 @@ const pauseMs = 50;
 export class SessionListener {
   readonly #world: World;
   readonly #sessionId: string;
+  readonly #subject: TraceSubject;
   /** The engine of the node at which it listens now. Null: none runs. */
   readonly #engine: () => SessionEngine | null;
   readonly #texts = new Set<string>();
@@ -19,9 +21,10 @@ export class SessionListener {
   /** Events were lost together with a state, or were dropped before they were heard. */
   #hasGap = false;
 
-  constructor(world: World, sessionId: string, engine: () => SessionEngine | null) {
+  constructor(world: World, sessionId: string, subject: TraceSubject, engine: () => SessionEngine | null) {
     this.#world = world;
     this.#sessionId = sessionId;
+    this.#subject = subject;
     this.#engine = engine;
   }
 
@@ -71,6 +74,7 @@ export class SessionListener {
             this.#world.fail(
               'a listener hears each event once and in order',
               `got an answer of kind ${kind}`,
+              this.#subject,
             );
           again(1);
         },
@@ -82,7 +86,11 @@ export class SessionListener {
   #hear(body: Uint8Array): void {
     const { isGap, events } = decodeEventPage(body);
     const wrong = (detail: string): void =>
-      this.#world.fail('a listener hears each event once and in order', `${this.#sessionId}: ${detail}`);
+      this.#world.fail(
+        'a listener hears each event once and in order',
+        `${this.#sessionId}: ${detail}`,
+        this.#subject,
+      );
     for (const [at, event] of events.entries()) {
       const text = new TextDecoder().decode(event.body);
       if (event.number <= this.#last) wrong(`event ${event.number} came after ${this.#last}`);

@@ -16,12 +16,15 @@ import {
   type SlotRecord,
   slotRecord,
 } from '@cluster/sessions';
+import { ofNode, ofSlot } from '../subjects.ts';
 import { simulatedCalls } from './calls.ts';
 import type { Frame, ManagerNode, Part, PartKind } from './frame.ts';
 import { parseState, SessionHistory, stateText } from './session-history.ts';
 import { SessionListener } from './session-listeners.ts';
 
 const slotCount = 8;
+/** A trace shows the slot of a session, but not the session itself. */
+const subjectOf = (sessionId: string): ReturnType<typeof ofSlot> => ofSlot(slotOf(sessionId, slotCount));
 const sessionIds = Array.from({ length: 12 }, (_, i) => `s${i}`);
 const callEveryMs = 40;
 const moveEveryMs = 400;
@@ -111,7 +114,7 @@ class SessionsPart implements Part {
   constructor(frame: Frame, mutant: SessionsMutant) {
     this.#frame = frame;
     this.#mutant = mutant;
-    this.#history = new SessionHistory(frame.world);
+    this.#history = new SessionHistory(frame.world, subjectOf);
     const isPlanted = Object.keys(mutant).length > 0;
     this.#hasHomes = isPlanted ? mutant.ignoresHomes === true : frame.world.seed % homesEvery === 0;
   }
@@ -175,7 +178,7 @@ class SessionsPart implements Part {
       homes: this.#hasHomes ? { datacenterOf, lookMs: ttlMs / 4, callsMin: 1 } : undefined,
       onMoved: () => world.counters.add('sessionsMoved'),
       onMigrated: () => world.counters.add('sessionsMigrated'),
-      onBug: (error) => world.fail('no core throws', `${name}: ${String(error)}`),
+      onBug: (error) => world.fail('no core throws', `${name}: ${String(error)}`, ofNode(name)),
     });
     calls.serve((from, question, done) => {
       const kind = question[0] === 1 ? 'copy' : 'call';
@@ -231,7 +234,7 @@ class SessionsPart implements Part {
   begin(): void {
     const { world, faultsEndMs } = this.#frame;
     for (const id of sessionIds.slice(0, listenersCount)) {
-      const listener = new SessionListener(world, id, () => {
+      const listener = new SessionListener(world, id, subjectOf(id), () => {
         const up = [...this.#processes.values()].filter(({ node }) => world.isUp(node.name));
         return up[this.#listeners.size % Math.max(1, up.length)]?.engine ?? null;
       });
@@ -264,7 +267,11 @@ class SessionsPart implements Part {
       this.#epochs.set(key, record);
       if (before === undefined) continue;
       if (record.epoch < before.epoch || (record.epoch === before.epoch && record.owner !== before.owner))
-        world.fail('epochs of a slot only rise', `${key} went from ${before.epoch} to ${record.epoch}`);
+        world.fail(
+          'epochs of a slot only rise',
+          `${key} went from ${before.epoch} to ${record.epoch}`,
+          ofSlot(Number(slotRecord.nameOf(key))),
+        );
       if (record.home !== before.home) world.counters.add('homesChanged');
       if (record.since > before.since) this.#stateLost(Number(slotRecord.nameOf(key)));
       if (record.copy === null && before.copy !== null && record.owner === before.owner)
@@ -347,7 +354,11 @@ class SessionsPart implements Part {
       if (node === here || !world.isUp(name) || world.isPaused(name)) continue;
       const owned = engine.slots.get(slot);
       if (owned !== undefined && !owned.isHolding && coordination.lease.isHeld())
-        world.fail('one node at most serves a slot', `${here.name} and ${name} serve slot ${slot}`);
+        world.fail(
+          'one node at most serves a slot',
+          `${here.name} and ${name} serve slot ${slot}`,
+          ofSlot(slot),
+        );
     }
   }
 
@@ -411,7 +422,7 @@ class SessionsPart implements Part {
           const error = decodeFailure(body);
           // The request has waited at the owner for as long as the caller is willing to wait.
           if (error.code === 'MANAGER_SESSION_TIMEOUT') counters.add('callsTimedOut');
-          else world.fail('a session answers', `${text}: ${error.line}`);
+          else world.fail('a session answers', `${text}: ${error.line}`, subjectOf(sessionId));
         },
         onError: () => {
           end(null);
@@ -445,7 +456,11 @@ class SessionsPart implements Part {
       const safeAt = this.#safeAt.get(id);
       this.#safeAt.delete(id);
       if (singleFaults !== null && safeAt !== undefined && singleFaults - safeAt < 2)
-        world.fail('a single fault loses no answered request', `${id} has answered, and its state is lost`);
+        world.fail(
+          'a single fault loses no answered request',
+          `${id} has answered, and its state is lost`,
+          ofSlot(slot),
+        );
     }
   }
 

@@ -11,7 +11,7 @@ import { AgreedStorages } from './agreed-storages.ts';
 import { describeCommand, sameBytes } from './commands.ts';
 import { configurationIn, type LoggedConfiguration, LoggedVoters } from './logged-voters.ts';
 import { isBefore, isMajority, QuorumLog } from './quorum-log.ts';
-import { atIndex, inTerm } from './subjects.ts';
+import { atIndex, inTerm } from '../subjects.ts';
 import type { DurableView, EntryView, ReplicaView, VotersView } from './views.ts';
 
 interface Filed extends EntryView {

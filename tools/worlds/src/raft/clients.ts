@@ -8,6 +8,7 @@
 import { type ClusterError, type Outcome, Prng } from '@cluster/core';
 import type { MessagePort, NodePorts, World } from '@cluster/sim';
 import type { SessionKey } from '@cluster/raft';
+import { atIndex, ofRead } from '../subjects.ts';
 import {
   decodeNumber,
   encodeCommand,
@@ -174,6 +175,7 @@ export class Client {
   #write: RegisterWrite = { key: 0, expect: null };
   #call: RegisterCall | null = null;
   #askedMs = 0;
+  #server = '';
   #clientId: number | null = null;
   #sequence = 0;
   #operation = 0;
@@ -214,8 +216,8 @@ export class Client {
     const attempt = ++this.#attempt;
     this.#askedMs = this.#world.nowMs;
     this.#awaited = this.#requests.add(this.#ask);
-    const server = this.#prng.pick(this.#servers) ?? '';
-    this.#channel.send(server, encodeNumber(this.#awaited));
+    this.#server = this.#prng.pick(this.#servers) ?? '';
+    this.#channel.send(this.#server, encodeNumber(this.#awaited));
     this.#ports.clock.setTimer(attemptMs * (1 + this.#prng.float()), () => {
       if (attempt === this.#attempt) this.#unanswered();
     });
@@ -249,7 +251,7 @@ export class Client {
         return this.#next();
       case 'written':
         this.#history.told(this.#ports.name, this.#operation, reply.index, reply.result);
-        this.#hasWritten(reply.result);
+        this.#hasWritten(reply);
         return this.#next();
       case 'refused':
         return this.#refused(reply);
@@ -258,13 +260,14 @@ export class Client {
   }
 
   #hasRead({ key, behind }: Ask & { type: 'read' }, reply: Reply & { type: 'read' }): void {
-    this.#history.read(this.#ports.name, behind, reply);
-    this.#history.registers.saw(this.#number, key, reply.value, this.#askedMs);
+    const subject = ofRead(this.#server, this.#askedMs);
+    this.#history.read(this.#ports.name, behind, reply, subject);
+    this.#history.registers.saw(this.#number, key, reply.value, this.#askedMs, subject);
     this.#known.set(key, reply.value);
   }
 
-  #hasWritten(result: Uint8Array): void {
-    if (this.#call !== null) this.#history.registers.wrote(this.#call, hasWritten(result));
+  #hasWritten({ index, result }: Reply & { type: 'written' }): void {
+    if (this.#call !== null) this.#history.registers.wrote(this.#call, hasWritten(result), atIndex(index));
     this.#call = null;
     if (hasWritten(result)) this.#known.set(this.#write.key, this.#operation);
     else this.#known.delete(this.#write.key);

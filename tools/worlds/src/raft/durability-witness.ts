@@ -4,7 +4,7 @@
  */
 import type { Done, TraceSubject } from '@cluster/core';
 import type { World } from '@cluster/sim';
-import { atIndex, inTerm } from './subjects.ts';
+import { atIndex, inTerm } from '../subjects.ts';
 import type { HardState, LogBase, LogStorage, LogWrite, RecoveredLog } from '@cluster/raft';
 import type { DurableView } from './views.ts';
 

@@ -2,7 +2,9 @@
  * Records the commands that state machines applied, and the answers to clients. All replicas must have the same order,
  * which contains each acknowledged operation once.
  */
+import type { TraceSubject } from '@cluster/core';
 import type { World } from '@cluster/sim';
+import { atIndex, ofNode } from '../subjects.ts';
 import {
   decodeNumber,
   describeCommand,
@@ -79,7 +81,7 @@ export class History {
    * Checks a read: when it was requested, `behind` had been observed, and it was answered from a state that contains
    * `appliedIndex`.
    */
-  read(client: string, behind: number, { index, appliedIndex }: Passed): void {
+  read(client: string, behind: number, { index, appliedIndex }: Passed, subject?: TraceSubject): void {
     this.#world.counters.add('reads');
     this.#observedIndex = Math.max(this.#observedIndex, appliedIndex);
     this.#observe();
@@ -87,6 +89,7 @@ export class History {
     this.#world.fail(
       'a read never misses what was observed before it',
       `${client} read at ${index} with ${appliedIndex} applied, asked when ${behind} was observed`,
+      subject ?? atIndex(behind),
     );
   }
 
@@ -99,6 +102,7 @@ export class History {
     this.#world.fail(
       'a barrier lies behind all that was acknowledged before, and is applied where it is passed',
       `${client} passed ${index} with ${appliedIndex} applied, asked when ${behind} was acknowledged`,
+      atIndex(behind),
     );
   }
 
@@ -113,12 +117,14 @@ export class History {
       this.#world.fail(
         'state machine safety',
         `${known.by} applied ${describeCommand(known.command)} at ${index}, and ${node} ${describeCommand(command)}`,
+        atIndex(index),
       );
     }
     if (!sameBytes(this.#results.get(index) ?? result, result)) {
       this.#world.fail(
         'results are equal everywhere',
         `${node} answers otherwise than ${known.by} at ${index}`,
+        atIndex(index),
       );
     }
   }
@@ -138,6 +144,7 @@ export class History {
     this.#world.fail(
       'a snapshot holds what was applied up to its index',
       `${node} holds ${operations.length} operations at ${index}, where ${known.length} had been applied${hasRegisters ? '' : ', and other registers'}`,
+      atIndex(index),
     );
   }
 
@@ -152,6 +159,7 @@ export class History {
       this.#world.fail(
         'what is acknowledged was applied',
         `${client} was told of #${operation}, which nobody applied`,
+        atIndex(index),
       );
       return;
     }
@@ -160,6 +168,7 @@ export class History {
       this.#world.fail(
         'a client gets the result of its own operation',
         `${client} was told ${describeCommand(result)} for #${operation}, which gave ${describeCommand(truth)}`,
+        atIndex(index),
       );
     }
   }
@@ -176,21 +185,24 @@ export class History {
     this.#world.fail(
       'what is refused as not done is never done',
       `${by}: #${operation} is applied at ${index}, and its client was told that it never would be`,
+      atIndex(index),
     );
   }
 
   /** Checks a replica at the end of the run: its state must contain each acknowledged operation once. */
   verify(node: string, { operations, registers }: Held): void {
     const reader = this.registers.newClient();
-    for (const key of registerKeys) this.registers.saw(reader, key, registers.get(key) ?? unwritten);
+    for (const key of registerKeys)
+      this.registers.saw(reader, key, registers.get(key) ?? unwritten, undefined, ofNode(node));
     const present = new Set(operations);
     if (present.size !== operations.length)
-      this.#world.fail('exactly once', `${node} holds an operation twice`);
+      this.#world.fail('exactly once', `${node} holds an operation twice`, ofNode(node));
     for (const { operation, index } of this.#acknowledged) {
       if (!present.has(operation)) {
         this.#world.fail(
           'no acknowledged write is lost',
           `${node} lacks #${operation}, acknowledged at ${index}`,
+          atIndex(index),
         );
       }
     }
@@ -210,6 +222,7 @@ export class History {
       this.#world.fail(
         'exactly once',
         `${node} applies #${operation} at ${index}, which was applied at ${earlier}`,
+        atIndex(index),
       );
     }
     this.#applied.set(index, { command, term, by: node });

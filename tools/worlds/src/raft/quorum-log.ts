@@ -11,7 +11,7 @@
 import type { TraceSubject } from '@cluster/core';
 import { isElectable } from './electable.ts';
 import type { LoggedConfiguration, LoggedVoters } from './logged-voters.ts';
-import { atIndex } from './subjects.ts';
+import { atIndex } from '../subjects.ts';
 import { type DurableView, membersOf, type ReplicaView, type VotersView } from './views.ts';
 
 interface Replica {

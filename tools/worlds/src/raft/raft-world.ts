@@ -6,6 +6,7 @@ import { type ClusterError, Prng } from '@cluster/core';
 import { nemesis, type NemesisOptions, type NodePorts, type Process, World } from '@cluster/sim';
 import { type LogStorage, type RaftConfigInput, SnapshotFiles, WriteAheadLog } from '@cluster/raft';
 import { membersOf, RaftReplica } from '@cluster/raft/internal';
+import { ofNode } from '../subjects.ts';
 import { metered } from './message-meter.ts';
 import { startOtherLog } from './other-log.ts';
 import { countedLosses, StorageLosses } from './storage-losses.ts';
@@ -254,8 +255,14 @@ class RaftRun {
 
   /** Waits until all replicas have caught up, and checks that each has every acknowledged write. */
   *#converge(): Scenario {
-    if (!(yield* until(() => this.#nodes.every((node) => this.#isCaughtUp(node)), catchUpMs)))
-      this.#world.fail('every replica catches up', `not within ${catchUpMs} ms: ${this.#describe()}`);
+    if (!(yield* until(() => this.#nodes.every((node) => this.#isCaughtUp(node)), catchUpMs))) {
+      const behind = this.#nodes.find((node) => !this.#isCaughtUp(node)) ?? '';
+      this.#world.fail(
+        'every replica catches up',
+        `not within ${catchUpMs} ms: ${this.#describe()}`,
+        ofNode(behind),
+      );
+    }
     this.#checker.compareLogs();
     for (const node of this.#nodes) this.#history.verify(node, this.#states.get(node) ?? emptyState());
   }

@@ -3,6 +3,7 @@
  * one order must explain everything, with each operation between its call and its return (Herlihy and Wing 1990).
  * Unlike the other checks, this one knows nothing of indexes, and only uses what clients can see.
  */
+import type { TraceSubject } from '@cluster/core';
 import { checkHistory, type Operation, type Value } from '@cluster/nemesis/history';
 import type { World } from '@cluster/sim';
 import { type RegisterValue, type RegisterWrite, unwritten } from './commands.ts';
@@ -14,6 +15,7 @@ export interface RegisterCall {
 
 const nsPerMs = 1e6;
 const keyOf = (key: number): string => `k${key}`;
+const idOf = ({ client, call }: Operation): string => `${client} ${call}`;
 const valueOf = (value: RegisterValue): Value => (value === unwritten ? null : `#${value}`);
 
 export class RegisterHistory {
@@ -21,6 +23,8 @@ export class RegisterHistory {
   readonly #where: string;
   /** Null: the write certainly never happened. */
   readonly #operations: (Operation | null)[] = [];
+  /** By client and time of call: where a trace shows the operation. */
+  readonly #subjects = new Map<string, TraceSubject | undefined>();
   #clients = 0;
 
   /** @param where the prefix of messages, for worlds with several groups. */
@@ -54,10 +58,11 @@ export class RegisterHistory {
   }
 
   /** The client got the answer that this was done: the value was written, or was not as expected. */
-  wrote({ place }: RegisterCall, hasWritten: boolean): void {
+  wrote({ place }: RegisterCall, hasWritten: boolean, subject?: TraceSubject): void {
     const operation = this.#operations[place];
     if (operation === null || operation === undefined) return;
     this.#operations[place] = { ...operation, return: this.#nowNs, status: hasWritten ? 'ok' : 'fail' };
+    this.#subjects.set(idOf(operation), subject);
     this.#world.counters.add(operation.op === 'put' ? 'puts' : hasWritten ? 'swaps' : 'swapsFailed');
   }
 
@@ -67,8 +72,14 @@ export class RegisterHistory {
   }
 
   /** A client that read at `calledMs` got a value. */
-  saw(client: number, key: number, value: RegisterValue, calledMs = this.#world.nowMs): void {
-    this.#operations.push({
+  saw(
+    client: number,
+    key: number,
+    value: RegisterValue,
+    calledMs = this.#world.nowMs,
+    subject?: TraceSubject,
+  ): void {
+    const operation: Operation = {
       client,
       op: 'get',
       key: keyOf(key),
@@ -77,7 +88,9 @@ export class RegisterHistory {
       call: Math.round(calledMs * nsPerMs),
       return: this.#nowNs,
       status: 'ok',
-    });
+    };
+    this.#operations.push(operation);
+    this.#subjects.set(idOf(operation), subject);
     this.#world.counters.add('gets');
   }
 
@@ -91,7 +104,19 @@ export class RegisterHistory {
       return `no order explains ${JSON.stringify(operation)}; the register could have held ${known}`;
     });
     const unknown = unknownKeys.map((key) => `the search for an order was given up for ${key}`);
-    this.#world.fail('linearizable', this.#where + [...said, ...unknown].join('; '));
+    const subject = violations[0] && this.#subjects.get(idOf(this.#culpritOf(violations[0])));
+    this.#world.fail('linearizable', this.#where + [...said, ...unknown].join('; '), subject);
+  }
+
+  /** The checker blames a write that a later read contradicts. Then that read is the operation to look at. */
+  #culpritOf({ operation, states }: { operation: Operation; states: readonly Value[] }): Operation {
+    if (operation.op === 'get') return operation;
+    const isStale = ({ op, key, call, value }: Operation): boolean =>
+      op === 'get' &&
+      key === operation.key &&
+      call > (operation.return ?? Infinity) &&
+      states.includes(value);
+    return this.operations.find(isStale) ?? operation;
   }
 
   get #nowNs(): number {

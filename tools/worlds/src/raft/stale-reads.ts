@@ -5,6 +5,7 @@
  */
 import type { World } from '@cluster/sim';
 import type { RaftReplica } from '@cluster/raft/internal';
+import { ofRead } from '../subjects.ts';
 import type { History } from './history.ts';
 
 const boundsMs = [20, 100, 400] as const;
@@ -52,6 +53,7 @@ export class StaleReads {
     const sinceMs = world.nowMs - (boundMs + unnoticedMs) / (1 - driftMax);
     const due = history.observedBy(sinceMs);
     const latest = history.observedIndex;
+    const subject = ofRead(node, world.nowMs);
     replica.read(
       (outcome) => {
         if (!outcome.ok) return;
@@ -61,6 +63,7 @@ export class StaleReads {
         world.fail(
           'a stale read is within its bound',
           `${node} read at ${outcome.value}, by ${boundMs} ms stale, where ${due} was observed before that`,
+          subject,
         );
       },
       { staleMsMax: asked(boundMs) },

@@ -5,6 +5,7 @@
 import type { ClusterError, Outcome } from '@cluster/core';
 import type { ChannelStatus, PeerStatus } from '@cluster/transport';
 import type { World } from '@cluster/sim';
+import { ofNode, onLink } from '../subjects.ts';
 import { isAnswerTo, read, type Said } from './message.ts';
 
 /** What success means for the sender: nothing (`post`), that the message has arrived, or that it was handled. */
@@ -46,6 +47,9 @@ const isUsual = (pool: string, breaker: string): boolean =>
   breaker === 'closed' && pool !== 'yielding' && pool !== 'renewing';
 /** A prime number, so that every node is checked from time to time. */
 const lookAtStreamsEvery = 7;
+
+/** A sender is a process, named `NODE-INCARNATION`. */
+const linkOf = ({ sender, to }: Sent): ReturnType<typeof onLink> => onLink(sender.replace(/-\d+$/, ''), to);
 
 export class TransportChecker {
   readonly #world: World;
@@ -104,7 +108,8 @@ export class TransportChecker {
   ended(id: number, outcome: Outcome<Uint8Array>): void {
     const sent = this.#sent.get(id);
     if (sent === undefined) return;
-    if (sent.ended) this.#world.fail('a call ends once', `call ${id} from ${sent.sender} ends again`);
+    if (sent.ended)
+      this.#world.fail('a call ends once', `call ${id} from ${sent.sender} ends again`, linkOf(sent));
     sent.ended = true;
     if (outcome.ok) this.#succeeded(id, sent, outcome.value);
     else this.#failed(id, sent, outcome.error);
@@ -114,7 +119,11 @@ export class TransportChecker {
   overdue(id: number): void {
     const sent = this.#sent.get(id);
     if (sent?.ended === false)
-      this.#world.fail('every call ends by its deadline', `call ${id} of ${sent.sender} to ${sent.to}`);
+      this.#world.fail(
+        'every call ends by its deadline',
+        `call ${id} of ${sent.sender} to ${sent.to}`,
+        linkOf(sent),
+      );
   }
 
   /** Reads a message that a handler got; null when nobody has sent it. */
@@ -125,20 +134,30 @@ export class TransportChecker {
       this.#world.fail(
         'a message comes as it was sent',
         `${node} got ${bytes.length} strange bytes from ${from}`,
+        onLink(node, from),
       );
       return null;
     }
     if (sent.delivered)
-      this.#world.fail('nothing is delivered twice', `message ${said.id} of ${sent.sender}, to ${node}`);
+      this.#world.fail(
+        'nothing is delivered twice',
+        `message ${said.id} of ${sent.sender}, to ${node}`,
+        linkOf(sent),
+      );
     if (sent.disowned !== null)
       this.#world.fail(
         'what is safe to repeat was never done',
         `message ${said.id} of ${sent.sender}, though: ${sent.disowned}`,
+        linkOf(sent),
       );
     sent.delivered = true;
     if (said.priority !== priority)
-      this.#world.fail('a message comes as it was sent', `message ${said.id} in priority ${priority}`);
-    this.#inOrder(`${sent.sender} ${node} ${priority}`, said);
+      this.#world.fail(
+        'a message comes as it was sent',
+        `message ${said.id} in priority ${priority}`,
+        linkOf(sent),
+      );
+    this.#inOrder(`${sent.sender} ${node} ${priority}`, sent, said);
     return said;
   }
 
@@ -155,9 +174,9 @@ export class TransportChecker {
     if (isCall) held.calls++;
     const { streamWindowBytes, inboundCallsMax } = this.#bounds;
     if (held.messages > 1 && held.bytes > streamWindowBytes)
-      this.#world.fail('handlers hold no more than the window', `${key}: ${held.bytes} bytes`);
+      this.#world.fail('handlers hold no more than the window', `${key}: ${held.bytes} bytes`, ofNode(node));
     if (held.calls > inboundCallsMax)
-      this.#world.fail('so many requests are handled and no more', `${key}: ${held.calls}`);
+      this.#world.fail('so many requests are handled and no more', `${key}: ${held.calls}`, ofNode(node));
     return () => {
       held.bytes -= bytes + overheadBytes;
       held.messages--;
@@ -166,14 +185,23 @@ export class TransportChecker {
   }
 
   /** Checks a message or an answer again, some time after it arrived: its bytes must not have changed. */
-  stays(isIntact: boolean): void {
-    if (!isIntact) this.#world.fail('what was given to keep stays as it came', 'other bytes stand there now');
+  stays(node: string, isIntact: boolean): void {
+    if (!isIntact)
+      this.#world.fail(
+        'what was given to keep stays as it came',
+        'other bytes stand there now',
+        ofNode(node),
+      );
   }
 
   /** Checks how many unread bytes the reader of a stream has. */
-  reads(key: string, unreadBytes: number): void {
+  reads(node: string, key: string, unreadBytes: number): void {
     if (unreadBytes > this.#bounds.streamBufferBytesMax)
-      this.#world.fail('streams hold no more than their windows', `${key}: ${unreadBytes} bytes`);
+      this.#world.fail(
+        'streams hold no more than their windows',
+        `${key}: ${unreadBytes} bytes`,
+        ofNode(node),
+      );
   }
 
   /** The accepted posts of a process that were neither delivered nor reported as dropped. */
@@ -188,9 +216,13 @@ export class TransportChecker {
 
   #succeeded(id: number, sent: Sent, answer: Uint8Array): void {
     if (!sent.delivered)
-      this.#world.fail('nothing acknowledged is lost', `${sent.to} never saw call ${id} of ${sent.sender}`);
+      this.#world.fail(
+        'nothing acknowledged is lost',
+        `${sent.to} never saw call ${id} of ${sent.sender}`,
+        linkOf(sent),
+      );
     if (sent.until === 'answer' && !isAnswerTo(answer, id))
-      this.#world.fail('an answer belongs to its question', `call ${id} of ${sent.sender}`);
+      this.#world.fail('an answer belongs to its question', `call ${id} of ${sent.sender}`, linkOf(sent));
   }
 
   #failed(id: number, sent: Sent, error: ClusterError): void {
@@ -200,15 +232,17 @@ export class TransportChecker {
       this.#world.fail(
         'what is safe to repeat was never done',
         `call ${id} of ${sent.sender}: ${error.message}`,
+        linkOf(sent),
       );
   }
 
-  #inOrder(key: string, { id, turn }: Said): void {
+  #inOrder(key: string, sent: Sent, { id, turn }: Said): void {
     const last = this.#turns.get(key) ?? 0;
     if (turn <= last)
       this.#world.fail(
         'messages of a priority keep their order',
         `${key}: message ${id} is number ${turn}, after ${last}`,
+        linkOf(sent),
       );
     this.#turns.set(key, turn);
   }
@@ -237,7 +271,11 @@ export class TransportChecker {
     let known = 0;
     for (const { line } of peers) if (line === 'control') known++;
     if (known > peersMax || peers.length > 2 * peersMax)
-      this.#world.fail('tables are bounded', `${name} knows ${known}, on ${peers.length} lines`);
+      this.#world.fail(
+        'tables are bounded',
+        `${name} knows ${known}, on ${peers.length} lines`,
+        ofNode(name),
+      );
     for (const status of peers) {
       const { peer, line, pool, breaker, queued, unacknowledged, queuedBytes } = status;
       if (this.#unusual.size > 0 || !isUsual(pool, breaker)) this.#compare(`${name} ${peer} ${line}`, status);
@@ -247,6 +285,7 @@ export class TransportChecker {
         this.#world.fail(
           'queues are bounded',
           `${name} to ${peer}: ${messages} messages, ${queuedBytes} bytes`,
+          onLink(name, peer),
         );
     }
   }
@@ -260,12 +299,17 @@ export class TransportChecker {
         unread += unreadBytes;
         if (windowBytes > streamBufferBytes) this.#world.counters.add('streamWindowsGrown');
         if (windowBytes > streamBufferBytesMax)
-          this.#world.fail('windows are bounded', `${name} has one of ${windowBytes} bytes`);
+          this.#world.fail(
+            'windows are bounded',
+            `${name} has one of ${windowBytes} bytes`,
+            onLink(name, peer),
+          );
       }
       if (unread > streamsBufferBytes)
         this.#world.fail(
           'all streams hold no more than they may together',
           `${name} has ${unread} bytes of ${peer} on ${line}`,
+          onLink(name, peer),
         );
     }
   }

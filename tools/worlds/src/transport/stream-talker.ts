@@ -7,6 +7,7 @@ import { ClusterError, type Prng } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
 import { priorities } from '@cluster/transport';
 import type { ByteStream, StreamHandlers, TransportEngine } from '@cluster/transport/internal';
+import { onLink } from '../subjects.ts';
 import type { TransportChecker } from './checker.ts';
 
 const type = 70;
@@ -93,14 +94,24 @@ export class StreamTalker {
     this.open++;
     let isOver = false;
     const over = (name: string): void => {
-      if (isOver) this.#world.fail('a stream ends once', `${stream.key} of ${this.#ports.name}`);
+      if (isOver)
+        this.#world.fail(
+          'a stream ends once',
+          `${stream.key} of ${this.#ports.name}`,
+          onLink(this.#ports.name, stream.node),
+        );
       isOver = true;
       this.open--;
       this.#world.counters.add(name);
     };
     return {
       onData: (bytes) => {
-        if (isOver) this.#world.fail('a stream that has ended says no more', stream.key);
+        if (isOver)
+          this.#world.fail(
+            'a stream that has ended says no more',
+            stream.key,
+            onLink(this.#ports.name, stream.node),
+          );
         reader.take(bytes);
       },
       onEnd: () => {
@@ -182,7 +193,11 @@ class StreamReader {
 
   take(bytes: Uint8Array): void {
     if (this.#hasStopped)
-      this.#world.fail('a stream that is not read any more brings nothing', this.#stream.key);
+      this.#world.fail(
+        'a stream that is not read any more brings nothing',
+        this.#stream.key,
+        onLink(this.#ports.name, this.#stream.node),
+      );
     let read = 0;
     while (this.#got < headBytes && read < bytes.length) this.#head[this.#got++] = bytes[read++] as number;
     if (read > 0 && this.#got === headBytes) this.#total = new DataView(this.#head.buffer).getUint32(0);
@@ -191,7 +206,11 @@ class StreamReader {
     let got = this.#got;
     for (; read < bytes.length; read++, got++) {
       if (bytes[read] === markAt(total, got)) continue;
-      this.#world.fail('bytes of a stream come as they were sent', `${this.#stream.key} at ${got}`);
+      this.#world.fail(
+        'bytes of a stream come as they were sent',
+        `${this.#stream.key} at ${got}`,
+        onLink(this.#ports.name, this.#stream.node),
+      );
       return;
     }
     this.#got = got;
@@ -202,7 +221,7 @@ class StreamReader {
     }
     const { clock } = this.#ports;
     this.#held += bytes.length;
-    this.#checker.reads(`${this.#stream.key} of ${this.#ports.name}`, this.#held);
+    this.#checker.reads(this.#ports.name, `${this.#stream.key} of ${this.#ports.name}`, this.#held);
     const nowMs = clock.nowMs();
     // Sometimes it does not read for a while.
     if (this.#prng.chance(0.01)) this.#pausesUntilMs = nowMs + this.#prng.below(400);
@@ -218,7 +237,11 @@ class StreamReader {
 
   end(): void {
     if (this.#got !== this.#total && !this.#hasStopped)
-      this.#world.fail('a stream that ends has brought everything', `${this.#got} of ${this.#total} bytes`);
+      this.#world.fail(
+        'a stream that ends has brought everything',
+        `${this.#got} of ${this.#total} bytes`,
+        onLink(this.#ports.name, this.#stream.node),
+      );
     if (this.#answers) this.send(Math.min(Math.max(headBytes, this.#total), answerBytesMax));
   }
 }

@@ -6,6 +6,7 @@ import { ClusterError, type Done, type Outcome, Prng } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
 import { priorities, type Priority } from '@cluster/transport';
 import type { Call, EngineHandler, TransportEngine } from '@cluster/transport/internal';
+import { onLink } from '../subjects.ts';
 import type { TransportChecker, Until } from './checker.ts';
 import { StreamTalker } from './stream-talker.ts';
 import { answerTo, headBytes, isAnswerTo, read, write } from './message.ts';
@@ -179,6 +180,7 @@ export class Talker {
             this.#world.fail(
               'in calm every call is answered',
               `${this.sender} to ${to}: ${outcome.error.message}`,
+              onLink(this.#ports.name, to),
             );
         },
         overdue: () => this.#checker.overdue(id),
@@ -192,7 +194,12 @@ export class Talker {
     const timeoutMs = this.#prng.between(50, 1000);
     this.#track<number>(timeoutMs, undefined, (done) => this.#engine.ping(to, timeoutMs, done), {
       ended: () => this.#checker.refused(id),
-      overdue: () => this.#world.fail('every call ends by its deadline', `a ping of ${this.sender} to ${to}`),
+      overdue: () =>
+        this.#world.fail(
+          'every call ends by its deadline',
+          `a ping of ${this.sender} to ${to}`,
+          onLink(this.#ports.name, to),
+        ),
     });
   }
 
@@ -229,7 +236,7 @@ export class Talker {
 
   /** Bytes that a handler may keep are checked again later. */
   #stays(isIntact: () => boolean): void {
-    this.#ports.clock.setTimer(20, () => this.#checker.stays(isIntact()));
+    this.#ports.clock.setTimer(20, () => this.#checker.stays(this.#ports.name, isIntact()));
   }
 
   #count<T>(outcome: Outcome<T>): void {
@@ -253,7 +260,7 @@ export class Talker {
     const { id, answerBytes, finished } = said;
     const finish = (): void => {
       finished();
-      if (!this.#isBorrowed) this.#checker.stays(read(bytes)?.id === id);
+      if (!this.#isBorrowed) this.#checker.stays(this.#ports.name, read(bytes)?.id === id);
       if (prng.chance(0.03)) answer({ ok: false, error: moody });
       else answer({ ok: true, value: context.request === null ? undefined : answerTo(id, answerBytes) });
     };
@@ -267,7 +274,7 @@ export class Talker {
     if (said === null) return;
     this.#ports.clock.setTimer(said.answerBytes, () => {
       said.finished();
-      this.#checker.stays(read(bytes)?.id === said.id);
+      this.#checker.stays(this.#ports.name, read(bytes)?.id === said.id);
       answer({ ok: true, value: answerTo(said.id, headBytes) });
     });
   };

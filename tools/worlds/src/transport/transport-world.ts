@@ -11,6 +11,7 @@ import type { TransportConfigInput } from '@cluster/transport';
 import { TransportEngine } from '@cluster/transport/internal';
 import { pass, passForever, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';
+import { ofNode, onLink } from '../subjects.ts';
 import { TransportChecker } from './checker.ts';
 import type { TransportMutant } from './mutants.ts';
 import { secureStreams } from './secure-streams.ts';
@@ -200,7 +201,11 @@ class TransportRun {
       const told = metrics.value('messages_dropped') - talker.refusedPosts;
       const missing = this.#checker.missing(talker.sender);
       if (missing > told)
-        this.#world.fail('what is dropped is told', `${name} misses ${missing} and was told of ${told}`);
+        this.#world.fail(
+          'what is dropped is told',
+          `${name} misses ${missing} and was told of ${told}`,
+          ofNode(name),
+        );
     }
     yield* this.#farewell();
   }
@@ -222,7 +227,11 @@ class TransportRun {
       () => closed,
     );
     if (answered !== asked)
-      this.#world.fail('who says goodbye finishes what was asked', `${leaver}: ${answered} of ${asked}`);
+      this.#world.fail(
+        'who says goodbye finishes what was asked',
+        `${leaver}: ${answered} of ${asked}`,
+        ofNode(leaver),
+      );
     yield* pass(0);
   }
 
@@ -232,6 +241,19 @@ class TransportRun {
     return running.engine.peers().every(({ queued, unacknowledged }) => queued + unacknowledged === 0);
   }
 
+  /** Where progress is most likely missing: a link with undelivered messages, or else a node with open work or connections. */
+  #stuck(): ReturnType<typeof ofNode> | undefined {
+    for (const [name, { engine }] of this.#running) {
+      const waiting = engine.peers().find(({ queued, unacknowledged }) => queued + unacknowledged > 0);
+      if (waiting !== undefined) return onLink(name, waiting.peer);
+    }
+    const names = [...this.#running.keys()];
+    const name =
+      names.find((one) => !this.#isIdle(one)) ??
+      names.find((one) => this.#running.get(one)?.metrics.value('connections_open') !== 0);
+    return name === undefined ? undefined : ofNode(name);
+  }
+
   *#demand(what: string, withinMs: number, isTrue: () => boolean): Scenario {
     if (yield* until(isTrue, withinMs)) return;
     const world = this.#world;
@@ -239,7 +261,7 @@ class TransportRun {
       const peers = engine.peers().map((one) => JSON.stringify(one));
       return `${name}: ${talker.pending} pending, ${peers.join(' ')}`;
     });
-    world.fail(what, `not within ${withinMs} ms; ${states.join('; ')}`);
+    world.fail(what, `not within ${withinMs} ms; ${states.join('; ')}`, this.#stuck());
     yield* pass(0);
   }
 
@@ -306,7 +328,7 @@ class TransportRun {
     });
     engine.start((outcome) => {
       if (outcome.ok) talker.begin();
-      else world.fail('a node starts', `${name}: ${outcome.error.line}`);
+      else world.fail('a node starts', `${name}: ${outcome.error.line}`, ofNode(name));
     });
     return {};
   }
@@ -326,9 +348,14 @@ class TransportRun {
   #logger(name: string): Logger {
     return {
       log: (level, message, fields) => {
-        if (level === 'error') this.#world.fail('no node stops by itself', `${name}: ${message}`);
+        if (level === 'error')
+          this.#world.fail('no node stops by itself', `${name}: ${message}`, ofNode(name));
         if (message === 'closing connection: protocol violation by peer')
-          this.#world.fail('nobody breaks the protocol', `${name}: ${String(fields?.['reason'])}`);
+          this.#world.fail(
+            'nobody breaks the protocol',
+            `${name}: ${String(fields?.['reason'])}`,
+            ofNode(name),
+          );
       },
     };
   }
