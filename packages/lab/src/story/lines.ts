@@ -12,22 +12,36 @@ export interface Findings {
   /** In any order; undefined for a step that was looked for and did not happen. */
   readonly deciding: readonly (StoryLine | undefined)[];
   readonly related: readonly number[];
+  /** Which inputs are from or about the subject; absent if inputs do not name it. */
+  readonly concerns?: Concern;
 }
+
+/** An input is sent by the subject, is received by it, or only names it. */
+export type Relation = 'from' | 'to' | 'about';
+
+/** How the input of a step concerns a subject; null if it does not. @param sender the node that sent the input, if another did. */
+export type Concern = (step: TraceStep, sender: string | undefined) => Relation | null;
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** The input of a step, e.g. `voteRequest from n2`. */
-export function triggerOf({ input }: TraceStep): string {
-  const { from, message, messages, rejected, timer } = input as Fields;
+/** The kind of a step's input, e.g. `voteRequest`. */
+export function kindOf({ input }: Pick<TraceStep, 'input'>): string {
+  const { event, message, messages, rejected, timer } = input as Fields;
   if (input.type === 'TIMER')
     return `timer ${/xstate\.after\.([^.]+)/.exec(String(timer))?.[1] ?? String(timer)}`;
   if (Array.isArray(rejected) && rejected.length > 0)
     return `a packet with a rejected message (${rejected.join(', ')})`;
-  const types = [message, messages]
+  const types = [event, message, messages]
     .flat()
     .map((one) => (one as Fields | undefined)?.['type'])
     .filter((type) => typeof type === 'string');
-  return `${[...new Set(types)].join(', ') || input.type}${typeof from === 'string' ? ` from ${from}` : ''}`;
+  return [...new Set(types)].join(', ') || input.type;
+}
+
+/** The input of a step, e.g. `voteRequest from n2`. */
+export function triggerOf(step: TraceStep): string {
+  const { from } = step.input as Fields;
+  return `${kindOf(step)}${typeof from === 'string' ? ` from ${from}` : ''}`;
 }
 
 /** Describes a step in one sentence. @param machine the machine step to describe. Default: the first that changes state. */
@@ -42,7 +56,7 @@ export function stepLine(
   const name = machine.machine.split('.').at(-1) ?? '';
   const what = instance === name ? name : `${name} ${instance}`;
   const { type } = (machine.event ?? {}) as Fields;
-  const isOwnEvent = typeof type === 'string' && !type.startsWith('xstate.') && type !== step.input.type;
+  const isOwnEvent = typeof type === 'string' && !type.startsWith('xstate.') && type !== kindOf(step);
   const trigger = isOwnEvent ? `${type} (${triggerOf(step)})` : triggerOf(step);
   const change =
     from === ''

@@ -1,6 +1,7 @@
-/** Subjects that are machine instances: transactions, members, locks, and whatever else an invariant names. */
+/** Subjects that are machine instances: transactions, members, locks, slots, links, and whatever else an invariant names. */
 import type { MachineStep, TraceBreak, TraceStep } from '@cluster/core';
-import { type Fields, type Findings, type StoryLine, stepLine, triggerOf } from './lines.ts';
+import { mentions } from './ignored-inputs.ts';
+import { type Concern, type Fields, type Findings, type StoryLine, stepLine, triggerOf } from './lines.ts';
 
 interface Move {
   readonly step: TraceStep;
@@ -31,10 +32,87 @@ const lastBy = (moves: readonly Move[], keyOf: (move: Move) => string): readonly
   ...new Map(moves.map((move) => [keyOf(move), move])).values(),
 ];
 
+/** Inputs that name a subject, or that one of its machines gets. */
+function about(id: string, moves: readonly Move[]): Concern {
+  const seqs = new Set(seqsOf(moves));
+  return ({ seq, input }) => (seqs.has(seq) || mentions(input, id) ? 'about' : null);
+}
+
+/** Inputs that a node sent, or that name it. */
+const fromOrAbout =
+  (name: string): Concern =>
+  ({ node, input }, sender) => {
+    if (sender === name) return 'from';
+    if (!mentions(input, name)) return null;
+    return node === name ? 'to' : 'about';
+  };
+
+const allMoves = (steps: readonly TraceStep[]): readonly Move[] =>
+  steps.flatMap((step) => step.machines.map((machine) => ({ step, machine })));
+
+const latestChanges = (moves: readonly Move[]): Findings => ({
+  deciding: moves.filter(changesState).slice(-linesMax).map(lineOf),
+  related: seqsOf(moves),
+});
+
 /** The latest state changes. */
 export function explainInstances(id: string, steps: readonly TraceStep[]): Findings {
   const moves = movesOf(id, steps);
-  return { deciding: moves.filter(changesState).slice(-linesMax).map(lineOf), related: seqsOf(moves) };
+  return { ...latestChanges(moves), concerns: about(id, moves) };
+}
+
+/** The latest changes of a session slot, on whichever nodes owned it. */
+export function explainSlot(slot: string, steps: readonly TraceStep[]): Findings {
+  const moves = movesOf(slot, steps).filter(({ machine }) => machine.machine === 'manager.slot');
+  const seqs = new Set(seqsOf(moves));
+  const concerns: Concern = ({ seq, input }) =>
+    seqs.has(seq) || String((input as Fields)['slot']) === slot ? 'about' : null;
+  return { ...latestChanges(moves), concerns };
+}
+
+/** The latest changes of a node's machines, and of the machines that others keep for it. */
+export function explainNode(name: string, steps: readonly TraceStep[]): Findings {
+  const moves = allMoves(steps).filter(
+    ({ step, machine }) => step.node === name || mentions(machine.instance, name),
+  );
+  const others = fromOrAbout(name);
+  const concerns: Concern = (step, sender) =>
+    step.node !== name ? others(step, sender) : sender === undefined ? null : 'to';
+  return { ...latestChanges(moves.filter(changesState)), concerns };
+}
+
+/** The latest changes of the connections between two nodes, and their last frame. @param id as `n1↔n2`. */
+export function explainLink(id: string, steps: readonly TraceStep[]): Findings {
+  const ends = id.split('↔');
+  /** By node and number: the peer of a connection, which only some of its steps name. */
+  const peers = new Map<string, string>();
+  const onLink = steps.filter((step) => {
+    const { node, input, effects, machines, view = {} } = step;
+    const peer = ends.find((end) => end !== node);
+    if (peer === undefined || !ends.includes(node) || step.core === 'world') return false;
+    const keys = [input, ...effects].flatMap((one) => {
+      const { connection } = one as Fields;
+      return typeof connection === 'number' ? [`${node} ${connection}`] : [];
+    });
+    if (input.type === 'TIMER')
+      keys.push(`${node} ${/^connection:(\d+)/.exec(String((input as Fields)['timer']))?.[1]}`);
+    const isNamed = mentions([input, machines.map(({ instance }) => instance), Object.keys(view)], peer, 5);
+    if (isNamed) for (const key of keys) peers.set(key, peer);
+    return isNamed || keys.some((key) => peers.has(key));
+  });
+  const seqs = new Set(onLink.map(({ seq }) => seq));
+  const changes = lastBy(allMoves(onLink).filter(changesState), ({ step }) => String(step.seq));
+  const frame = onLink.findLast(({ input }) => input.type === 'FRAME_RECEIVED');
+  const { sequence, peer } = (frame?.input ?? {}) as Fields;
+  const frameLine = frame && {
+    seq: frame.seq,
+    text: `${frame.node} receives frame ${String(sequence)} from ${String(peer)}.`,
+  };
+  return {
+    deciding: [...changes.slice(1 - linesMax).map(lineOf), frameLine],
+    related: [...seqs],
+    concerns: ({ seq }, sender) => (!seqs.has(seq) ? null : sender === undefined ? 'about' : 'from'),
+  };
 }
 
 /** The coordinator's decision, and the vote or outcome of each participant that the violation names. */
@@ -54,7 +132,7 @@ export function explainTransaction(id: string, { says }: TraceBreak, steps: read
   const chosen = outcomes.some(isNamed)
     ? outcomes.filter((move) => isCoordinator(move) || isNamed(move))
     : outcomes;
-  return { deciding: chosen.map(lineOf), related: seqsOf(moves) };
+  return { deciding: chosen.map(lineOf), related: seqsOf(moves), concerns: about(id, moves) };
 }
 
 /** How each named node acquired the lock, and how the earlier holder lost its node lease, if it did. */
@@ -67,12 +145,11 @@ export function explainLock(name: string, { nodes }: TraceBreak, steps: readonly
   );
   const holders = ofNamed.length > 1 ? ofNamed.toSorted((a, b) => a.step.seq - b.step.seq) : grants.slice(-2);
   const [earlier] = holders;
-  const leaseChange = steps
-    .filter(({ node }) => node === earlier?.step.node)
-    .flatMap((step) => step.machines.map((machine) => ({ step, machine })))
-    .findLast((move) => move.machine.machine === 'life' && changesState(move));
+  const leaseChange = allMoves(steps.filter(({ node }) => node === earlier?.step.node)).findLast(
+    (move) => move.machine.machine === 'life' && changesState(move),
+  );
   const lapse = leaseChange?.machine.to === 'held' ? undefined : leaseChange;
-  return { deciding: [...holders, lapse].map(lineOf), related: seqsOf(moves) };
+  return { deciding: [...holders, lapse].map(lineOf), related: seqsOf(moves), concerns: about(name, moves) };
 }
 
 /** What the observer last recorded about a member, the member's later refutation, and a claim that the observer ignored. */
@@ -84,7 +161,7 @@ export function explainMember(
   const [observer = name] = nodes;
   const stateIn = ({ view }: TraceStep): unknown => view?.[`member ${name}`];
   // A packet's rejected messages are not in the trace, so any of them may have been about the member.
-  const mentions = ({ input }: TraceStep): boolean => {
+  const isClaim = ({ input }: TraceStep): boolean => {
     const { messages = [], rejected = [] } = input as {
       messages?: readonly Fields[];
       rejected?: readonly string[];
@@ -98,7 +175,7 @@ export function explainMember(
   const recorded = Number(String(shown[0] && stateIn(shown[0])).split(' ')[1]);
   const refutation = raises.find(({ view }) => Number(view?.['incarnation']) > recorded);
   const claims = steps.filter(
-    (step) => step.node === observer && mentions(step) && step.seq > (shown.at(-1)?.seq ?? 0),
+    (step) => step.node === observer && isClaim(step) && step.seq > (shown.at(-1)?.seq ?? 0),
   );
   const ignored = claims.at(-1)?.seq === seq ? claims.at(-1) : undefined;
   // For example, a claim that restarts the suspicion timer.
@@ -119,5 +196,6 @@ export function explainMember(
       line(ignored ?? (reentry ? undefined : claims.at(-1)), () => `leaves its record of ${name} unchanged`),
     ],
     related: [...steps.filter((step) => stateIn(step) !== undefined), ...raises].map((step) => step.seq),
+    concerns: fromOrAbout(name),
   };
 }

@@ -201,3 +201,43 @@ export function explainLogIndex(index: number, broke: TraceBreak, history: Histo
     ack && lineOf(ack, `acknowledges ${entry(ack.has)}; its log is durable up to index ${ack.after.durable}`);
   return { deciding: [writeLine(lastWrite(first.step.node)), ackLine, commitLine(first)], related };
 }
+
+/**
+ * How a replica answered a read, and the latest commit before the read, which it had to see.
+ * @param id the replica and the time of the request, as `n2@1203.5`.
+ */
+export function explainRead(id: string, broke: TraceBreak, history: History): Findings {
+  const node = id.slice(0, id.lastIndexOf('@'));
+  const requestedMs = Number(id.slice(node.length + 1));
+  const changes = changesOf({ ...broke, nodes: [node] }, history);
+  const ofNode = changes.filter(({ step }) => step.node === node);
+  const request = ofNode.find(({ step }) => step.input.type === 'READ' && (step.at ?? step.t) >= requestedMs);
+  if (request === undefined) return { deciding: [], related: ofNode.map(({ step }) => step.seq) };
+  const { seq } = request.step;
+  const refs = ((request.step.input as Fields)['reads'] as readonly Fields[]).map(({ ref }) => ref);
+  const answer = ofNode.find(
+    ({ step }) =>
+      step.seq >= seq &&
+      step.effects.some((effect) => effect.type === 'respond' && refs.includes((effect as Fields)['ref'])),
+  );
+  const earlier = changes.filter(({ step }) => step.seq < seq);
+  const highest = earlier.reduce((most, { after }) => Math.max(most, after.commit), 0);
+  const commit = earlier.find(({ after }) => after.commit === highest);
+  const as = ({ after }: Change): string =>
+    `as ${after.role} of term ${after.term}, with commit index ${after.commit}`;
+  // A follower asks the leader for the read index.
+  const confirmation = changes.find(
+    ({ step }) => step.seq === answer?.step.cause && step.seq > seq && step.node !== node,
+  );
+  const during = changes.filter(({ step }) => step.seq >= seq && step.seq <= (answer?.step.seq ?? seq));
+  return {
+    deciding: [
+      commit &&
+        lineOf(commit, `commits up to index ${highest} as ${commit.after.role} of term ${commit.after.term}`),
+      lineOf(request, `receives the read ${as(request)}`),
+      confirmation && lineOf(confirmation, `responds to ${node} ${as(confirmation)}`),
+      answer && lineOf(answer, `answers the read on ${triggerOf(answer.step)}, ${as(answer)}`),
+    ],
+    related: [...changes.filter(isElection), ...during].map(({ step }) => step.seq),
+  };
+}

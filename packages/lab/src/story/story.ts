@@ -4,9 +4,18 @@
  */
 import type { TraceBreak, TraceCheckpoint, TraceEvent, TraceStep } from '@cluster/core';
 import { faultsOf } from './faults.ts';
+import { ignoredInputs } from './ignored-inputs.ts';
 import { type Findings, type StoryLine, stepLine } from './lines.ts';
-import { explainInstances, explainLock, explainMember, explainTransaction } from './machine-subjects.ts';
-import { explainLogIndex, explainTerm } from './raft-subjects.ts';
+import {
+  explainInstances,
+  explainLink,
+  explainLock,
+  explainMember,
+  explainNode,
+  explainSlot,
+  explainTransaction,
+} from './machine-subjects.ts';
+import { explainLogIndex, explainRead, explainTerm } from './raft-subjects.ts';
 
 /** The explanation of a violated invariant. */
 export interface Story {
@@ -14,6 +23,8 @@ export interface Story {
   readonly faults: readonly StoryLine[];
   /** The deciding steps, in causal order. Empty if the invariant names no subject. */
   readonly steps: readonly StoryLine[];
+  /** The last inputs from or about the subject that changed no state, latest first: where a message may have been omitted. */
+  readonly ignored?: readonly StoryLine[];
   /** The `seq` of every step that concerns the subject, in order. */
   readonly related: readonly number[];
 }
@@ -27,7 +38,8 @@ export function explainViolation(broke: TraceBreak, records: Iterable<TraceEvent
   const steps = history.filter((record) => record.kind === 'step');
   const faults = faultsOf(steps);
   if (broke.subject === undefined) return { faults, steps: [], related: [] };
-  const { deciding, related } = findingsOf(broke, broke.subject, history, steps);
+  const { deciding, related, concerns } = findingsOf(broke, broke.subject, history, steps);
+  const ignored = concerns === undefined ? { lines: [], related: [] } : ignoredInputs(concerns, broke, steps);
   const lines = new Map(deciding.flatMap((line) => (line === undefined ? [] : [[line.seq, line] as const])));
   const last = steps.at(-1);
   if (lines.size === 0 && last !== undefined) lines.set(last.seq, stepLine(last));
@@ -36,7 +48,8 @@ export function explainViolation(broke: TraceBreak, records: Iterable<TraceEvent
     faults,
     // Steps are numbered as they begin, so a cause always has a lower number than its effect.
     steps: [...lines.values()].toSorted((a, b) => ascending(a.seq, b.seq)),
-    related: [...new Set([...related, ...lines.keys(), broke.seq])].toSorted(ascending),
+    ignored: ignored.lines.filter(({ seq }) => !lines.has(seq)),
+    related: [...new Set([...related, ...ignored.related, ...lines.keys(), broke.seq])].toSorted(ascending),
   };
 }
 
@@ -57,6 +70,14 @@ function findingsOf(
       return explainMember(String(id), broke, steps);
     case 'lock':
       return explainLock(String(id), broke, steps);
+    case 'read':
+      return explainRead(String(id), broke, history);
+    case 'slot':
+      return explainSlot(String(id), steps);
+    case 'link':
+      return explainLink(String(id), steps);
+    case 'node':
+      return explainNode(String(id), steps);
     default:
       return explainInstances(String(id), steps);
   }

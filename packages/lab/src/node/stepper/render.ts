@@ -94,7 +94,11 @@ function sentRow({ message, fates }: SentMessage, { dim, yellow }: Palette): str
 export function renderStory(story: Story | null): string[] {
   const section = (title: string, lines: readonly StoryLine[] = []): string[] =>
     lines.length === 0 ? [] : [title, ...lines.map(({ seq, text }) => `${String(seq).padStart(8)}  ${text}`)];
-  return [...section('faults', story?.faults), ...section('deciding steps', story?.steps)];
+  return [
+    ...section('faults', story?.faults),
+    ...section('deciding steps', story?.steps),
+    ...section('inputs without effect', story?.ignored),
+  ];
 }
 
 /** One line: number, time, where, input, what changed. */

@@ -38,6 +38,23 @@ test.each([
   },
 );
 
+test.each([
+  ['raft', 'registersCached', 'read', /^n\d answers the read on/],
+  ['manager', 'answersWithoutCopy', 'slot', /^n\d (moves|creates) slot \d/],
+  ['transport', 'sendsTwice', 'link', /^n\d receives frame \d+ from/],
+])('the story of %s with the bug %s is about a %s', (world, mutant, kind, step) => {
+  const { steps } = storyOfFirstFailure(world, mutant, kind);
+  expect(steps.map(({ text }) => text)).toContainEqual(expect.stringMatching(step));
+});
+
+test('the ping of a member that stays dead is listed among the inputs without effect, and stays in the filter', () => {
+  const { ignored = [], related } = storyOfFirstFailure('swim', 'deathsUntold', 'member');
+  expect(ignored.map(({ text }) => text)).toContainEqual(
+    expect.stringMatching(/^n\d handles ping\b.* from n\d: no state change, only send ack, dead/),
+  );
+  expect(related).toEqual(expect.arrayContaining(ignored.map(({ seq }) => seq)));
+});
+
 test('the faults are those that took effect, whether a script or the world caused them', () => {
   const world = new World({ seed: 1, trace: true });
   for (const name of ['a', 'b']) world.spawn(name, () => ({}));
