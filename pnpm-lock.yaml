@@ -54,6 +54,9 @@ catalogs:
     esbuild:
       specifier: ^0.28.2
       version: 0.28.2
+    esbuild-wasm:
+      specifier: ^0.28.2
+      version: 0.28.2
     fast-check:
       specifier: ^4.10.2
       version: 4.10.2
@@ -128,6 +131,9 @@ importers:
       commander:
         specifier: 14.0.3
         version: 14.0.3
+      esbuild-wasm:
+        specifier: ^0.28.2
+        version: 0.28.2
       msgpackr:
         specifier: ^2.1.3
         version: 2.1.3
@@ -245,6 +251,9 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 14.0.3
+      esbuild-wasm:
+        specifier: 'catalog:'
+        version: 0.28.2
       picocolors:
         specifier: 'catalog:'
         version: 1.1.1
@@ -691,6 +700,9 @@ importers:
 
   tools/diagrams:
     dependencies:
+      '@cluster/core':
+        specifier: workspace:^
+        version: link:../../packages/core
       elkjs:
         specifier: 'catalog:'
         version: 0.13.0
@@ -2363,6 +2375,11 @@ packages:
 
   es-module-lexer@2.3.2:
     resolution: {integrity: sha512-poHGpORABojJJucnV9KbOavETW8lBVnphkW77ER5/BQ5Fz7oXSoCNek7IH3vR5nRjdsEz926ibFYX8KtLQmdyw==}
+
+  esbuild-wasm@0.28.2:
+    resolution: {integrity: sha512-GccVwhv3mmOUVQHCQm2Ox/rby8n/EqUwvZxE6Pjfikrq/lWw9g9WX/u9EykWnpot3Ko6j426DgQdea2xWKIAQA==}
+    engines: {node: '>=18'}
+    hasBin: true
 
   esbuild@0.28.2:
     resolution: {integrity: sha512-HKVLS8dvII+xoKW9kmqxbRKrnWEXfJJr/FZhhJmiqIB0e053QNYFqOBouTMO/k5sID4MvCiUCvv8b9M4h32wIA==}
@@ -4225,6 +4242,8 @@ snapshots:
   environment@1.1.0: {}
 
   es-module-lexer@2.3.2: {}
+
+  esbuild-wasm@0.28.2: {}
 
   esbuild@0.28.2:
     optionalDependencies:

@@ -20,6 +20,7 @@ catalog:
   drizzle-orm: ^0.45.4
   elkjs: ^0.13.0
   esbuild: ^0.28.2
+  esbuild-wasm: ^0.28.2
   fast-check: ^4.10.2
   kysely: ^0.28.21
   msgpackr: ^2.1.3

@@ -25,7 +25,7 @@ interface StandIn {
  * `trace.onStep`, or call it with the records of a trace. An instance is named `NODE/CORE/MACHINE/INSTANCE`.
  *
  * @param machines e.g. `import * as machines from '@cluster/raft/machines'`. Steps of other machines are skipped.
- * @param inspect what `createActor` takes as its `inspect` option, e.g. `createBrowserInspector().inspect`.
+ * @param inspect what `createActor` takes as its `inspect` option, e.g. `createWebSocketInspector().inspect`.
  */
 export function xstateInspector(
   machines: object,

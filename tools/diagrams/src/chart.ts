@@ -57,6 +57,8 @@ export interface Chart {
 export const chartMetrics = {
   titleHeight: 24,
   rowHeight: 15,
+  /** Of the lines of an arrow's label. */
+  lineHeight: 12,
   padding: 10,
   /** Of the letters on an arrow and in a state. */
   fontSize: 10.5,
@@ -66,6 +68,24 @@ export const chartMetrics = {
 /** `EVENT [guard] / actions`, as in UML. */
 export const transitionInFull = ({ label, actions }: ChartTransition): string =>
   actions.length === 0 ? label : `${label} / ${actions.join(', ')}`;
+
+/** A line of an arrow's label. */
+export interface LabelLine {
+  readonly transition: ChartTransition;
+  readonly text: string;
+}
+
+/** The lines of an arrow's label. A guard gets its own line, because the labels decide the width of a chart. */
+export const labelLines = ({ transitions }: Pick<ChartArrow, 'transitions'>): readonly LabelLine[] =>
+  transitions.flatMap((transition) =>
+    transition.label.split(/ (?=\[)/).map((text) => ({ transition, text })),
+  );
+
+/** Where a line of an arrow's label begins. */
+export const linePlace = ({ label: [x, y] }: ChartArrow, row: number): readonly [number, number] => [
+  x + 3,
+  tenth(y + 11 + row * chartMetrics.lineHeight),
+];
 
 /** Where the text of a transition stands that does not leave its state. The box of the whole machine has no title. */
 export const rowPlace = ({ path, x, y }: ChartState, row: number): readonly [number, number] => [

@@ -3,8 +3,8 @@
  * `meta.missing` lists them, and `machine.provide()` gives them their code again. What is computed, such as parameters, is
  * left out.
  */
+import { actionNames, guardName } from '@cluster/core';
 import type { AnyStateMachine } from 'xstate';
-import { actionNames, guardName } from './machine-names.ts';
 
 /** Keys whose value may be computed from the context or the event. */
 const computed = new Set(['params', 'context', 'input', 'output', 'meta']);

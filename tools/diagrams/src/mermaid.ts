@@ -4,8 +4,8 @@
  * source's, so equal machines give equal bytes. Mermaid cannot draw an arrow from a composite state into itself: such
  * arrows start at a box named "any state".
  */
+import { actionNames, eventName, guardName } from '@cluster/core';
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
-import { actionNames, eventName, guardName } from './machine-names.ts';
 
 // Mermaid breaks note lines at about this width itself: agree with it.
 const noteColumns = 32;

@@ -1,7 +1,7 @@
-/** The outline of a machine, without a layout: its states as a tree, and the transitions between them. */
-import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
+/** The outline of a machine, without a layout: its states as a tree, and the arrows between them. Runs in a browser. */
+import { definitionOf, type MachineDefinition, type StateDefinition } from '@cluster/core';
+import type { AnyStateMachine } from 'xstate';
 import type { ChartTransition } from './chart.ts';
-import { actionNames, eventName, guardName } from './machine-names.ts';
 
 export interface OutlineState {
   readonly path: string;
@@ -28,48 +28,59 @@ export interface Outline {
   readonly ranks: ReadonlyMap<string, number>;
 }
 
-/** The path of a placeholder from which arrows begin that apply to any state inside a composite one. */
-export const anyState = (path: string): string => (path === '' ? '*' : `${path}.*`);
+const pathIn = (parent: string, key: string): string => (parent === '' ? key : `${parent}.${key}`);
 
-export function outlineOf(machine: AnyStateMachine): Outline {
+export const outlineOf = (machine: AnyStateMachine): Outline => outlineOfDefinition(definitionOf(machine));
+
+export function outlineOfDefinition({ id, root }: MachineDefinition): Outline {
   const arrows = new Map<string, OutlineArrow>();
-  const root = stateOf(machine.root, arrows);
-  return { root, arrows: [...arrows.values()], ranks: ranksOf(machine.root, [...arrows.values()]) };
+  const outlined = {
+    ...stateOf(root, '', undefined, { arrows, start: root.initial ?? root.states[0]?.key ?? '' }),
+    title: id,
+  };
+  return { root: outlined, arrows: [...arrows.values()], ranks: ranksOf(root, [...arrows.values()]) };
 }
 
-const pathOf = (node: AnyStateNode): string => node.path.join('.');
-
-function stateOf(node: AnyStateNode, arrows: Map<string, OutlineArrow>): OutlineState {
-  const path = pathOf(node);
+function stateOf(
+  state: StateDefinition,
+  path: string,
+  parent: StateDefinition | undefined,
+  machine: { readonly arrows: Map<string, OutlineArrow>; readonly start: string },
+): OutlineState {
+  const { arrows, start } = machine;
   const inside: ChartTransition[] = [];
+  // A placeholder, from which the arrows begin that apply to any state inside a composite one.
+  const anyState = pathIn(path, '*');
   let hasAny = false;
-  for (const transition of transitionsOf(node)) {
-    const targets = transition.target ?? [];
-    if (targets.length === 0) inside.push(describe(transition));
+  for (const { name, event, guard, actions, ...transition } of state.transitions) {
+    // The machine itself has no box. A transition from a state to it leads to its initial state.
+    const targets = transition.targets.map((target) => (target === '' && path !== '' ? start : target));
+    const label = `${event}${guard === undefined ? '' : ` [${guard}]`}`.trim();
+    if (targets.length === 0) inside.push({ name, label, actions });
     // An arrow from a state to itself would cross its own label. So such a transition is listed inside the state.
-    else if (targets.length === 1 && targets[0] === node) inside.push(describe(transition, '↻ '));
+    else if (targets.length === 1 && targets[0] === path) inside.push({ name, label: `↻ ${label}`, actions });
     else {
-      for (const target of targets) {
-        const isWithin = isComposite(node) && pathOf(target).startsWith(path === '' ? '' : `${path}.`);
+      for (const to of targets) {
+        const isWithin = state.states.length > 0 && to.startsWith(pathIn(path, ''));
         hasAny ||= isWithin;
-        const from = isWithin ? anyState(path) : path;
-        const key = `${from}\n${pathOf(target)}`;
-        const arrow = arrows.get(key) ?? { from, to: pathOf(target), transitions: [] };
-        arrows.set(key, arrow);
-        arrow.transitions.push(describe(transition));
+        const from = isWithin ? anyState : path;
+        const arrow = arrows.get(`${from}\n${to}`) ?? { from, to, transitions: [] };
+        arrows.set(`${from}\n${to}`, arrow);
+        arrow.transitions.push({ name, label, actions });
       }
     }
   }
-  const children = Object.values<AnyStateNode>(node.states).map((child) => stateOf(child, arrows));
-  if (hasAny) children.push(placeholder(anyState(path)));
+  const children = state.states.map((child) => stateOf(child, pathIn(path, child.key), state, machine));
+  if (hasAny) children.push(placeholder(anyState));
+  const { key, description, entry, exit, type } = state;
   return {
     path,
-    title: path === '' ? node.id : node.key,
-    description: (node.description ?? '').replaceAll(/\s+/g, ' ').trim(),
-    entry: actionNames(node.entry),
-    exit: actionNames(node.exit),
-    isInitial: node.parent?.type === 'compound' && initialOf(node.parent).includes(node),
-    isFinal: node.type === 'final',
+    title: key,
+    description,
+    entry,
+    exit,
+    isInitial: parent?.initial === key,
+    isFinal: type === 'final',
     inside,
     children,
   };
@@ -87,57 +98,18 @@ const placeholder = (path: string): OutlineState => ({
   children: [],
 });
 
-const isComposite = ({ type }: AnyStateNode): boolean => type === 'compound' || type === 'parallel';
-
-const transitionsOf = (node: AnyStateNode): AnyTransitionDefinition[] => [
-  ...[...node.transitions.values()].flat(),
-  ...(node.always ?? []),
-];
-
-function describe(transition: AnyTransitionDefinition, mark = ''): ChartTransition {
-  const { source, target, guard } = transition;
-  const event = eventName(transition);
-  const guarded = guard === undefined ? '' : ` [${guardName(guard)}]`;
-  const targets = target?.map((node) => node.id).join(', ') ?? '(stay)';
-  return {
-    name: `${source.id} -> ${targets}${guard === undefined ? '' : ` [${traceGuard(guard)}]`}`,
-    label: `${mark}${event}${guarded}`.trim(),
-    actions: actionNames(transition.actions),
-  };
-}
-
-/** The name of a guard, as in traces. */
-const traceGuard = (guard: unknown): string => {
-  if (typeof guard === 'string') return guard;
-  const type = (guard as { type?: unknown } | null)?.type;
-  return typeof type === 'string' ? type : 'guard';
-};
-
-function ranksOf(root: AnyStateNode, arrows: readonly OutlineArrow[]): Map<string, number> {
+function ranksOf(root: StateDefinition, arrows: readonly OutlineArrow[]): Map<string, number> {
   const ranks = new Map<string, number>();
-  const waiting: string[] = [];
-  const visit = (path: string, rank: number): void => {
-    if (ranks.has(path)) return;
-    ranks.set(path, rank);
-    waiting.push(path);
+  const visit = (path: string): void => void ranks.set(path, ranks.get(path) ?? ranks.size);
+  const descend = (state: StateDefinition, path: string, isInitialOnly: boolean): void => {
+    visit(path);
+    for (const child of state.states)
+      if (!isInitialOnly || state.type === 'parallel' || state.initial === child.key)
+        descend(child, pathIn(path, child.key), isInitialOnly);
   };
-  const enter = (node: AnyStateNode): void => {
-    visit(pathOf(node), ranks.size);
-    const first = node.type === 'parallel' ? Object.values<AnyStateNode>(node.states) : initialOf(node);
-    for (const child of first) enter(child);
-  };
-  enter(root);
-  while (waiting.length > 0) {
-    const path = waiting.shift() ?? '';
-    for (const { from, to } of arrows) if (from === path) visit(to, ranks.size);
-  }
-  const visitRemaining = (node: AnyStateNode): void => {
-    visit(pathOf(node), ranks.size);
-    for (const child of Object.values<AnyStateNode>(node.states)) visitRemaining(child);
-  };
-  visitRemaining(root);
+  descend(root, '', true);
+  // Breadth first: the iterator also visits what is added meanwhile.
+  for (const path of ranks.keys()) for (const { from, to } of arrows) if (from === path) visit(to);
+  descend(root, '', false);
   return ranks;
 }
-
-const initialOf = (node: AnyStateNode): readonly AnyStateNode[] =>
-  node.type === 'compound' ? ((node.initial.target ?? []) as readonly AnyStateNode[]) : [];

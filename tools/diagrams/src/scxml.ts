@@ -3,8 +3,8 @@
  * a condition, and a delay an expression, over data of that name, which whoever runs the document provides. An action is
  * a log entry with its name, which every engine can run.
  */
+import { actionNames, guardName } from '@cluster/core';
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
-import { actionNames, guardName } from './machine-names.ts';
 import { escapeXml } from './xml.ts';
 
 export function scxmlOf(machine: AnyStateMachine): string {

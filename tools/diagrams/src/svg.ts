@@ -10,6 +10,8 @@ import {
   chartMetrics,
   type ChartState,
   initialArrow,
+  labelLines,
+  linePlace,
   rowPlace,
   transitionInFull,
 } from './chart.ts';
@@ -148,8 +150,8 @@ function drawState(state: ChartState): string[] {
 const drawLine = ({ points }: ChartArrow): string =>
   `<path class="arrow" marker-end="url(#tip)" d="${arrowPath(points)}"/>`;
 
-const drawLabel = ({ label: [x, y], transitions }: ChartArrow): string[] =>
-  transitions.map(({ label }, row) => text(x + 4, y + 12 + row * rowHeight, label, 'label'));
+const drawLabel = (arrow: ChartArrow): string[] =>
+  labelLines(arrow).map((line, row) => text(...linePlace(arrow, row), line.text, 'label'));
 
 /** What is said of one state below the drawing. */
 interface Block {

@@ -1,10 +1,11 @@
 /** Builds the page as a single HTML file that loads nothing else, so that it can be opened from a disk and passed on. */
-import { join, parse, resolve } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { build, type Plugin, stop } from 'esbuild';
-import { machineCharts, workspaceRoot } from '@cluster/check';
-import { ClusterError, describeError } from '@cluster/core';
-import { type Chart, layoutOutline, outlineOf } from '@cluster/diagrams';
-import { pageDataMarker } from '@cluster/lab/node';
+import { exportedMachines, machineCharts, workspaceRoot } from '@cluster/check';
+import { definitionOf } from '@cluster/core';
+import { elkWorkerPath } from '@cluster/diagrams';
+import { embedModules, pageDataMarker } from '@cluster/lab/node';
 import { machineSources } from './machine-sources.ts';
 
 /** The page can neither load nor send anything, whatever a trace contains. It may only connect to live nodes on this machine. */
@@ -23,16 +24,13 @@ const policy = [
  */
 export async function buildPage(modules: readonly string[] = []): Promise<string> {
   const root = workspaceRoot();
-  const ours = await machineCharts(root);
-  const charts = [...ours, ...(modules.length === 0 ? [] : await ownCharts(modules))];
-  const [page, simulator] = await Promise.all([
-    bundle(`import './main.tsx';`),
-    bundle(simulatorWith(modules)).catch((error: unknown) => {
-      throw modules.length === 0 ? error : notForBrowsers(modules, error);
-    }),
-  ]);
+  const charts = await machineCharts(root);
+  const definitions = new Map(
+    (await exportedMachines(root)).map(({ machine }) => [machine.id, definitionOf(machine)]),
+  );
+  const [page, simulator] = await Promise.all([bundle('./main.tsx'), bundle('./simulator-script.ts')]);
   await stop();
-  return [
+  const html = [
     '<!doctype html>',
     '<html lang="en">',
     '<meta charset="utf-8">',
@@ -42,15 +40,23 @@ export async function buildPage(modules: readonly string[] = []): Promise<string
     '<link rel="icon" href="data:,">',
     `<style>${page.css}</style>`,
     '<div id="page"></div>',
-    embedJson('charts', charts),
+    embedJson(
+      'charts',
+      charts.map((chart) => ({ chart, definition: definitions.get(chart.id) })),
+    ),
     pageDataMarker,
     `<script>${page.js}</script>`,
     `<script type="text/plain" id="simulator">${simulator.js}</script>`,
-    embedJson('sources', machineSources(root, ours)),
+    `<script type="text/plain" id="layout">${elkNotice}${escapeScript(readFileSync(elkWorkerPath(), 'utf8'))}</script>`,
+    embedJson('sources', machineSources(root, charts)),
     '</html>',
     '',
   ].join('\n');
+  return embedModules(html, modules, { directory: folder, conditions: ['@cluster/source'] });
 }
+
+const elkNotice =
+  '/*! elkjs, unmodified, under the Eclipse Public License 2.0 (https://www.eclipse.org/legal/epl-2.0). Source: https://github.com/kieler/elkjs */\n';
 
 interface Bundle {
   readonly js: string;
@@ -59,37 +65,23 @@ interface Bundle {
 
 const folder = join(import.meta.dirname, 'page');
 
-/** The simulator, and what the user has given. */
-const simulatorWith = (modules: readonly string[]): string =>
-  [
-    `import './simulator-script.ts';`,
-    `import { addOwn } from '@cluster/worlds/lab';`,
-    ...modules.map((path, at) => `import * as own${at} from ${JSON.stringify(resolve(path))};`),
-    ...modules.map((path, at) => `addOwn(${JSON.stringify(parse(path).name)}, own${at});`),
-  ].join('\n');
-
-/** A file of the user may lie anywhere. Packages that its folder does not have come from here. */
-const packagesFromHere: Plugin = {
-  name: 'packages from here',
-  setup(build) {
-    // The manifest of this package says that its modules only export. These two are run.
-    build.onResolve({ filter: /^\.\/(main|simulator-script)\.tsx?$/ }, ({ path }) => ({
+/** The manifest of this package says that its modules only export. These two are run. */
+const entriesAreRun: Plugin = {
+  name: 'entries are run',
+  setup: (esbuild) =>
+    esbuild.onResolve({ filter: /^\.\/(main|simulator-script)\.tsx?$/ }, ({ path }) => ({
       path: join(folder, path),
       sideEffects: true,
-    }));
-    build.onResolve({ filter: /^[@a-z][^:]*$/ }, async ({ path, resolveDir, kind, pluginData }) => {
-      if (pluginData === packagesFromHere) return undefined;
-      const how = { kind, pluginData: packagesFromHere };
-      const found = await build.resolve(path, { ...how, resolveDir });
-      return found.errors.length === 0 ? found : build.resolve(path, { ...how, resolveDir: folder });
-    });
-  },
+    })),
 };
 
-async function bundle(contents: string): Promise<Bundle> {
+/** `</script` in a string of the code would end the element. */
+const escapeScript = (code: string): string => code.replaceAll('</script', '<\\/script');
+
+async function bundle(entry: string): Promise<Bundle> {
   const result = await build({
-    stdin: { contents, resolveDir: folder, loader: 'ts' },
-    plugins: [packagesFromHere],
+    stdin: { contents: `import '${entry}';`, resolveDir: folder, loader: 'ts' },
+    plugins: [entriesAreRun],
     outdir: 'out',
     write: false,
     bundle: true,
@@ -105,9 +97,8 @@ async function bundle(contents: string): Promise<Bundle> {
   });
   const textOf = (ending: string): string =>
     result.outputFiles.find(({ path }) => path.endsWith(ending))?.text ?? '';
-  // `</script` in a string of the code would end the element.
   return {
-    js: textOf('.js').replaceAll('</script', '<\\/script'),
+    js: escapeScript(textOf('.js')),
     css: textOf('.css').replaceAll('</style', '<\\/style'),
   };
 }
@@ -115,25 +106,3 @@ async function bundle(contents: string): Promise<Bundle> {
 /** `<` is escaped because `</script` or `<!--` would end or corrupt the element. */
 const embedJson = (id: string, value: unknown): string =>
   `<script type="application/json" id="${id}">${JSON.stringify(value).replaceAll('<', '\\u003c')}</script>`;
-
-/** The statecharts of the machines that the user's files export. @throws ClusterError `SIM_WORLD_INVALID` */
-async function ownCharts(modules: readonly string[]): Promise<readonly Chart[]> {
-  const [{ loadModule }, { isMachine }] = await Promise.all([
-    import('@cluster/worlds'),
-    import('@cluster/worlds/lab'),
-  ]);
-  const charts: Chart[] = [];
-  for (const path of modules)
-    for (const machine of Object.values(await loadModule(path)).filter(isMachine))
-      charts.push(await layoutOutline(parse(path).name, machine.id, outlineOf(machine)));
-  return charts;
-}
-
-const notForBrowsers = (modules: readonly string[], cause: unknown): ClusterError =>
-  new ClusterError({
-    code: 'LAB_TRACE_REFUSED',
-    fault: 'caller',
-    message: `Cannot bundle ${modules.join(', ')} for the browser: ${describeError(cause)}.`,
-    advice: 'Machines and worlds for the lab must not import Node modules.',
-    cause,
-  });

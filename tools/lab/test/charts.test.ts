@@ -1,5 +1,6 @@
 import { exportedMachines, machineCharts, workspaceRoot } from '@cluster/check';
 import { type Chart, configJsonOf, outlineOf } from '@cluster/diagrams';
+import { labelLines } from '@cluster/diagrams/chart';
 import { openRun } from '@cluster/worlds/lab';
 import { expect, test } from 'vitest';
 import { type AnyStateMachine, createActor, createMachine, SimulatedClock } from 'xstate';
@@ -53,9 +54,9 @@ const boxesOf = ({ states, arrows }: Chart): Box[] => [
       height: isComposite ? 20 : height,
     })),
   ...arrows.map(({ transitions, label: [x, y] }) => {
-    const name = transitions.map(({ label }) => label).join(', ');
-    const width = 5 * Math.max(...transitions.map(({ label }) => label.length));
-    return { name, x: x + 4, y: y + 3, width, height: 15 * transitions.length - 3 };
+    const lines = labelLines({ transitions }).map(({ text }) => text);
+    const width = 5 * Math.max(...lines.map((line) => line.length));
+    return { name: lines.join(' '), x: x + 3, y: y + 2, width, height: 12 * lines.length - 2 };
   }),
 ];
 

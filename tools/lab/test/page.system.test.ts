@@ -18,7 +18,7 @@ import {
 import { workspaceRoot } from '@cluster/check';
 import * as lab from '@cluster/worlds/lab';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { buildPage } from '../src/index.ts';
 import { executablePath, launch } from './chromium.ts';
 import { recordCluster } from './live-cluster.ts';
@@ -260,6 +260,43 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     expect(frames.filter(({ ring, table }) => ring !== table)).toEqual([]);
     expect(frames.filter(({ details: shown, list }) => list !== undefined && shown !== list)).toEqual([]);
   });
+
+  test.for([
+    { width: 1280, height: 720, scaleMin: 0.7 },
+    { width: 1440, height: 900, scaleMin: 0.9 },
+  ])(
+    'a first visit at $width×$height offers a tour, which shows the whole Raft chart',
+    async ({ scaleMin, ...viewport }) => {
+      const first = await browser.newPage({ viewport });
+      onTestFinished(() => first.close());
+      writeFileSync(
+        join(folder, 'plain.html'),
+        html.replace(/<script type="text\/plain" id="modules">[^]*?<\/script>/, ''),
+      );
+      await first.goto(pathToFileURL(join(folder, 'plain.html')).href);
+      await first.getByRole('button', { name: 'Take the tour' }).click();
+      for (const [shows, button] of [
+        [/follower → pre candidate/, 'Next'],
+        [/vote request from n\d/, 'Next'],
+        [/candidate → leader/, 'Done'],
+      ] as const) {
+        await expect.poll(() => first.innerText('.details')).toMatch(shows);
+        await first.getByLabel('Tour', { exact: true }).getByRole('button', { name: button }).click();
+      }
+      const { scale, isCropped } = await first.locator('svg.chart').evaluate((chart: SVGSVGElement) => {
+        const { scrollHeight, clientHeight, scrollWidth, clientWidth } = chart.parentElement as HTMLElement;
+        return {
+          scale: chart.getScreenCTM()?.a,
+          isCropped: scrollHeight > clientHeight || scrollWidth > clientWidth,
+        };
+      });
+      expect(isCropped).toBe(false);
+      expect(scale).toBeGreaterThan(scaleMin);
+      await first.reload();
+      await first.getByText('Choose a scenario').waitFor();
+      expect(await first.getByRole('button', { name: 'Take the tour' }).count()).toBe(0);
+    },
+  );
 
   test('a machine from anywhere is stepped by hand', async () => {
     await page.selectOption('[aria-label=World]', 'lamp');

@@ -8,7 +8,7 @@ const path = join(workspaceRoot(), 'docs/lab.png');
 const html = await buildPage();
 const browser = await launch();
 try {
-  const page = await browser.newPage({ viewport: { width: 1500, height: 1000 }, colorScheme: 'light' });
+  const page = await browser.newPage({ viewport: { width: 1440, height: 900 }, colorScheme: 'light' });
   await page.setContent(html);
   await page.getByRole('button', { name: 'A stale leader' }).click();
   await page.getByRole('button', { name: 'Pause' }).click();
@@ -18,8 +18,7 @@ try {
   for (const key of ['Home', '>', '>']) await page.press('body', key);
   await page.locator('.breakpoints .hit').waitFor();
   await page.mouse.move(0, 0);
-  // The statechart scrolls smoothly to its active state.
-  await page.waitForTimeout(2000);
+  await page.locator('.arrow.taken').first().waitFor({ state: 'attached' });
   await page.screenshot({ path });
   console.log(path);
 } finally {

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { register } from 'node:module';
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { ClusterError, describeError, type TraceBreak, type TraceHeader } from '@cluster/core';
 import type { OwnWorld } from '@cluster/sim';
@@ -136,7 +136,7 @@ async function attemptSeed(
 
 /** From which the lab can repeat the run, when it is given the file of the world; nothing for a world without one. */
 const runOf = ({ name, file }: Named, seed: number, faults: true | readonly number[]): TraceHeader['run'] =>
-  file === undefined ? undefined : { world: name, seed, faults };
+  file === undefined ? undefined : { world: name, seed, faults, file: basename(file) };
 
 /**
  * Removes faults, first many at a time and then fewer, as long as the same invariant breaks. Then it runs the remaining

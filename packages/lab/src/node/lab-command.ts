@@ -14,7 +14,10 @@ interface Options {
 export const labCommand = ({ out, terminal }: CommandContext, page: PageSource): Command =>
   new Command('lab')
     .description('open the debugger in a browser: scenarios, traces and live nodes')
-    .argument('[file...]', 'traces to open; those of live nodes are merged into one run')
+    .argument(
+      '[file...]',
+      'traces, and source files with your own worlds or machines; traces of real nodes are merged',
+    )
     .option('--live <url...>', 'follow running nodes, by their inspectUrl')
     .addOption(breakOption())
     .option('--out <file>', 'where to write the page, a single HTML file', '.cluster/lab.html')

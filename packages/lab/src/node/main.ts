@@ -1,14 +1,15 @@
 #!/usr/bin/env node
 import { readFile } from 'node:fs/promises';
+import { fileURLToPath } from 'node:url';
+import { embedModules } from './embed-modules.ts';
 import { runLab } from './program.ts';
-import { fileError, type PageSource } from './write-page.ts';
+import type { PageSource } from './write-page.ts';
 
 /** `pnpm release` builds the page from `tools/lab` and puts it beside the compiled code. */
-const prebuiltPage: PageSource = async ([module]) => {
-  if (module !== undefined)
-    throw fileError(module, 'bundling your own machines requires `pnpm lab` in a clone of the repository');
-  return readFile(new URL('../page.html', import.meta.url), 'utf8');
-};
+const prebuiltPage: PageSource = async (modules) =>
+  embedModules(await readFile(new URL('../page.html', import.meta.url), 'utf8'), modules, {
+    directory: fileURLToPath(new URL('.', import.meta.url)),
+  });
 
 const { argv, env, stdin, stdout, stderr } = process;
 // A reader that closes the pipe early (`| head`) is not an error.

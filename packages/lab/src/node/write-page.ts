@@ -28,7 +28,7 @@ export interface PageContent {
 /** A browser is slow to load a page with a larger trace in it. The page can still open such a trace as a file. */
 const embeddedBytesMax = 100 * 2 ** 20;
 
-export const fileError = (path: string, reason: string): ClusterError =>
+const fileError = (path: string, reason: string): ClusterError =>
   new ClusterError({
     code: 'LAB_TRACE_REFUSED',
     fault: 'caller',

@@ -1,13 +1,14 @@
 /** What is embedded in the page: the statecharts of all machines, their source, and the options of the command line. */
-import type { Chart } from '@cluster/diagrams/chart';
 import type { Breakpoint } from '@cluster/lab';
-import type { MachineSources } from './run/source-names.ts';
+import type { BuiltInChart, MachineSources } from './run/source-names.ts';
 
 const embedded = (id: string): unknown => JSON.parse(document.querySelector(id)?.textContent ?? 'null');
-const list = (embedded('#charts') ?? []) as readonly Chart[];
+const list = (embedded('#charts') ?? []) as readonly BuiltInChart[];
 
-/** The statecharts by machine ID, as in traces. */
-export const charts: ReadonlyMap<string, Chart> = new Map(list.map((chart) => [chart.id, chart]));
+/** By machine ID, as in traces. */
+export const builtInCharts: ReadonlyMap<string, BuiltInChart> = new Map(
+  list.map((one) => [one.chart.id, one]),
+);
 
 export const options = (embedded('#options') ?? {}) as {
   readonly live?: readonly string[];

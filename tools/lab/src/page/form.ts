@@ -1,8 +1,9 @@
 /** The settings for the next run, as chosen in the toolbar. */
 import { signal } from '@preact/signals';
 import type { LabSpec } from '@cluster/worlds/lab';
-import { spaced } from './run/labels.ts';
-import { ownRuns } from './simulator.ts';
+import { grouped, spaced, timeOfDay } from './run/labels.ts';
+import type { OpenRun } from './run/open-run.ts';
+import { ownRuns, simulator } from './simulator.ts';
 
 export const world = signal('raft');
 export const nodes = signal(5);
@@ -10,6 +11,8 @@ export const seed = signal(1);
 /** A planted bug by name; empty: none. */
 export const bug = signal('');
 export const hasFaults = signal(false);
+/** The settings are hidden while a trace or live nodes are shown, unless the user asks for them. */
+export const isFormAsked = signal(false);
 
 const subjects: Readonly<Record<string, string>> = {
   raft: 'consensus',
@@ -37,6 +40,19 @@ export const meaningOfForm = (): string => {
   ].join(' ');
 };
 
+/** What a run is that the toolbar's settings do not describe; null for a run that was started from them. */
+export function meaningOfRun({ live, log, spec, connections }: OpenRun): string | null {
+  const { nodes: names, originMs, endMs, header } = log;
+  const who = names.length > 6 ? `${grouped(names.length)} nodes` : names.join(', ');
+  if (live !== null)
+    return spec?.from === undefined ? null : `Simulation of ${who}, continued from their checkpoints.`;
+  if (connections.value !== null) return `Live: ${who}; ${connections.value}.`;
+  if (log.isReal)
+    return `Trace of ${who}, recorded from ${timeOfDay(originMs)} to ${timeOfDay(originMs + endMs)}.`;
+  if (spec !== null) return `Trace of a simulation: ${titleOfSpec(spec)}.`;
+  return header.seed === undefined ? `Trace of ${who}.` : `Trace of a simulation with seed ${header.seed}.`;
+}
+
 export const specOfForm = (): LabSpec => ({
   world: world.value,
   seed: seed.value,
@@ -47,7 +63,7 @@ export const specOfForm = (): LabSpec => ({
 
 /** Shows the settings of an open run in the toolbar. */
 export function fillForm(spec: LabSpec): void {
-  if (spec.from !== undefined) return;
+  if (spec.from !== undefined || !simulator.value.watchedWorlds.includes(spec.world)) return;
   world.value = spec.world;
   seed.value = spec.seed;
   nodes.value = spec.nodes ?? nodes.value;

@@ -22,7 +22,9 @@ import { Overview } from './views/overview.tsx';
 import { SpaceTime } from './views/space-time.tsx';
 import { StepDetails, WhoWrote } from './views/step-details.tsx';
 import { seekListed, StepLog } from './views/step-log.tsx';
+import { isStoryShown, StoryView } from './views/story.tsx';
 import { Forks, Toolbar } from './views/toolbar.tsx';
+import { Tour, touredPanel, TourOffer } from './views/tour.tsx';
 import { watchNodes } from './watching.ts';
 
 function Page(): JSX.Element {
@@ -30,7 +32,6 @@ function Page(): JSX.Element {
     <>
       <Toolbar />
       <Forks />
-      <Banner />
       {run.value === null ? <Welcome /> : <Workbench />}
       {isHelpOpen.value ? <Help /> : null}
     </>
@@ -41,43 +42,58 @@ function Workbench(): JSX.Element {
   void growth.value;
   return (
     <>
-      <main>
-        <section class="panel cluster">
-          <div class="ring">
-            <Ring />
+      <main data-toured={touredPanel()}>
+        <div class="run">
+          <Banner />
+          <Tour />
+          <div class="now">
+            <section class="panel cluster">
+              {isStoryShown.value ? (
+                <StoryView />
+              ) : (
+                <>
+                  <div class="ring">
+                    <Ring />
+                  </div>
+                  <Legend />
+                </>
+              )}
+              {isByHand() ? <HandEvents /> : <NodeActions />}
+              <LiveActions />
+              <NodeTable />
+              {isStoryShown.value ? null : <KnownOthers />}
+            </section>
+            <section class="panel steps">
+              <WhoWrote />
+              <StepDetails />
+              <input
+                id="search"
+                type="search"
+                placeholder="Search the steps ( / )"
+                aria-label="Search the steps"
+                value={search.value}
+                onInput={(event) => (search.value = event.currentTarget.value)}
+                onKeyDown={(event) => {
+                  if (event.key === 'Enter') seekListed(event.shiftKey ? -1 : 1);
+                }}
+              />
+              <StepLog />
+            </section>
           </div>
-          <Legend />
-          {isByHand() ? <HandEvents /> : <NodeActions />}
-          <LiveActions />
-          <NodeTable />
-          <KnownOthers />
-        </section>
+          <section
+            class="panel time"
+            style={{ flexBasis: `${30 + 30 * (run.value?.log.nodes ?? []).length}px` }}
+          >
+            <SpaceTime />
+          </section>
+          <BreakpointBar />
+        </div>
         {beside.value === null ? <MachinePanel /> : <Beside />}
-        <section class="panel steps">
-          <WhoWrote />
-          <StepDetails />
-          <input
-            id="search"
-            type="search"
-            placeholder="Search the steps ( / )"
-            aria-label="Search the steps"
-            value={search.value}
-            onInput={(event) => (search.value = event.currentTarget.value)}
-            onKeyDown={(event) => {
-              if (event.key === 'Enter') seekListed(event.shiftKey ? -1 : 1);
-            }}
-          />
-          <StepLog />
-        </section>
       </main>
-      <section class="panel time" style={{ flexBasis: `${26 + 46 * (run.value?.log.nodes ?? []).length}px` }}>
-        <SpaceTime />
-      </section>
       <section class="panel overview">
         <Overview />
       </section>
       <Controls />
-      <BreakpointBar />
       <SourceDialog />
     </>
   );
@@ -86,6 +102,8 @@ function Workbench(): JSX.Element {
 function Welcome(): JSX.Element {
   return (
     <main class="welcome">
+      <Banner />
+      <TourOffer />
       <p>Choose a scenario, run a seed, watch live nodes, or drop a trace here.</p>
       <ul>
         {scenarios.map((scenario) => (

@@ -1,7 +1,7 @@
 /** Opens traces that are dropped on the page or chosen, a run in its address, and traces that the page was built with. */
 import { runOf } from './address.ts';
 import { stopAtBreakpoint } from './breakpoints.ts';
-import { fillForm } from './form.ts';
+import { fillForm, isFormAsked } from './form.ts';
 import { readTraceFile } from './run/read-trace.ts';
 import {
   begin,
@@ -46,6 +46,7 @@ export function showTraces(given: readonly OpenRun[]): void {
   for (const trace of traces) open(trace);
   const [{ log, spec }] = traces as readonly [OpenRun];
   if (spec !== null) fillForm(spec);
+  isFormAsked.value = false;
   // When messages take much less time than passes between them, their arrows would all be vertical.
   isByStep.value = log.flightMs < 4;
   speed.value = isByStep.value ? 0.01 : 0.1;
@@ -70,7 +71,8 @@ export async function openFiles(files: readonly File[]): Promise<void> {
       };
       traces.push(await readTraceFile(file, onProgress));
     }
-    if (!isShown) return showTraces(traces);
+    // Where the data of a real node ends is known only now.
+    if (!isShown || traces[0]?.log.isReal === true) return showTraces(traces);
     growth.value++;
     notice.value = cutOffNotice(traces);
     if (index.value === 0) seekBreak();
@@ -107,7 +109,12 @@ async function openOwn(): Promise<boolean> {
 export async function openAsked(): Promise<boolean> {
   try {
     const shared = runOf(location.hash);
-    if (shared === null) return (await openEnclosed()) || (await openOwn());
+    if (shared === null) {
+      const isOpen = (await openEnclosed()) || (await openOwn());
+      await simulatorLoaded();
+      for (const problem of globalThis.clusterLabProblems ?? []) refuse(new Error(problem));
+      return isOpen;
+    }
     await begin(shared.spec);
     if (shared.at !== null) seekSeq(shared.at);
   } catch (error) {

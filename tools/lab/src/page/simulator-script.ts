@@ -1,9 +1,21 @@
 /** The script of the simulator, which makes it available to the page. In a worker, it runs what the page asks for. */
+import * as core from '@cluster/core';
+import * as sim from '@cluster/sim';
 import * as lab from '@cluster/worlds/lab';
+import * as xstate from 'xstate';
 import type { Attempt } from './attempts.ts';
 import type { CourseEnd } from './simulator.ts';
 
 globalThis.clusterLabSimulator = lab;
+globalThis.clusterLabPackages = { '@cluster/core': core, '@cluster/sim': sim, xstate };
+
+for (const [file, load] of globalThis.clusterLabModules ?? []) {
+  try {
+    lab.addOwn(file.replace(/\.[^.]+$/, ''), load());
+  } catch (error) {
+    (globalThis.clusterLabProblems ??= []).push(`Cannot load ${file}: ${core.describeError(error)}.`);
+  }
+}
 
 async function endOf({ spec, untilMs }: Attempt): Promise<CourseEnd> {
   try {

@@ -11,10 +11,18 @@ type Lab = typeof lab;
 
 declare global {
   var clusterLabSimulator: Lab | undefined;
+  /** The user's files, each with a function that runs it. `cluster-lab` bundles them. */
+  var clusterLabModules:
+    | readonly (readonly [file: string, load: () => Record<string, unknown>])[]
+    | undefined;
+  /** The packages that the user's files share with the simulator, by name. */
+  var clusterLabPackages: Readonly<Record<string, object>> | undefined;
+  /** Why files of the user could not be loaded. */
+  var clusterLabProblems: string[] | undefined;
 }
 
 /** The worlds and planted bugs that can be run. Until the simulator is loaded, there is only a placeholder. */
-export const simulator = signal<Pick<Lab, 'watchedWorlds' | 'mutants'>>({
+export const simulator = signal<Pick<Lab, 'watchedWorlds' | 'mutants'> & Partial<Pick<Lab, 'hasWorld'>>>({
   watchedWorlds: ['raft'],
   mutants: {},
 });
@@ -35,21 +43,25 @@ export const simulatorText = (): string => text;
 /** Resolves when runs can be opened. */
 export const simulatorLoaded = (): Promise<Lab> => (loading ??= load());
 
-async function load(): Promise<Lab> {
-  // Its text comes after the script of the page, and may not have been parsed yet.
+/** Resolves when the large scripts, which come after that of the page, have been parsed. */
+export async function parsed(): Promise<void> {
   if (document.readyState === 'loading')
     await new Promise((resolve) => addEventListener('DOMContentLoaded', resolve, { once: true }));
+}
+
+async function load(): Promise<Lab> {
+  await parsed();
   const element = document.querySelector('#simulator');
   // Waits until the page has been painted.
   await new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
-  text = element?.textContent ?? '';
+  text = `${document.querySelector('#modules')?.textContent ?? ''}\n${element?.textContent ?? ''}`;
   const script = document.createElement('script');
   script.textContent = text;
   document.head.append(script);
   script.remove();
   element?.remove();
-  const { ownRuns, watchedWorlds, mutants } = loaded();
-  simulator.value = { watchedWorlds: [...ownRuns.keys(), ...watchedWorlds], mutants };
+  const { ownRuns, watchedWorlds, mutants, hasWorld } = loaded();
+  simulator.value = { watchedWorlds: [...ownRuns.keys(), ...watchedWorlds], mutants, hasWorld };
   return loaded();
 }
 

@@ -5,6 +5,7 @@ import type { HandChoice, LabSpec } from '@cluster/worlds/lab';
 import { openRun, openWhole, ownRuns, simulatorLoaded } from './simulator.ts';
 import { ClusterError, describeError } from '@cluster/core';
 import type { Moment } from './run/moments.ts';
+import { whyNotForkable } from './forking.ts';
 import { fillForm, titleOfSpec } from './form.ts';
 import { OpenRun } from './run/open-run.ts';
 import type { ValuePlace } from './run/written.ts';
@@ -45,6 +46,11 @@ export const notice = signal<{ readonly text: string; readonly isBad: boolean } 
 export const isHelpOpen = signal(false);
 
 const beforeAll: Moment = { nodes: new Map(), sides: [], cuts: new Set() };
+
+/** Why the open run cannot be forked; null if it can. */
+export const forkObstacle = computed(() =>
+  run.value === null ? 'No run is open.' : whyNotForkable(run.value),
+);
 
 export const moment = computed<Moment>(() => run.value?.moments.after(index.value) ?? beforeAll);
 export const step = computed(() => run.value?.log.steps[index.value]);
@@ -117,12 +123,12 @@ export async function begin(spec: LabSpec): Promise<void> {
 }
 
 /** Prepares the run of a scenario, and plays it from the beginning. */
-export async function startScenario(scenario: Scenario): Promise<void> {
+export async function startScenario(scenario: Scenario, plays = true): Promise<void> {
   await simulatorLoaded();
   const directed = direct(scenario);
   beginWith(directed);
   speed.value = speeds.find((one) => one >= directed.playsUntilMs / playedMsMax) ?? 1;
-  isPlaying.value = true;
+  isPlaying.value = plays;
 }
 
 function beginWith(first: OpenRun): void {
@@ -232,11 +238,8 @@ export function seekBreak(): void {
 export function fork(title: string, ...choices: readonly (Fault | HandChoice)[]): void {
   const { value } = run;
   const spec = value?.spec ?? null;
-  if (value === null || spec === null) {
-    notice.value = {
-      text: 'This trace cannot be forked: it does not come from a reproducible simulation.',
-      isBad: true,
-    };
+  if (value === null || spec === null || forkObstacle.value !== null) {
+    notice.value = { text: forkObstacle.value ?? '', isBad: true };
     return;
   }
   const after = step.value?.seq ?? 0;

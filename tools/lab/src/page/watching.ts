@@ -1,30 +1,30 @@
 /** Watches live nodes. The steps of all of them form one run, which grows while the nodes work. */
 import { batch } from '@preact/signals';
-import { ClusterError, describeError, type TraceEvent, type TraceStep } from '@cluster/core';
+import { ClusterError, describeError, type TraceEvent } from '@cluster/core';
 import { liveNodeError, parseLiveUrl, TraceMerger, type TracePart } from '@cluster/lab';
 import { stopAtBreakpoint } from './breakpoints.ts';
 import { showTraces } from './opening.ts';
 import { LiveSteps } from './run/live-steps.ts';
 import { OpenRun } from './run/open-run.ts';
 import { RunLog } from './run/run-log.ts';
+import { Silences } from './run/silences.ts';
 import { growth, index, isPlaying, notice, refuse, run, runs, seek } from './state.ts';
 
 const everyMs = 250;
-/** After this time without data from a node, the steps of the others are shown without waiting for it. */
-const silentMsMax = 1500;
-/** After this time without data, the state of a node is shown as old. Every node has something to send each second. */
-const oldMsMin = 3000;
+/**
+ * A node sends something each second. After this many updates without data, it is shown as silent, and the others without waiting for it.
+ * Updates are counted instead of time, because a busy page reads nothing either.
+ */
+const silentUpdatesMin = 2500 / everyMs;
 /** With more steps, the page would need more memory than a browser provides. */
 const stepsMax = 400_000;
 
 interface Watched {
   readonly name: string;
   readonly steps: LiveSteps;
-  /** When the page last received something from the node. */
-  receivedAtMs: number;
+  /** The updates of the page since it last received something from the node. */
+  silentUpdates: number;
   isOver: boolean;
-  /** The page has shown that it has no newer data. */
-  isOld: boolean;
 }
 
 let stopWatching: (() => void) | null = null;
@@ -38,7 +38,7 @@ export async function watchNodes(addresses: readonly string[]): Promise<void> {
     const answers = await Promise.all(addresses.map((address) => ask(parseLiveUrl(address), stop.signal)));
     const nodes = answers.map(({ name, body }): Watched => {
       const steps = new LiveSteps(name);
-      const node = { name, steps, receivedAtMs: performance.now(), isOver: false, isOld: false };
+      const node = { name, steps, silentUpdates: 0, isOver: false };
       void receive(node, body);
       return node;
     });
@@ -74,7 +74,7 @@ async function receive(node: Watched, body: Answer['body']): Promise<void> {
       const { done, value } = await reader.read();
       if (done) break;
       node.steps.add(value);
-      node.receivedAtMs = performance.now();
+      node.silentUpdates = 0;
     }
     if (node.steps.header === null) throw liveNodeError(node.name, 'its response is empty');
   } catch (error) {
@@ -87,26 +87,32 @@ async function receive(node: Watched, body: Answer['body']): Promise<void> {
 
 function follow(nodes: readonly Watched[], stop: AbortController): void {
   const merger = new TraceMerger();
+  const silences = new Silences();
   let shown: OpenRun | null = null;
   const timer = setInterval(() => {
+    for (const node of nodes) node.silentUpdates++;
     const isOver = nodes.every((node) => node.isOver);
     const parts: TracePart[] = nodes.map((node) => ({
       source: node,
       records: node.steps.take(commonMs(nodes)),
     }));
-    const records = merger.add([...parts, { source: follow, records: nodes.flatMap(silence) }]);
+    const silent = nodes.filter((node) => isSilent(node) && node.steps.isDrained);
+    const records = silences.add(merger.add(parts), new Set(silent.flatMap(({ steps }) => [...steps.cores])));
     const header = nodes.find((node) => node.steps.header !== null)?.steps.header ?? null;
     if (shown !== null) grow(shown, records);
     else if (header !== null && records.length > 0) {
       shown = new OpenRun('live', new RunLog(header));
       shown.log.append(records);
+      shown.connections.value = countOf(nodes);
       showTraces([shown]);
       if (!stopAtBreakpoint(-1, shown.log.length - 1)) seek(Infinity);
     }
     shown?.log.append(nodes.flatMap((node) => node.steps.states.splice(0)));
     const isClosed = stop.signal.aborted || (shown !== null && !runs.peek().includes(shown));
     const isFull = shown !== null && shown.log.length > stepsMax;
-    if (!isOver && !isClosed && !isFull) return;
+    const isEnding = isOver || isClosed || isFull;
+    if (shown !== null) shown.connections.value = isEnding ? 'disconnected' : countOf(nodes);
+    if (!isEnding) return;
     clearInterval(timer);
     stop.abort();
     if (isClosed || shown === null || notice.peek()?.isBad === true) return;
@@ -117,23 +123,14 @@ function follow(nodes: readonly Watched[], stop: AbortController): void {
   }, everyMs);
 }
 
-/** A step of the page's own, once, when a node sends nothing any more: else a leader that was killed would look like one for ever. */
-function silence(node: Watched, _: number, nodes: readonly Watched[]): readonly TraceStep[] {
-  const { isOver, receivedAtMs, steps } = node;
-  const wasOld = node.isOld;
-  node.isOld = steps.latestMs > 0 && (isOver || performance.now() - receivedAtMs > oldMsMin);
-  if (!node.isOld || wasOld) return [];
-  const at = Math.max(...nodes.map((one) => one.steps.latestMs));
-  const input = { type: 'SILENT', since: steps.latestMs };
-  const place = { seq: 0, t: at, at, node: steps.node, core: 'world' };
-  return [{ kind: 'step', ...place, cause: null, input, machines: [], effects: [] }];
-}
+const isSilent = ({ isOver, silentUpdates }: Watched): boolean => isOver || silentUpdates > silentUpdatesMin;
+
+const countOf = (nodes: readonly Watched[]): string =>
+  `receiving from ${nodes.filter((node) => !isSilent(node)).length} of ${nodes.length} URLs`;
 
 /** The time up to which the steps of all nodes have arrived, so that they can be sorted. */
 function commonMs(nodes: readonly Watched[]): number {
-  const nowMs = performance.now();
-  const awaited = nodes.filter(({ isOver, receivedAtMs }) => !isOver && nowMs - receivedAtMs < silentMsMax);
-  return Math.min(Infinity, ...awaited.map(({ steps }) => steps.latestMs));
+  return Math.min(Infinity, ...nodes.filter((node) => !isSilent(node)).map(({ steps }) => steps.latestMs));
 }
 
 /** Adds steps. While the last step is shown, the page follows the new ones, up to a breakpoint. */

@@ -9,6 +9,7 @@ import { transactions } from '../manager/transactions-part.ts';
 import { plantedBugs } from '../planted-bugs.ts';
 import type { WorldKind } from '../world-kind.ts';
 import { worldKinds } from '../world-kinds.ts';
+import { ownRuns } from './own.ts';
 import { type LabSpec, specInvalid } from './spec.ts';
 
 /** The subjects of the manager as separate worlds, because all together would be too much to watch. */
@@ -38,6 +39,10 @@ export const watchedWorlds: readonly string[] = [
 export const mutants: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
   Object.entries(plantedBugs).map(([world, bugs]) => [world, Object.keys(bugs)] as const),
 );
+
+/** Whether the world of a run is one of ours, or among the files that the user has given. */
+export const hasWorld = ({ world, file }: LabSpec): boolean =>
+  ownRuns.has(world) || (file === undefined && (world === 'live' || Object.hasOwn(kinds, world)));
 
 /** @throws ClusterError `LAB_SPEC_INVALID` */
 export function labKind({

@@ -211,16 +211,19 @@ export interface Own {
 /** By name. */
 export const ownRuns = new Map<string, Own>();
 
-export const isMachine = (value: unknown): value is AnyStateMachine =>
+const isMachine = (value: unknown): value is AnyStateMachine =>
   typeof value === 'object' && value !== null && 'root' in value && 'idMap' in value;
 
-/** Adds the world that a module exports by default, or else each machine that it exports. */
+/** Adds the world that a module exports by default, or else each machine that it exports. @throws Error if it has neither. */
 export function addOwn(fileName: string, module: Readonly<Record<string, unknown>>): void {
   const own = module['default'] as Partial<Named> | undefined;
   if (typeof own?.run === 'function') {
     const open: OpenOwn = (spec, options) => new OwnRun(spec, own as OwnWorld, options);
     ownRuns.set(own.name ?? fileName, { open, machine: null });
-  } else
-    for (const machine of Object.values(module).filter(isMachine))
-      ownRuns.set(machine.id, { open: (spec) => new MachineRun(spec, machine), machine });
+    return;
+  }
+  const machines = Object.values(module).filter(isMachine);
+  if (machines.length === 0) throw new Error('it exports neither a world (by default) nor an xstate machine');
+  for (const machine of machines)
+    ownRuns.set(machine.id, { open: (spec) => new MachineRun(spec, machine), machine });
 }

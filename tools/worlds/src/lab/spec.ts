@@ -16,6 +16,8 @@ export interface LabSpec {
    * faults that happen. Without this, there are no faults but those of the script, and the run has no end.
    */
   readonly faults?: boolean | readonly number[] | undefined;
+  /** For a world of the user: the name of its source file. */
+  readonly file?: string | undefined;
   /** A planted bug by name. */
   readonly mutant?: string | undefined;
   /** For the world `live`: the checkpoints of live nodes, a `LiveStart` as `stringifyPlain` writes it. */

@@ -2,6 +2,8 @@
 import { printable, type TraceStep } from '@cluster/core';
 import type { NodeNow } from './moments.ts';
 import { type RunLog, unnamed } from './run-log.ts';
+import type { Silence } from './silences.ts';
+import { mainGroup } from './status.ts';
 
 /** `appendEntries` and `HIGHER_TERM` read as `append entries` and `higher term`. */
 export const spaced = (name: string): string =>
@@ -64,7 +66,10 @@ const happenings: Readonly<Record<string, string>> = {
 export function happeningOf(input: TraceStep['input']): string {
   // A live node was too busy to send these steps.
   if (input.type === 'MISSED') return `skips ${brief((input as { readonly steps?: unknown }).steps)} steps`;
-  if (input.type === 'SILENT') return noDataSince(Number((input as { readonly since?: unknown }).since));
+  if (input.type === 'SILENT') {
+    const { since, cores } = input as Partial<Silence>;
+    return `${noDataSince(since)} (${brief(cores)})`;
+  }
   const known = happenings[input.type];
   if (known !== undefined) return known;
   const { type, ...details } = input as {
@@ -82,9 +87,12 @@ export function happeningOf(input: TraceStep['input']): string {
   return details.node === undefined ? name : `${name} ${printable(details.node)}`;
 }
 
-/** @param sinceMs the wall-clock time of the last news of a live node. */
-export const noDataSince = (sinceMs: number): string =>
-  `no data since ${new Date(sinceMs).toLocaleTimeString('en-GB')}`;
+/** The time of day of a wall-clock time. */
+export const timeOfDay = (ms: number): string => new Date(ms).toLocaleTimeString('en-GB');
+
+/** @param sinceMs the wall-clock time of the last data of a real node; undefined before its first. */
+export const noDataSince = (sinceMs: number | undefined): string =>
+  sinceMs === undefined ? 'no data yet' : `no data since ${timeOfDay(sinceMs)}`;
 
 /** The changes of a step: those of states, and the most important ones of the view. */
 export function changesOf({ machines, view = {} }: TraceStep): readonly string[] {
@@ -123,10 +131,14 @@ const cut = (text: string, lettersMax: number): string =>
 
 /** The text under the name of a node. */
 export function subtitleOf(node: NodeNow | undefined): string {
-  if (node === undefined || !node.isUp || node.silentSince !== null) return '';
-  for (const view of node.views.values()) {
-    if (typeof view['term'] === 'number') return `term ${view['term']}`;
-    if (typeof view['incarnation'] === 'number') return `inc. ${view['incarnation']}`;
+  if (node === undefined || !node.isUp) return '';
+  const views = [node.views.get(mainGroup), ...node.views.values()];
+  for (const [key, label] of [
+    ['term', 'term'],
+    ['incarnation', 'inc.'],
+  ] as const) {
+    const value = views.map((view) => view?.[key]).find((one) => typeof one === 'number');
+    if (value !== undefined) return `${label} ${value}`;
   }
   return '';
 }

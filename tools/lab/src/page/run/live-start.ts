@@ -43,9 +43,15 @@ export function liveStart(
   const round = rounds.findLast(({ from }) => from <= untilMs) ?? rounds[0];
   if (round === undefined) return null;
   const { states, from } = round;
-  const nodes = states
-    .map(({ node, state }) => ({ node, cores: unpackPlain(state) as readonly CoreState[] }))
-    .toSorted((a, b) => log.nodes.indexOf(a.node) - log.nodes.indexOf(b.node));
+  // A node with several URLs sends a checkpoint on each.
+  const nodes = log.nodes
+    .filter((node) => states.some((one) => one.node === node))
+    .map((node) => ({
+      node,
+      cores: states
+        .filter((one) => one.node === node)
+        .flatMap(({ state }) => unpackPlain(state) as readonly CoreState[]),
+    }));
   const crashes = nodes.flatMap(({ node }) => {
     const diedMs = node === spared ? null : diedAtMs(log, node);
     return diedMs === null ? [] : [{ node, atMs: diedMs - from }];

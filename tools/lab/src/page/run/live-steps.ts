@@ -8,13 +8,19 @@ import {
   type TraceStep,
 } from '@cluster/core';
 import { liveNodeError } from '@cluster/lab';
+import { trackKey } from './silences.ts';
 
 /** The longest line that is accepted. No step of a node is nearly as long. */
 const lineLettersMax = 4 * 2 ** 20;
 
+/** A node sends its steps in batches, so a checkpoint may overtake those of this time. */
+const checkpointLeadMs = 200;
+
 export class LiveSteps {
   /** Checkpoints that have arrived, until somebody takes them. */
   readonly states: TraceCheckpoint[] = [];
+  /** The cores that have sent steps, by `trackKey`. */
+  readonly cores = new Set<string>();
   readonly #where: string;
   #header: TraceHeader | null = null;
   /** The beginning of a line whose end has not arrived yet. */
@@ -22,7 +28,8 @@ export class LiveSteps {
   #lines = 0;
   #steps: TraceStep[] = [];
   #latestMs = 0;
-  #node = '';
+  /** No step has arrived since the last checkpoint. */
+  #isIdle = true;
 
   /** @param where the node is, for errors. */
   constructor(where: string) {
@@ -34,14 +41,14 @@ export class LiveSteps {
     return this.#header;
   }
 
-  /** The time of the latest step that has arrived; 0 before the first. */
+  /** The time up to which its steps have arrived; 0 before the first. */
   get latestMs(): number {
     return this.#latestMs;
   }
 
-  /** Its name in its own steps; empty before the first. */
-  get node(): string {
-    return this.#node;
+  /** Whether all steps that have arrived were taken. */
+  get isDrained(): boolean {
+    return this.#steps.length === 0;
   }
 
   /** @param text the next piece, which may end anywhere. @throws ClusterError `LAB_NODE_REFUSED` */
@@ -65,10 +72,16 @@ export class LiveSteps {
       return;
     }
     const record = decodeTraceRecord(line, this.#lines);
-    if (record.kind === 'checkpoint') this.states.push(record);
+    if (record.kind === 'checkpoint') {
+      this.states.push(record);
+      // An idle node sends only checkpoints, and must not hold back the others. Those of a busy node overtake its steps.
+      if (this.#isIdle) this.#latestMs = Math.max(this.#latestMs, record.t - checkpointLeadMs);
+      this.#isIdle = true;
+    }
     if (record.kind !== 'step') return;
+    this.#isIdle = false;
     this.#steps.push(record);
-    this.#node = record.node;
+    this.cores.add(trackKey(record));
     this.#latestMs = Math.max(this.#latestMs, record.at ?? 0);
   }
 

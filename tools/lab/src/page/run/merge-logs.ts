@@ -1,17 +1,23 @@
+import type { TraceEvent } from '@cluster/core';
 import { TraceMerger } from '@cluster/lab';
 import { RunLog } from './run-log.ts';
+import { Silences } from './silences.ts';
 
-/** Merges the logs of live nodes into one. @returns null if they share no wall clock: then each is shown separately. */
+const recordsOf = ({ steps, begins, states }: RunLog): readonly TraceEvent[] =>
+  [...steps, ...[...begins.values()].flat(), ...states].toSorted((a, b) => a.seq - b.seq);
+
+/**
+ * Merges the logs of real nodes into one, which also shows where the data of each ends.
+ * @returns null if they share no wall clock, or if a single log needs no change: then each is shown as it is.
+ */
 export function mergeLogs(logs: readonly RunLog[]): RunLog | null {
-  const isLive = ({ header, steps }: RunLog): boolean =>
-    header.seed === undefined && header.run === undefined && steps[0]?.at !== undefined;
   const [first] = logs;
-  if (first === undefined || logs.length < 2 || !logs.every(isLive)) return null;
-  const parts = logs.map((log) => ({
-    source: log,
-    records: [...log.steps, ...[...log.begins.values()].flat(), ...log.states],
-  }));
+  if (first === undefined || !logs.every(({ isReal }) => isReal)) return null;
+  const parts = logs.map((log) => ({ source: log, records: recordsOf(log) }));
+  const records = parts.length === 1 ? (parts[0]?.records ?? []) : new TraceMerger().add(parts);
+  const marked = new Silences().add(records, 'all');
+  if (logs.length === 1 && marked === records) return null;
   const merged = new RunLog(first.header);
-  merged.append(new TraceMerger().add(parts));
+  merged.append(marked);
   return merged;
 }

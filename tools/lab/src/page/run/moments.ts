@@ -4,6 +4,7 @@
  */
 import type { MachineStep, TraceStep } from '@cluster/core';
 import type { RunLog } from './run-log.ts';
+import type { Silence } from './silences.ts';
 
 export interface MachineNow {
   readonly core: string;
@@ -24,8 +25,8 @@ export interface TimerNow {
 export interface NodeNow {
   readonly isUp: boolean;
   readonly isPaused: boolean;
-  /** The wall-clock time since which a live node has sent nothing: its state is as old. Null while it does. */
-  readonly silentSince: number | null;
+  /** By core: the wall-clock time since which the run has no data of it. Its state is as old. */
+  readonly silentSince: ReadonlyMap<string, number>;
   /** The views of its cores, by core. */
   readonly views: ReadonlyMap<string, Readonly<Record<string, unknown>>>;
   readonly machines: ReadonlyMap<string, MachineNow>;
@@ -42,7 +43,7 @@ export interface Moment {
 const unknownNode: NodeNow = {
   isUp: true,
   isPaused: false,
-  silentSince: null,
+  silentSince: new Map(),
   views: new Map(),
   machines: new Map(),
   timers: new Map(),
@@ -126,7 +127,9 @@ function afterStep(node: NodeNow, step: TraceStep, nowMs: number): NodeNow {
   const { core, machines, effects, input, view } = step;
   return {
     ...node,
-    silentSince: null,
+    silentSince: node.silentSince.has(core)
+      ? new Map([...node.silentSince].filter(([one]) => one !== core))
+      : node.silentSince,
     views:
       view === undefined ? node.views : new Map(node.views).set(core, merged(node.views.get(core), view)),
     machines: machines.length === 0 ? node.machines : afterMachines(node.machines, core, machines),
@@ -202,8 +205,13 @@ function afterHappening(node: NodeNow, { input }: TraceStep): NodeNow {
     case 'RESUMED':
     case 'UNBLOCKED':
       return { ...node, isPaused: false };
-    case 'SILENT':
-      return { ...node, silentSince: (input as { readonly since?: number }).since ?? 0 };
+    case 'SILENT': {
+      const { cores = [], since = 0 } = input as Partial<Silence>;
+      return {
+        ...node,
+        silentSince: new Map([...node.silentSince, ...cores.map((core) => [core, since] as const)]),
+      };
+    }
     default:
       return node;
   }

@@ -1,4 +1,5 @@
 /** A run that is open in the page: read from a file, or continued by the simulator. */
+import { signal } from '@preact/signals';
 import type { Fault } from '@cluster/sim';
 import type { HandChoice, LabSpec, WatchedRun } from '@cluster/worlds/lab';
 import { Moments } from './moments.ts';
@@ -26,6 +27,8 @@ export class OpenRun {
   readonly forked: Forked | null;
   /** The simulated run; null for a run from a file, which cannot be continued. */
   readonly live: WatchedRun | null;
+  /** The state of the connections to live nodes, as text; null for any other run. */
+  readonly connections = signal<string | null>(null);
   chapters: readonly Chapter[] = [];
   /** Where playing stops once, because all has been shown. */
   playsUntilMs = Infinity;

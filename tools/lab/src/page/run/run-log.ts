@@ -2,6 +2,7 @@
  * The records of a run: its steps and messages in order, and which step has caused which. Records are only added, never removed.
  */
 import {
+  type MachineDefinition,
   nodeCore,
   type TraceBreak,
   type TraceCheckpoint,
@@ -11,7 +12,7 @@ import {
   type TraceMessage,
   type TraceStep,
 } from '@cluster/core';
-import { type Status, statusAfter } from './status.ts';
+import { type Status, StatusHistory } from './status.ts';
 
 /** A message and what became of it. */
 export interface Sent {
@@ -73,7 +74,9 @@ export class RunLog {
   /** By node: whether it has a core. */
   readonly #known = new Map<string, boolean>();
   readonly #checkpointed = new Set<string>();
-  readonly #statuses = new Map<string, Status[]>();
+  readonly #statuses = new Map<string, StatusHistory>();
+  /** By machine ID: its definitions, each with the step that carries it. */
+  readonly #definitions = new Map<string, (readonly [index: number, MachineDefinition])[]>();
   #longestFlightMs = 1;
   readonly #flights = new Mean();
   #hasMessages = false;
@@ -88,6 +91,11 @@ export class RunLog {
 
   get broke(): TraceBreak | undefined {
     return this.header.broke;
+  }
+
+  /** Whether its steps were recorded by real processes, and not simulated. */
+  get isReal(): boolean {
+    return this.header.seed === undefined && this.header.run === undefined && this.steps[0]?.at !== undefined;
   }
 
   /** Whether nothing can change any more that a drawing shows of this step and those before it, as far as is known. */
@@ -149,7 +157,8 @@ export class RunLog {
 
   /** The steps that this one caused. */
   ledTo(index: number): readonly number[] {
-    return this.#ledTo.get(this.steps[index]?.seq ?? -1) ?? [];
+    const seq = this.steps[index]?.seq ?? -1;
+    return (this.#bySeq.get(seq) === index ? this.#ledTo.get(seq) : undefined) ?? [];
   }
 
   messageOf(index: number): Sent | undefined {
@@ -191,7 +200,19 @@ export class RunLog {
 
   /** The statuses of a node, each with the step at which it begins. */
   statusesOf(node: string): readonly Status[] {
-    return this.#statuses.get(node) ?? [];
+    return this.#statuses.get(node)?.changes ?? [];
+  }
+
+  /** The status of a node after a step. Before its first step, a simulated node is down, and nothing is known of a real one. */
+  statusAt(node: string, index: number): Status {
+    const status = this.statusesOf(node).findLast((one) => one.index <= index);
+    return status ?? { index: -1, status: this.isReal ? 'silent' : 'down' };
+  }
+
+  /** The definition of a machine as a node ran it at a step; undefined in a trace of 0.3 or earlier. */
+  definitionAt(node: string, machine: string, index: number): MachineDefinition | undefined {
+    const all = this.#definitions.get(machine) ?? [];
+    return (all.findLast(([at]) => at <= index && this.steps[at]?.node === node) ?? all[0])?.[1];
   }
 
   #addStep(step: TraceStep): void {
@@ -199,7 +220,10 @@ export class RunLog {
     const ms = step.at ?? step.t;
     if (index === 0 && ms > wallClockMsMin) this.originMs = ms;
     this.#times.push(Math.max(this.endMs, ms - this.originMs));
-    this.#bySeq.set(step.seq, index);
+    // A step about missing data has the number of the step before it.
+    if (this.#bySeq.get(step.seq) === undefined) this.#bySeq.set(step.seq, index);
+    for (const definition of step.definitions ?? [])
+      put(this.#definitions, definition.id, [index, definition]);
     if (step.node !== '') this.#addNode(step.node, step.core !== 'world');
     this.#noteStatus(step, index);
     if (step.core === 'world') this.happenings.push(index);
@@ -218,9 +242,9 @@ export class RunLog {
   }
 
   #noteStatus(step: TraceStep, index: number): void {
-    const before = this.#statuses.get(step.node)?.at(-1);
-    const status = statusAfter(step, before?.status ?? 'up');
-    if (status !== before?.status) put(this.#statuses, step.node, { index, status });
+    let history = this.#statuses.get(step.node);
+    if (history === undefined) this.#statuses.set(step.node, (history = new StatusHistory()));
+    history.add(step, index);
   }
 
   #begin(checkpoint: TraceCheckpoint): void {

@@ -1,5 +1,5 @@
 /** Why a machine has not taken a transition: what was missing the last time, down to the guard and the values that it saw. */
-import type { MachineStep } from '@cluster/core';
+import type { MachineDefinition, MachineStep, StateDefinition } from '@cluster/core';
 import type { ChartTransition } from '@cluster/diagrams/chart';
 import type { Breakpoint } from '@cluster/lab';
 import { type MachineNow, machineKey } from './moments.ts';
@@ -13,16 +13,47 @@ export interface Answer {
   readonly saw: Readonly<Record<string, unknown>>;
 }
 
-/** `leader.steady | x.y` stands for `leader`, `leader.steady`, `x` and `x.y`; the machine itself is always active. */
-export function activePaths(state: string | undefined): ReadonlySet<string> {
+/**
+ * The paths of the active states: for `leader.steady`, the machine itself, `leader` and `leader.steady`.
+ * @param definition tells to which parent a nested parallel region belongs, as `bell` in `open.light.on | bell.off`.
+ */
+export function activePaths(state: string | undefined, definition?: MachineDefinition): ReadonlySet<string> {
   const active = new Set<string>();
   if (state === undefined || state === '') return active;
   active.add('');
-  for (const region of state.split(' | ')) {
-    const keys = region.split('.');
-    for (let length = 1; length <= keys.length; length++) active.add(keys.slice(0, length).join('.'));
+  if (definition === undefined) {
+    for (const keys of state.split(' | ').map((region) => region.split('.')))
+      for (let length = 1; length <= keys.length; length++) active.add(keys.slice(0, length).join('.'));
+    return active;
   }
+  // The name lists the active states in pre-order. A key may itself contain a dot.
+  let rest = state;
+  const enter = ({ type, states }: StateDefinition, path: string): void => {
+    const waiting = new Set(states.filter((child) => child.type !== 'history'));
+    for (let count = type === 'parallel' ? waiting.size : 1; count > 0; count--) {
+      const [child] = [...waiting]
+        .filter(({ key }) => rest === key || rest.startsWith(`${key}.`) || rest.startsWith(`${key} | `))
+        .toSorted((a, b) => b.key.length - a.key.length);
+      if (child === undefined) return;
+      waiting.delete(child);
+      rest = rest.slice(child.key.length).replace(/^(\.| \| )/, '');
+      active.add(path + child.key);
+      enter(child, `${path}${child.key}.`);
+    }
+  };
+  enter(definition.root, '');
   return active;
+}
+
+/** How the state name of a step spells a path: a parallel region need not be prefixed with its ancestors. */
+export function nameInTrace(path: string, { root }: MachineDefinition): string {
+  const keys = path.split('.');
+  let [state, from]: [StateDefinition | undefined, number] = [root, 0];
+  for (const [at, key] of keys.entries()) {
+    if (state?.type === 'parallel') from = at;
+    state = state?.states.find((child) => child.key === key);
+  }
+  return keys.slice(from).join('.');
 }
 
 /** @param source the state from which the transition leads. @param until the step after which somebody asks. */
@@ -36,13 +67,14 @@ export function whyNot(
 ): Answer {
   const { steps } = run.log;
   const [event = '', guard = ''] = transition.label.replace(/^↻ /, '').split(/ \[|\]$/);
+  const definition = run.log.definitionAt(node, machine.machine, until);
   const nothing = { index: -1, saw: {} };
   for (let index = until; index >= 0; index--) {
     const step = steps[index];
     if (step?.node !== node || step.core !== machine.core) continue;
     for (const one of step.machines.toReversed()) {
       if (one.machine !== machine.machine || one.instance !== machine.instance) continue;
-      if (!isOf(one, event) || !activePaths(one.from).has(source)) continue;
+      if (!isOf(one, event) || !activePaths(one.from, definition).has(source)) continue;
       if (one.taken.includes(transition.name)) return { ...nothing, index, says: 'Last taken' };
       const other = one.taken.length === 0 ? '' : `, and took another transition: ${one.taken.join(', ')}`;
       if (guard === '') return { ...nothing, index, says: `${event} was received${other}.` };
@@ -56,7 +88,9 @@ export function whyNot(
       };
     }
   }
-  const now = activePaths(machine.state).has(source) ? '' : ` The machine is now in ${machine.state}.`;
+  const now = activePaths(machine.state, definition).has(source)
+    ? ''
+    : ` The machine is now in ${machine.state}.`;
   const what = event.startsWith('after ')
     ? `${event.slice(6)} has not expired`
     : `no ${event || 'event'} has arrived`;

@@ -1,5 +1,5 @@
 /** Finds the steps that wrote a value, and those of which a broken invariant speaks. */
-import type { TraceStep } from '@cluster/core';
+import type { MachineDefinition, TraceStep } from '@cluster/core';
 import type { RunLog } from './run-log.ts';
 import { activePaths } from './why-not.ts';
 import { brief, spaced } from './labels.ts';
@@ -15,7 +15,11 @@ export interface ValuePlace {
   readonly key: string;
 }
 
-function writes({ machines, view }: TraceStep, { machine, key }: ValuePlace): boolean {
+function writes(
+  { machines, view }: TraceStep,
+  { machine, key }: ValuePlace,
+  definition?: MachineDefinition,
+): boolean {
   // Nodes without a view show the states of their machines.
   if (machine === undefined)
     return (
@@ -26,7 +30,7 @@ function writes({ machines, view }: TraceStep, { machine, key }: ValuePlace): bo
     .filter((one) => one.machine === machine.machine && one.instance === machine.instance)
     .some(({ context, from, to }) =>
       key.startsWith('#')
-        ? activePaths(to).has(key.slice(1)) && !activePaths(from).has(key.slice(1))
+        ? activePaths(to, definition).has(key.slice(1)) && !activePaths(from, definition).has(key.slice(1))
         : Object.hasOwn(context, key),
     );
 }
@@ -34,10 +38,11 @@ function writes({ machines, view }: TraceStep, { machine, key }: ValuePlace): bo
 /** The last step up to `until` that wrote a value, or with which its core began to have it; -1: none in the trace. */
 export function writerOf(log: RunLog, until: number, place: ValuePlace): number {
   const { node, core, machine, key } = place;
+  const definition = machine && log.definitionAt(node, machine.machine, until);
   for (let index = until; index >= 0; index--) {
     const step = log.steps[index] as TraceStep;
     const isHere = step.node === node && (core === undefined || step.core === core);
-    if (isHere && writes(step, place)) return index;
+    if (isHere && writes(step, place, definition)) return index;
     const begins = log.begins
       .get(index)
       ?.some(

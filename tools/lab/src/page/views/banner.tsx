@@ -1,41 +1,8 @@
-/** The top of the page: the violated invariant with its faults and deciding steps, and notices such as errors. */
-import type { StoryLine } from '@cluster/lab';
+/** The violated invariant, and notices such as errors. */
 import type { JSX } from 'preact';
 import { search, searchPassingRun, stopSearch } from '../passing-run.ts';
-import { milliseconds } from '../run/labels.ts';
-import { growth, isOnSubject, notice, run, seek, seekBreak, step } from '../state.ts';
-import { story } from '../story.ts';
-
-function Lines({
-  title,
-  lines = [],
-}: {
-  title: string;
-  lines: readonly StoryLine[] | undefined;
-}): JSX.Element | null {
-  const log = run.value?.log;
-  if (log === undefined || lines.length === 0) return null;
-  return (
-    <section>
-      <h2>
-        {title} ({lines.length})
-      </h2>
-      <ol aria-label={title}>
-        {lines.map(({ seq, text }) => (
-          <li key={seq}>
-            <button
-              class="link"
-              aria-current={step.value?.seq === seq}
-              onClick={() => seek(log.indexOf(seq))}
-            >
-              <time>{milliseconds(log.timeAt(log.indexOf(seq)))}</time> {text}
-            </button>
-          </li>
-        ))}
-      </ol>
-    </section>
-  );
-}
+import { forkObstacle, growth, isOnSubject, notice, run, seekBreak } from '../state.ts';
+import { isRingAsked } from './story.tsx';
 
 export function Banner(): JSX.Element {
   void growth.value;
@@ -60,16 +27,18 @@ export function Banner(): JSX.Element {
             Show the step
           </button>
           <button
-            disabled={run.value?.spec === null}
-            title="Search for the closest passing run, and show the message in which it differs"
+            disabled={forkObstacle.value !== null}
+            title={
+              forkObstacle.value ??
+              'Search for the closest passing run, and show the message in which it differs'
+            }
             onClick={() => (search.value === null ? void searchPassingRun() : stopSearch())}
           >
             {search.value === null ? 'Find the turning point' : `Stop: ${search.value} tried`}
           </button>
-          <div class="story">
-            <Lines title="Faults" lines={story.value?.faults} />
-            <Lines title="Deciding steps" lines={story.value?.steps} />
-          </div>
+          <button onClick={() => (isRingAsked.value = !isRingAsked.value)}>
+            {isRingAsked.value ? 'Show the cause' : 'Show the ring'}
+          </button>
         </div>
       )}
       {notice.value === null ? null : (

@@ -3,7 +3,19 @@ import type { JSX } from 'preact';
 import { lookAhead, looked, stopLooking } from '../futures.ts';
 import { play } from '../playback.ts';
 import { milliseconds } from '../run/labels.ts';
-import { growth, index, isFocused, isPlaying, run, seek, seekTime, speed, speeds, textMs } from '../state.ts';
+import {
+  forkObstacle,
+  growth,
+  index,
+  isFocused,
+  isPlaying,
+  run,
+  seek,
+  seekTime,
+  speed,
+  speeds,
+  textMs,
+} from '../state.ts';
 import { isByHand } from './hand-events.tsx';
 import { isByStep, zoomBy } from './space-time.tsx';
 import { seekListed } from './step-log.tsx';
@@ -75,9 +87,13 @@ export function Controls(): JSX.Element {
         <b>{milliseconds(textMs.value)}</b> step {index.value + 1} of {log?.length ?? 0}
       </output>
       <span class="gap" />
-      {run.value?.spec == null || isByHand() ? null : (
+      {log?.isReal !== false || isByHand() ? null : (
         <button
-          title="Continue from many steps with other seeds. The strip shows how many of these runs fail"
+          disabled={forkObstacle.value !== null}
+          title={
+            forkObstacle.value ??
+            'Continue from many steps with other seeds. The strip shows how many of these runs fail'
+          }
           onClick={() => (looked.value === null ? void lookAhead() : stopLooking())}
         >
           {looked.value === null ? 'Futures' : `Stop: ${looked.value} futures`}

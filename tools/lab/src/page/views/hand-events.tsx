@@ -45,7 +45,7 @@ export function HandEvents(): JSX.Element | null {
   const machine = machineOf();
   if (machine === null) return null;
   const now = moment.value.nodes.get(machine.id)?.machines.values().next().value;
-  const active = activePaths(now?.state);
+  const active = activePaths(now?.state, run.value?.log.definitionAt(machine.id, machine.id, index.value));
   const events = machine.events.filter((event: string) => !event.startsWith('xstate.'));
   return (
     <div class="acts by-hand">

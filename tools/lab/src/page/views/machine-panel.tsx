@@ -4,10 +4,10 @@ import type { ChartTransition } from '@cluster/diagrams/chart';
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { type MachineNow, machineKey } from '../run/moments.ts';
-import { activePaths, breakpointOn, whyNot } from '../run/why-not.ts';
-import { brief, milliseconds, spaced, timerName } from '../run/labels.ts';
+import { activePaths, breakpointOn, nameInTrace, whyNot } from '../run/why-not.ts';
+import { brief, milliseconds, noDataSince, spaced, timerName } from '../run/labels.ts';
 import { toggleBreakpoint } from '../breakpoints.ts';
-import { charts } from '../embedded.ts';
+import { chartOf } from '../charts.ts';
 import { guardsOf, namesOf } from '../run/source-names.ts';
 import {
   askWhoWrote,
@@ -96,11 +96,11 @@ export function MachinePanel(): JSX.Element {
           </button>
         )}
         <button
-          aria-pressed={isWhole.value}
-          title="Fit the whole statechart into the panel"
+          aria-pressed={!isWhole.value}
+          title="Show the statechart enlarged, around its active state"
           onClick={() => (isWhole.value = !isWhole.value)}
         >
-          Fit
+          Enlarge
         </button>
         <button
           aria-pressed={listsSources.value}
@@ -141,12 +141,12 @@ function MachineChoice(): JSX.Element {
 }
 
 /** True: the whole chart is shown, however small. False: it is large enough to read, and may have to be scrolled. */
-const isWhole = signal(false);
+const isWhole = signal(true);
 const listsSources = signal(false);
 
 const labelOf = ({ machine, instance }: MachineNow): string => {
   const name = machine.split('.').at(-1) ?? machine;
-  return instance === name ? machine : `${machine} · ${instance}`;
+  return instance === name || instance === machine ? machine : `${machine} · ${instance}`;
 };
 
 /** The transition of which somebody wants to know why it has not happened. */
@@ -156,13 +156,14 @@ const asked = signal<{
   readonly source: string;
 } | null>(null);
 
-function WhyNot({ now }: { now: MachineNow }): JSX.Element | null {
+/** @param sourcesOf the machine whose sources the page has; empty if they are not those of this run. */
+function WhyNot({ now, sourcesOf }: { now: MachineNow; sourcesOf: string }): JSX.Element | null {
   const { value: question } = asked;
   const { value: open } = run;
   if (question?.machine !== now.machine || open === null) return null;
   const { transition, source } = question;
   const answer = whyNot(open, index.value, shownNode.value, now, transition, source);
-  const guards = guardsOf(transition).map((name) => ({ name, code: codeOf(now.machine, name) }));
+  const guards = guardsOf(transition).map((name) => ({ name, code: codeOf(sourcesOf, name) }));
   const isSeen = (name: string): boolean =>
     guards.every(({ code }) => code === '') || guards.some(({ code }) => code.split(/\W+/).includes(name));
   const saw = Object.entries(answer.saw).filter(([name]) => name !== 'type' && isSeen(name));
@@ -177,10 +178,10 @@ function WhyNot({ now }: { now: MachineNow }): JSX.Element | null {
       )}
       {guards.map(({ name, code }) => (
         <p key={name}>
-          guard <SourceLink machine={now.machine} name={name} /> <code>{code.replace(/^\w+: |,$/g, '')}</code>
+          guard <SourceLink machine={sourcesOf} name={name} /> <code>{code.replace(/^\w+: |,$/g, '')}</code>
         </p>
       ))}
-      <SourceLinks title="actions" machine={now.machine} names={transition.actions} />
+      <SourceLinks title="actions" machine={sourcesOf} names={transition.actions} />
       {saw.length === 0 ? null : (
         <p>Evaluated with {saw.map(([name, value]) => `${spaced(name)} ${brief(value, 60)}`).join(', ')}.</p>
       )}
@@ -189,34 +190,41 @@ function WhyNot({ now }: { now: MachineNow }): JSX.Element | null {
 }
 
 function Drawing({ now }: { now: MachineNow }): JSX.Element {
-  const chart = charts.get(now.machine);
+  const recorded = run.value?.log.definitionAt(shownNode.value, now.machine, index.value);
+  const charted = chartOf(now.machine, recorded);
+  const { chart } = charted;
+  const sourcesOf = charted.chart !== null && charted.isBuiltIn ? now.machine : '';
+  const active = activePaths(now.state, charted.chart === null ? undefined : charted.definition);
+  const named = (path: string): string =>
+    charted.chart === null ? path : nameInTrace(path, charted.definition);
+  const silentSince = moment.value.nodes.get(shownNode.value)?.silentSince.get(now.core);
   const place = useRef<HTMLDivElement>(null);
   // In a chart that is larger than its panel, scrolls to the active state.
   useEffect(() => {
     const box = place.current;
-    const active = [...(box?.querySelectorAll('.state.active') ?? [])].at(-1)?.getBoundingClientRect();
-    if (!box || active === undefined) return;
+    const state = [...(box?.querySelectorAll('.state.active') ?? [])].at(-1)?.getBoundingClientRect();
+    if (!box || state === undefined) return;
     const view = box.getBoundingClientRect();
-    const left = active.left + active.width / 2 - view.left - view.width / 2;
-    const top = active.top + active.height / 2 - view.top - view.height / 2;
+    const left = state.left + state.width / 2 - view.left - view.width / 2;
+    const top = state.top + state.height / 2 - view.top - view.height / 2;
     box.scrollBy({ left, top, behavior: 'smooth' });
-  }, [now.state, now.machine, now.instance, shownNode.value, isWhole.value]);
+  }, [now.state, chart, now.instance, shownNode.value, isWhole.value]);
   const ask = (key: string, says: string): void =>
     askWhoWrote({ node: shownNode.value, core: now.core, machine: now, key }, says);
   const taken = steps.value.flatMap((one) => one.taken).join('\n');
   // While a run plays, the chart is the same most of the time.
   const drawing = useMemo(
     () =>
-      chart === undefined ? null : (
+      chart === null ? null : (
         <Statechart
           chart={chart}
-          active={activePaths(now.state)}
+          active={active}
           taken={new Set(taken.split('\n'))}
           isWhole={isWhole.value}
           onAsk={(transition, source) => (asked.value = { machine: chart.id, transition, source })}
-          onBreakState={(state) => toggleBreakpoint({ machine: chart.id, state })}
+          onBreakState={(state) => toggleBreakpoint({ machine: chart.id, state: named(state) })}
           onBreak={(transition, source, target) =>
-            toggleBreakpoint(breakpointOn(chart.id, transition, source, target))
+            toggleBreakpoint(breakpointOn(chart.id, transition, named(source), named(target)))
           }
           onAskState={(path) => ask(`#${path}`, `is ${path}`)}
         />
@@ -226,24 +234,33 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
   const changed = new Set(steps.value.flatMap((one) => Object.keys(one.context)));
   const context = Object.entries(now.context).filter(([key]) => key !== 'prng');
   const timers = [...(moment.value.nodes.get(shownNode.value)?.timers.values() ?? [])].filter(
-    ({ core, timer }) => core === now.core && timer.startsWith(`${now.instance}/`),
+    ({ core, timer }) =>
+      silentSince === undefined && core === now.core && timer.startsWith(`${now.instance}/`),
   );
   return (
     <>
-      <div class="drawing" ref={place}>
-        {drawing ?? (
+      {silentSince === undefined ? null : <p class="caveat">Last known state: {noDataSince(silentSince)}.</p>}
+      {recorded !== undefined || chart === null ? null : (
+        <p class="caveat">
+          This older trace has no machine definitions: the chart is that of the lab's version.
+        </p>
+      )}
+      <div class={`drawing${silentSince === undefined ? '' : ' silent'}`} ref={place}>
+        {charted.chart !== null ? (
+          drawing
+        ) : (
           <p class="empty">
-            {now.machine} is in state <b>{now.state}</b>. This page has no statechart for it.
+            {now.machine} is in state <b>{now.state}</b>. {charted.why}
           </p>
         )}
       </div>
-      {chart === undefined || !listsSources.value ? null : (
+      {chart === null || !listsSources.value ? null : (
         <section class="why" aria-label="Guards and actions">
-          <SourceLinks title="guards" machine={chart.id} names={namesOf(chart).guards} />
-          <SourceLinks title="actions" machine={chart.id} names={namesOf(chart).actions} />
+          <SourceLinks title="guards" machine={sourcesOf} names={namesOf(chart).guards} />
+          <SourceLinks title="actions" machine={sourcesOf} names={namesOf(chart).actions} />
         </section>
       )}
-      <WhyNot now={now} />
+      <WhyNot now={now} sourcesOf={sourcesOf} />
       <dl class="context">
         {timers.map(({ timer, dueAt }) => (
           <div key={timer} class="timer">

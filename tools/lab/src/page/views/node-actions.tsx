@@ -2,17 +2,18 @@
 import { computed } from '@preact/signals';
 import type { JSX } from 'preact';
 import { reaches } from '../run/moments.ts';
-import { fork, index, isPlaying, moment, run, shownNode } from '../state.ts';
+import { fork, forkObstacle, index, isPlaying, moment, run, shownNode } from '../state.ts';
 
 /** Everything that the buttons depend on. With many nodes it would take too long to render them again at each step. */
 const situation = computed(() => {
   const { value } = run;
   const now = moment.value;
   const name = shownNode.value;
-  const status = value?.log.statusesOf(name).findLast((one) => one.index <= index.value)?.status;
+  const status = value?.log.statusAt(name, index.value).status;
   const { isPaused = false } = now.nodes.get(name) ?? {};
   return JSON.stringify([
     value?.id,
+    forkObstacle.value,
     value?.log.nodes.length,
     name,
     status,
@@ -27,15 +28,17 @@ export function NodeActions(): JSX.Element | null {
   void situation.value;
   const value = run.peek();
   const name = shownNode.peek();
-  if (value === null || value.spec === null || name === '') return null;
+  if (value === null || value.log.isReal || name === '') return null;
   const { log } = value;
   const now = moment.peek();
   const node = now.nodes.get(name);
   const others = log.nodes.filter((other) => other !== name);
-  const isDown = log.statusesOf(name).findLast((one) => one.index <= index.peek())?.status === 'down';
+  const { status, index: from } = log.statusAt(name, index.peek());
+  const isDown = status === 'down' && from !== -1;
+  const obstacle = forkObstacle.peek();
   const isCut = others.some((other) => !reaches(now, name, other) || !reaches(now, other, name));
   return (
-    <div class="acts">
+    <fieldset class="acts" disabled={obstacle !== null}>
       <b>{name}</b>
       {isDown ? (
         <button title="Restart the node from its disk (r)" onClick={() => restartNode(name)}>
@@ -99,7 +102,8 @@ export function NodeActions(): JSX.Element | null {
           Heal all
         </button>
       ) : null}
-    </div>
+      {obstacle === null ? null : <p>{obstacle}</p>}
+    </fieldset>
   );
 }
 

@@ -3,6 +3,7 @@ import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { NodeNow } from '../run/moments.ts';
 import { brief, colourOf, noDataSince, spaced } from '../run/labels.ts';
+import { mainGroup } from '../run/status.ts';
 import { askWhoWrote, growth, index, moment, run, selectedNode, shownNode, step } from '../state.ts';
 
 const columnsMax = 5;
@@ -16,9 +17,11 @@ type Values = Readonly<Record<string, unknown>>;
 /** The view of a node with the most informative values: the table has room for only one view. */
 function mainView(node: NodeNow | undefined): Values {
   let [best, most]: [Values, number] = [{}, 0];
-  for (const view of node?.views.values() ?? []) {
+  for (const [core, view] of node?.views ?? []) {
+    if (node?.silentSince.has(core) === true) continue;
     const figures = Object.keys(view).filter(isFigure);
-    const worth = 100 * figures.filter((key) => preferred.includes(key)).length + figures.length;
+    const known = figures.filter((key) => preferred.includes(key));
+    const worth = core === mainGroup ? Infinity : 100 * known.length + figures.length;
     if (worth > most) [best, most] = [view, worth];
   }
   return most === 0 ? statesOf(node) : best;
@@ -83,24 +86,26 @@ export function NodeTable(): JSX.Element | null {
         <tbody>
           {first === 0 ? null : <tr key="above" style={{ height: `${first * rowHeight}px` }} />}
           {shown.map((name, row) => {
-            const status = log.statusesOf(name).findLast((one) => one.index <= index.value)?.status ?? 'down';
+            const { status, since } = log.statusAt(name, index.value);
             const view = views[row] as Values;
             const isStep = step.value?.node === name;
-            const { silentSince = null } = nodes.get(name) ?? {};
+            const isSilent = status === 'silent';
             return (
               <tr
                 key={name}
-                class={`${shownNode.value === name ? 'shown' : ''}${status === 'down' || silentSince !== null ? ' down' : ''}`}
+                class={`${shownNode.value === name ? 'shown' : ''}${status === 'down' || isSilent ? ' down' : ''}`}
                 onClick={() => (selectedNode.value = selectedNode.value === name ? null : name)}
               >
                 <td>
                   <i class="dot" style={{ background: `var(${colourOf(status)})` }} />
                   {name}
                 </td>
-                {silentSince === null ? null : (
-                  <td colSpan={columns.length + (hasLogs ? 1 : 0)}>{noDataSince(silentSince)}</td>
-                )}
-                {(silentSince === null ? columns : []).map((key) => (
+                {isSilent ? (
+                  <td class="silent" colSpan={columns.length + (hasLogs ? 1 : 0)}>
+                    {noDataSince(since)}
+                  </td>
+                ) : null}
+                {(isSilent ? [] : columns).map((key) => (
                   <td
                     key={key}
                     class={isStep && changed.has(key) ? 'changed' : ''}
@@ -114,7 +119,7 @@ export function NodeTable(): JSX.Element | null {
                     {brief(view[key], columns.length > 3 ? 14 : 24)}
                   </td>
                 ))}
-                {hasLogs && silentSince === null ? (
+                {hasLogs && !isSilent ? (
                   <td class="entries">
                     <Entries latest={view['latest']} commit={view['commit']} />
                   </td>

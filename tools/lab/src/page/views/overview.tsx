@@ -31,7 +31,7 @@ function draw(surface: Surface): void {
       ];
       pen.fillStyle = colour(colourOf(status));
       pen.globalAlpha = status === 'leader' || status === 'steward' ? 0.7 : 0.2;
-      if (status !== 'down')
+      if (status !== 'down' && status !== 'silent')
         pen.fillRect(
           left,
           top + row * rowHeight,

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 import { type Moment, reaches } from '../run/moments.ts';
 import type { RunLog, Sent } from '../run/run-log.ts';
-import { colourOf, milliseconds, spaced, subtitleOf } from '../run/labels.ts';
+import { colourOf, milliseconds, noDataSince, spaced, subtitleOf } from '../run/labels.ts';
 import {
   growth,
   index,
@@ -108,8 +108,8 @@ function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog
   const { x, y } = ring.places.get(name) as Point;
   const { nodeRadius } = ring;
   const node = now.nodes.get(name);
-  const status = log.statusesOf(name).findLast((one) => one.index <= index.value)?.status ?? 'down';
-  const isSilent = status.startsWith('silent');
+  const { status, since } = log.statusAt(name, index.value);
+  const isSilent = status === 'silent';
   const isDown = status === 'down' || isSilent;
   const paint = colour(colourOf(status));
   const isShown = shownNode.value === name;
@@ -140,18 +140,18 @@ function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog
   }
   pen.fillStyle = isFirst ? colour('--panel') : colour(isDown ? '--faint' : '--text');
   const label = name.length > 8 ? `${name.slice(0, 7)}…` : name;
-  const subtitle = nodeRadius > 18 ? subtitleOf(node) : '';
+  const subtitle = nodeRadius > 18 && !isSilent ? subtitleOf(node) : '';
   pen.font = font(nodeRadius > 18 ? 13 : 10, 600);
   pen.fillText(label, x, subtitle === '' ? y : y - 6);
   pen.font = font(9.5);
   if (subtitle !== '') pen.fillText(subtitle, x, y + 8);
-  if (nodeRadius <= 12 || status === 'up') return;
+  if ((nodeRadius <= 12 && !isSilent) || status === 'up') return;
   // The status is written outside of the ring, where there is room.
   const across = (x - ring.centre.x) / Math.max(1, Math.hypot(x - ring.centre.x, y - ring.centre.y));
   const above = y < ring.centre.y - 1 ? -1 : 1;
   pen.font = font(11, 600);
-  pen.fillStyle = paint;
-  const word = isSilent ? 'no data' : status.startsWith('frozen') ? 'frozen' : spaced(status);
+  pen.fillStyle = isSilent ? colour('--soft') : paint;
+  const word = isSilent ? noDataSince(since) : status.startsWith('frozen') ? 'frozen' : spaced(status);
   const half = pen.measureText(word).width / 2;
   const isInside = (at: number): boolean => at > half + 2 && at < width - half - 2;
   const beside = x + Math.sign(across) * (nodeRadius + 10 + half);

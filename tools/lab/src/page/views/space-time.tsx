@@ -5,7 +5,7 @@
 import { computed, signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { RunLog, Sent } from '../run/run-log.ts';
-import { changesOf, colourOf, grouped, milliseconds, spaced, titleOf } from '../run/labels.ts';
+import { changesOf, colourOf, grouped, milliseconds, noDataSince, spaced, titleOf } from '../run/labels.ts';
 import {
   growth,
   index,
@@ -106,7 +106,7 @@ function viewOf({ width, height }: Surface): View | null {
 const font = (size: number, weight = 400): string =>
   `${weight} ${size}px system-ui, 'DejaVu Sans', sans-serif`;
 
-/** Draws the row of each node: the colour shows its status, and a gap shows that it was down. */
+/** Draws the row of each node: the colour shows its status, and a gap shows that it was down, or that its data is missing. */
 function drawStatuses(pen: CanvasRenderingContext2D, view: View): void {
   const { log, rows, rowHeight, width } = view;
   const band = Math.min(16, rowHeight * 0.5);
@@ -118,11 +118,12 @@ function drawStatuses(pen: CanvasRenderingContext2D, view: View): void {
       if (left > width) break;
       const right = Math.min(width, next === undefined ? width : view.xOfStep(next.index));
       if (right <= left) continue;
+      const isGap = status === 'down' || status === 'silent';
       pen.fillStyle = colour(colourOf(status));
       pen.globalAlpha = status === 'leader' || status === 'steward' ? 0.28 : 0.12;
-      if (status !== 'down') pen.fillRect(left, y - band / 2, right - left, band);
-      pen.globalAlpha = status === 'down' ? 0.5 : 0.8;
-      if (status === 'down') {
+      if (!isGap) pen.fillRect(left, y - band / 2, right - left, band);
+      pen.globalAlpha = isGap ? 0.5 : 0.8;
+      if (isGap) {
         for (let x = left; x < right; x += 6) pen.fillRect(x, y, 2, 1);
       } else pen.fillRect(left, y - 0.5, right - left, 1);
     }
@@ -221,6 +222,25 @@ function drawCourse(pen: CanvasRenderingContext2D, view: View): void {
   }
 }
 
+/** Labels each visible gap in the data of a node, also one that began far to the left. */
+function drawSilences(pen: CanvasRenderingContext2D, view: View): void {
+  pen.font = font(11);
+  pen.textAlign = 'left';
+  pen.textBaseline = 'bottom';
+  pen.fillStyle = colour('--soft');
+  for (const [node, y] of view.rows) {
+    const statuses = view.log.statusesOf(node);
+    for (const [at, { index: from, since }] of statuses.entries()) {
+      if (since === undefined) continue;
+      const left = Math.max(view.left, view.xOfStep(from)) + 8;
+      const right = view.xOfStep(statuses[at + 1]?.index ?? from);
+      const text = noDataSince(since);
+      const hasRoom = at === statuses.length - 1 || left + pen.measureText(text).width < right;
+      if (hasRoom && left < view.width) pen.fillText(text, left, y - 2);
+    }
+  }
+}
+
 /** The current step, what it came from, and what it led to. */
 const lit = computed(() => [...related.value.past, index.value, ...related.value.future]);
 
@@ -300,6 +320,7 @@ function draw(surface: Surface): void {
   pen.rect(gutter, 0, width - gutter, height);
   pen.clip();
   drawTiles(surface, view);
+  drawSilences(pen, view);
   drawLit(pen, view);
   drawHead(pen, view, height);
   pen.restore();

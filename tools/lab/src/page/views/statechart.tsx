@@ -11,6 +11,8 @@ import {
   type ChartState,
   type ChartTransition,
   initialArrow,
+  labelLines,
+  linePlace,
   rowPlace,
   transitionInFull,
 } from '@cluster/diagrams/chart';
@@ -48,7 +50,7 @@ export function Statechart(props: StatechartProps): JSX.Element {
       viewBox={`0 0 ${chart.width} ${chart.height}`}
       style={{
         maxWidth: `${chart.width * 1.3}px`,
-        ...(isWhole ? {} : { minWidth: `${chart.width * 0.9}px`, minHeight: `${chart.height * 0.9}px` }),
+        ...(isWhole ? {} : { minWidth: `${chart.width * 1.2}px`, minHeight: `${chart.height * 1.2}px` }),
       }}
       role="img"
       aria-label={`Statechart ${chart.id}`}
@@ -78,6 +80,12 @@ export function Statechart(props: StatechartProps): JSX.Element {
         <g key={`${arrow.from} ${arrow.to}`} class={classOf(arrow)}>
           <path d={arrowPath(arrow.points)} marker-end={`url(#tip-${tipOf(arrow)})`} />
           <title>{arrow.transitions.map(transitionInFull).join('\n')}</title>
+        </g>
+      ))}
+      {/* Above all lines, so that no line crosses a label. */}
+      {arrows.map((arrow) => (
+        <g key={`label ${arrow.from} ${arrow.to}`} class={classOf(arrow)}>
+          <title>{arrow.transitions.map(transitionInFull).join('\n')}</title>
           <Words {...props} arrow={arrow} />
         </g>
       ))}
@@ -89,24 +97,23 @@ export function Statechart(props: StatechartProps): JSX.Element {
   }
 }
 
-const { rowHeight, padding } = chartMetrics;
+const { padding } = chartMetrics;
 
 /** An arrow from any state inside a composite one belongs to that. */
 const sourceOf = (from: string): string => from.replace(/\.?\*$/, '');
 
 function Words({ arrow, taken, onAsk, onBreak }: StatechartProps & { arrow: ChartArrow }): JSX.Element {
-  const [x, y] = arrow.label;
   return (
     <text class="words">
-      {arrow.transitions.map((transition, row) => (
+      {labelLines(arrow).map(({ transition, text }, row) => (
         <tspan
-          key={`${transition.name} ${transition.label}`}
+          key={row}
           onClick={({ shiftKey }) => (shiftKey ? onBreak : onAsk)(transition, sourceOf(arrow.from), arrow.to)}
-          x={x + 4}
-          y={y + 12 + row * rowHeight}
+          x={linePlace(arrow, row)[0]}
+          y={linePlace(arrow, row)[1]}
           class={taken.has(transition.name) ? 'taken' : ''}
         >
-          {transition.label}
+          {text}
         </tspan>
       ))}
     </text>

@@ -7,7 +7,18 @@ import { useState } from 'preact/hooks';
 import type { RunLog, Sent } from '../run/run-log.ts';
 import { brief, milliseconds, spaced, titleOf } from '../run/labels.ts';
 import { originsOf, writerOf } from '../run/written.ts';
-import { askedValue, fork, growth, index, isPlaying, run, seek, selectedMessage, textMs } from '../state.ts';
+import {
+  askedValue,
+  fork,
+  forkObstacle,
+  growth,
+  index,
+  isPlaying,
+  run,
+  seek,
+  selectedMessage,
+  textMs,
+} from '../state.ts';
 
 const listedMax = 6;
 
@@ -175,7 +186,7 @@ function MessageDetails({ log, message }: { log: RunLog; message: Sent }): JSX.E
         message {id} · sent at {milliseconds(sentAt)}
         {bytes > 0 ? ` · ${bytes} bytes` : ''}
       </p>
-      {isOnItsWay ? (
+      {isOnItsWay && forkObstacle.value === null ? (
         <div class="acts">
           <button onClick={() => act({ do: 'deliver' }, 'delivered early')}>Deliver now</button>
           <button onClick={() => act({ do: 'drop' }, 'dropped')}>Drop</button>

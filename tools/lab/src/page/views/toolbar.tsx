@@ -2,19 +2,42 @@
 import type { JSX } from 'preact';
 import { useRef } from 'preact/hooks';
 import { addressOf } from '../address.ts';
-import { bug, hasFaults, meaningOfForm, nodes, seed, specOfForm, world } from '../form.ts';
+import {
+  bug,
+  hasFaults,
+  isFormAsked,
+  meaningOfForm,
+  meaningOfRun,
+  nodes,
+  seed,
+  specOfForm,
+  world,
+} from '../form.ts';
 import { openFiles } from '../opening.ts';
 import { spaced } from '../run/labels.ts';
 import { scenarios } from '../scenarios.ts';
 import { simulator } from '../simulator.ts';
-import { begin, close, isHelpOpen, notice, run, runs, show, startScenario, step } from '../state.ts';
+import {
+  begin,
+  close,
+  forkObstacle,
+  growth,
+  isHelpOpen,
+  notice,
+  run,
+  runs,
+  show,
+  startScenario,
+  step,
+} from '../state.ts';
 import { watchNodes } from '../watching.ts';
 import { forgetColours } from './canvas.tsx';
+import { startTour } from './tour.tsx';
 
 export function Toolbar(): JSX.Element {
   const files = useRef<HTMLInputElement>(null);
   const dialog = useRef<HTMLDialogElement>(null);
-  const bugs = simulator.value.mutants[world.value] ?? [];
+  const meaning = run.value && meaningOfRun(run.value);
   return (
     <header class="toolbar">
       <h1>Cluster Lab</h1>
@@ -23,83 +46,25 @@ export function Toolbar(): JSX.Element {
         value=""
         onChange={(event) => {
           const scenario = scenarios.find(({ name }) => name === event.currentTarget.value);
+          const isTour = event.currentTarget.value === 'tour';
           event.currentTarget.value = '';
           if (scenario !== undefined) void startScenario(scenario);
+          else if (isTour) void startTour();
         }}
       >
         <option value="">Scenarios…</option>
+        <option value="tour">Tour</option>
         {scenarios.map(({ name }) => (
           <option key={name}>{name}</option>
         ))}
       </select>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void begin(specOfForm());
-        }}
-      >
-        <select
-          aria-label="World"
-          value={world.value}
-          onChange={(event) => {
-            world.value = event.currentTarget.value;
-            bug.value = '';
-          }}
-        >
-          {simulator.value.watchedWorlds.map((name) => (
-            <option key={name}>{name}</option>
-          ))}
-        </select>
-        <label>
-          nodes
-          <input
-            type="number"
-            min={2}
-            max={100}
-            disabled={hasFaults.value}
-            value={nodes.value}
-            onInput={(event) => (nodes.value = event.currentTarget.valueAsNumber)}
-          />
-        </label>
-        <label>
-          seed
-          <input
-            type="number"
-            min={0}
-            class="seed"
-            value={seed.value}
-            onInput={(event) => (seed.value = event.currentTarget.valueAsNumber)}
-          />
-        </label>
-        <label title="Generate faults, traffic and the number of nodes from the seed">
-          <input
-            type="checkbox"
-            checked={hasFaults.value}
-            onChange={(event) => (hasFaults.value = event.currentTarget.checked)}
-          />
-          faults
-        </label>
-        {bugs.length === 0 ? null : (
-          <select
-            aria-label="Planted bug"
-            title="A bug to look for"
-            value={bug.value}
-            onChange={(event) => {
-              bug.value = event.currentTarget.value;
-              // Without faults, few bugs have a visible effect.
-              if (bug.value !== '') hasFaults.value = true;
-            }}
-          >
-            <option value="">no bug</option>
-            {bugs.map((name) => (
-              <option key={name} value={name}>
-                {spaced(name)}
-              </option>
-            ))}
-          </select>
-        )}
-        <button>Run</button>
-      </form>
+      {meaning === null || isFormAsked.value ? (
+        <RunForm />
+      ) : (
+        <button title="Choose a world and a seed to simulate" onClick={() => (isFormAsked.value = true)}>
+          Simulate…
+        </button>
+      )}
       <button onClick={() => files.current?.click()} title="Open a trace (o); or drop it on the page">
         Open trace…
       </button>
@@ -132,13 +97,11 @@ export function Toolbar(): JSX.Element {
           <button>Watch</button>
         </form>
       </dialog>
-      <button
-        disabled={run.value?.spec == null}
-        title="Copy a link to this run and step"
-        onClick={() => void share()}
-      >
-        Copy link
-      </button>
+      {forkObstacle.value !== null ? null : (
+        <button title="Copy a link to this run and step" onClick={() => void share()}>
+          Copy link
+        </button>
+      )}
       <span class="gap" />
       <button title="Light or dark" aria-label="Light or dark" onClick={switchTheme}>
         ◐
@@ -147,6 +110,80 @@ export function Toolbar(): JSX.Element {
         ?
       </button>
     </header>
+  );
+}
+
+function RunForm(): JSX.Element {
+  const bugs = simulator.value.mutants[world.value] ?? [];
+  return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        void begin(specOfForm());
+      }}
+    >
+      <select
+        aria-label="World"
+        value={world.value}
+        onChange={(event) => {
+          world.value = event.currentTarget.value;
+          bug.value = '';
+        }}
+      >
+        {simulator.value.watchedWorlds.map((name) => (
+          <option key={name}>{name}</option>
+        ))}
+      </select>
+      <label>
+        nodes
+        <input
+          type="number"
+          min={2}
+          max={100}
+          disabled={hasFaults.value}
+          value={nodes.value}
+          onInput={(event) => (nodes.value = event.currentTarget.valueAsNumber)}
+        />
+      </label>
+      <label>
+        seed
+        <input
+          type="number"
+          min={0}
+          class="seed"
+          value={seed.value}
+          onInput={(event) => (seed.value = event.currentTarget.valueAsNumber)}
+        />
+      </label>
+      <label title="Generate faults, traffic and the number of nodes from the seed">
+        <input
+          type="checkbox"
+          checked={hasFaults.value}
+          onChange={(event) => (hasFaults.value = event.currentTarget.checked)}
+        />
+        faults
+      </label>
+      {bugs.length === 0 ? null : (
+        <select
+          aria-label="Planted bug"
+          title="A bug to look for"
+          value={bug.value}
+          onChange={(event) => {
+            bug.value = event.currentTarget.value;
+            // Without faults, few bugs have a visible effect.
+            if (bug.value !== '') hasFaults.value = true;
+          }}
+        >
+          <option value="">no bug</option>
+          {bugs.map((name) => (
+            <option key={name} value={name}>
+              {spaced(name)}
+            </option>
+          ))}
+        </select>
+      )}
+      <button>Run</button>
+    </form>
   );
 }
 
@@ -170,6 +207,8 @@ export function switchTheme(): void {
 
 /** The run and its forks, the latest last. */
 export function Forks(): JSX.Element {
+  void growth.value;
+  const meaning = run.value && meaningOfRun(run.value);
   return (
     <nav class="forks" aria-label="Runs">
       {runs.value.map((one) => (
@@ -189,7 +228,7 @@ export function Forks(): JSX.Element {
           ) : null}
         </span>
       ))}
-      <p title="What Run starts">{meaningOfForm()}</p>
+      <p>{meaning ?? meaningOfForm()}</p>
     </nav>
   );
 }

@@ -1,0 +1,157 @@
+/** The packed lab in Chromium, on three real processes of which the leader is killed. */
+import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
+import type { Page } from 'playwright-core';
+import { afterAll, describe, expect, test } from 'vitest';
+import { executablePath } from './chromium.ts';
+import { patiently, usePackedLab } from './packed-lab.ts';
+
+/** A node with two packages, and so with two live URLs and two traces. The parent relays its Raft messages. */
+const node = `
+import { startRaft } from '@cluster/raft/node';
+import { startSwim } from '@cluster/swim/node';
+
+const nodeId = process.argv[2];
+const channel = {
+  send: (to, bytes) => void process.send({ to, bytes }),
+  onMessage: (receive) => void process.on('message', ({ from, bytes }) => bytes && receive(from, bytes)),
+};
+const stateMachine = { apply: () => undefined, snapshot: () => new Uint8Array(), restore: () => undefined };
+const swim = await startSwim({ name: nodeId, bind: '127.0.0.1:0', inspect: true });
+const raft = await startRaft({ nodeId, voters: ['a', 'b', 'c'], dataDir: nodeId, inspect: true }, { channel, stateMachine });
+const answers = {
+  urls: () => [raft.inspectUrl, swim.inspectUrl],
+  leader: () => raft.status().leaderId,
+  dump: () => Promise.all([raft.dumpTrace(nodeId + '-raft.cltrace'), swim.dumpTrace(nodeId + '-swim.cltrace')]),
+};
+process.on('message', async ({ ask }) => ask && process.send({ answer: await answers[ask]() }));
+process.on('disconnect', () => process.exit());
+process.send({ answer: 'started' });`;
+
+/** What the page shows at its current step. The ring and the timeline are canvases, so their texts are intercepted while they are redrawn. */
+const shown = (page: Page): Promise<Record<'table' | 'ring' | 'timeline', readonly string[]>> =>
+  page.evaluate(() => {
+    const [ring, timeline] = ['.ring canvas', '.time canvas'].map((selector) => {
+      const texts: string[] = [];
+      const pen = document
+        .querySelector<HTMLCanvasElement>(selector)
+        ?.getContext('2d') as CanvasRenderingContext2D;
+      pen.fillText = (text, x, y) => {
+        texts.push(text);
+        CanvasRenderingContext2D.prototype.fillText.call(pen, text, x, y);
+      };
+      return texts;
+    }) as [string[], string[]];
+    document.querySelector<HTMLElement>('[aria-label="Light or dark"]')?.click();
+    return {
+      ring,
+      timeline,
+      table: [...document.querySelectorAll<HTMLElement>('.nodes tbody tr')].map((row) => row.innerText),
+    };
+  });
+
+describe.skipIf(executablePath === undefined)('three processes and a kill (skipped without Chromium)', () => {
+  const lab = usePackedLab(['raft', 'swim']);
+  const children = new Map<string, ChildProcess>();
+  const traces: string[] = [];
+  let killed = '';
+  afterAll(() => {
+    for (const child of children.values()) child.kill('SIGKILL');
+  });
+
+  async function ask<T>(name: string, question: string): Promise<T> {
+    const child = children.get(name) as ChildProcess;
+    const answer = once(child, 'answer');
+    child.send({ ask: question });
+    return (await answer)[0] as T;
+  }
+
+  async function start(name: string): Promise<void> {
+    const child = fork('node.mjs', [name], {
+      cwd: lab.directory(),
+      execArgv: [],
+      env: {},
+      serialization: 'advanced',
+    });
+    children.set(name, child);
+    child.on('message', ({ to, bytes, answer }: { to?: string; bytes?: Uint8Array; answer?: unknown }) => {
+      if (to === undefined) child.emit('answer', answer);
+      // The callback takes the error of a receiver that was killed.
+      else children.get(to)?.send({ from: name, bytes }, () => undefined);
+    });
+    await once(child, 'answer');
+  }
+
+  async function leaderOtherThan(old: string): Promise<string> {
+    let leader = '';
+    const asked = old === 'a' ? 'b' : 'a';
+    await expect
+      .poll(async () => (leader = (await ask<string | null>(asked, 'leader')) ?? old), patiently)
+      .not.toBe(old);
+    return leader;
+  }
+
+  async function expectOneLeader(page: Page): Promise<void> {
+    const since = /^no data since \d\d:\d\d:\d\d$/;
+    await expect
+      .poll(async () => {
+        const { ring, timeline, table } = await shown(page);
+        return {
+          leaders: ring.filter((text) => text === 'leader').length,
+          ring: ring.some((text) => since.test(text)),
+          timeline: timeline.some((text) => since.test(text)),
+          table: table.filter((row) => row.includes('no data since')).map((row) => row[0]),
+        };
+      }, patiently)
+      .toEqual({ leaders: 1, ring: true, timeline: true, table: expect.arrayContaining([killed]) });
+  }
+
+  async function expectNoSimulatorControls(page: Page): Promise<void> {
+    expect(await page.innerText('#page')).not.toMatch(/seed|Only the faults|Crash|Futures|Copy link/);
+  }
+
+  test('live, with two URLs for each node, the killed leader is shown without data', async () => {
+    lab.write({ 'node.mjs': node });
+    const names = ['a', 'b', 'c'];
+    await Promise.all(names.map(start));
+    const urls = await Promise.all(names.map((name) => ask<readonly string[]>(name, 'urls')));
+    const page = await lab.open('--live', ...urls.flat());
+    await page.getByText(/^Live: [abc, ]{7}; receiving from 6 of 6 URLs/).waitFor();
+    await expectNoSimulatorControls(page);
+
+    killed = await leaderOtherThan('');
+    traces.push(...(await ask<readonly string[]>(killed, 'dump')));
+    children.get(killed)?.kill('SIGKILL');
+    await leaderOtherThan(killed);
+    await expectOneLeader(page);
+    await page.getByText('receiving from 4 of 6 URLs').waitFor();
+    await page.selectOption('[aria-label=Node]', killed);
+    await page.getByText(/^Last known state: no data since/).waitFor();
+    await lab.screenshot(page, 'live');
+    await page.getByRole('button', { name: 'Continue in the simulator' }).click();
+    await page.getByText(/^Simulation of [abc, ]+ continued from their checkpoints/).waitFor();
+    await page.close();
+  });
+
+  test('so it is in the merged traces, which still show it as the leader before', async () => {
+    for (const name of children.keys())
+      if (name !== killed) traces.push(...(await ask<readonly string[]>(name, 'dump')));
+    for (const child of children.values()) child.kill('SIGKILL');
+    const page = await lab.open(...traces);
+    await page.getByText(/^Trace of [abc, ]{7}, recorded from \d\d:/).waitFor();
+    await expectNoSimulatorControls(page);
+    // The election of the successor.
+    await page.fill('#breakpoint', 'state=leader');
+    await page.press('#breakpoint', 'Enter');
+    for (const key of ['End', '<']) await page.press('body', key);
+    await page.locator('.breakpoints .hit').waitFor();
+    await expectOneLeader(page);
+    await lab.screenshot(page, 'merged');
+
+    await page.fill('#search', `${killed} no data since raft`);
+    await page.getByRole('listbox').getByRole('option').last().click();
+    await page.fill('#search', '');
+    await page.getByRole('button', { name: 'Step back' }).click();
+    expect((await shown(page)).table.find((row) => row.startsWith(killed))).not.toContain('no data');
+  });
+});
