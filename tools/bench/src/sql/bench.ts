@@ -22,9 +22,11 @@ export interface SqlBenchOptions {
   readonly runMs: number;
   /** Some of {@link sqlCases}. */
   readonly cases: readonly string[];
+  /** Numbers of clients, in place of those of each case. */
+  readonly clients?: readonly number[];
   /** Where the databases are written. */
   readonly folder: string;
-  /** Another checkout to compare with, in place of SQLite alone. */
+  /** Another checkout to compare with, in place of SQLite alone and the peers. */
   readonly beside?: string;
   /** The folder for CPU profiles of the leaders. Default: there are none. */
   readonly profile?: string;
@@ -44,6 +46,8 @@ const allCases: Readonly<Record<string, Case>> = {
   read: { title: 'read() of a row by its key, own replica', work: 'read', clients: [1, 64] },
   query: { title: 'query() of a row by its key', work: 'query', clients: [1, 64] },
   execute: { title: 'libSQL execute() of a row by its key', work: 'execute', clients: [1, 64] },
+  'execute-insert': { title: 'libSQL execute() of an INSERT', work: 'executeInsert', clients: [1] },
+  join: { title: 'libSQL execute() of a join of three tables', work: 'join', clients: [1, 8] },
   batch: { title: 'TPC-B as batch()', work: 'batch', clients: [1, 32] },
   'batch-http': { title: 'TPC-B as batch() over HTTP', work: 'batch', clients: [32], at: 'http' },
   transaction: { title: 'TPC-B as transaction()', work: 'transaction', clients: [1, 32] },
@@ -56,7 +60,7 @@ const allCases: Readonly<Record<string, Case>> = {
   'transaction-http': {
     title: 'TPC-B as transaction() over HTTP',
     work: 'transaction',
-    clients: [32],
+    clients: [1, 32],
     at: 'http',
   },
 };
@@ -69,11 +73,12 @@ const warmUpRuns = 10;
 /** The work of the peers that cannot run every case. */
 const worksOf: Readonly<Record<string, readonly SqlWork[]>> = {
   dqlite: ['insert'],
-  PostgreSQL: ['batch', 'transaction'],
+  PostgreSQL: ['executeInsert', 'join', 'batch', 'transaction'],
 };
 
-interface Sample extends Pick<SqlRun, 'perSecond'> {
-  readonly lateMs?: number;
+interface Sample extends Pick<SqlRun, 'perSecond'>, Partial<Pick<SqlRun, 'lateMs' | 'p50Ms' | 'p99Ms'>> {
+  /** Entries of the Raft log per operation. */
+  readonly entries?: number;
   /** CPU time of all nodes per operation. It varies less than throughput on a busy machine. */
   readonly cpuUs?: number;
 }
@@ -89,8 +94,9 @@ export async function benchSql(
 ): Promise<BenchResult> {
   const { runMs, folder, beside, profile } = options;
   const cases = Object.entries(allCases).flatMap(([name, one]) => (options.cases.includes(name) ? one : []));
-  const isNeeded = (peer: string): boolean => cases.some(({ work }) => worksOf[peer]?.includes(work));
-  const hasDqlite = hasCommand('dqlite-benchmark', '--help');
+  const isNeeded = (peer: string): boolean =>
+    beside === undefined && cases.some(({ work }) => worksOf[peer]?.includes(work));
+  const hasDqlite = isNeeded('dqlite') && hasCommand('dqlite-benchmark', '--help');
   const postgresBin = isNeeded('PostgreSQL') ? findPostgres() : null;
   const notes =
     postgresBin === null && isNeeded('PostgreSQL')
@@ -104,8 +110,9 @@ export async function benchSql(
       await clients.call(method, url);
       return clients;
     };
+    const startHttpClients = (url: string): Promise<Remote> => startClients('connectHttp', url);
     const start = (name: string, bundled: Programs): Promise<Cluster> =>
-      startCluster(place, name, bundled, profile, (url) => startClients('connectHttp', url));
+      startCluster(place, name, bundled, profile, startHttpClients);
     const ours = await start('ours', own);
     const older =
       beside &&
@@ -119,23 +126,27 @@ export async function benchSql(
       const postgresClients = postgres && (await startClients('connectPostgres', postgres.url));
       const contenders: Readonly<Record<string, Run>> = {
         ours: ours.run,
-        ...(older && { before: (await start('before', older)).run }),
-        SQLite: await startPlain(place, own.node),
+        ...(older
+          ? { before: (await start('before', older)).run }
+          : { SQLite: await startPlain(place, own.node, startHttpClients) }),
         ...(hasDqlite && {
           dqlite: async () => ({ perSecond: await writeToDqlite(place, valueBytes, runMs) }),
         }),
         ...(postgresClients && {
-          PostgreSQL: async (order) => ({
-            perSecond: (await postgresClients.call<SqlRun>('run', order)).perSecond,
-          }),
+          PostgreSQL: async (order) => {
+            const { perSecond, p50Ms, p99Ms } = await postgresClients.call<SqlRun>('run', order);
+            return { perSecond, p50Ms, p99Ms };
+          },
         }),
       };
       // What runs once for each entry of the log is compiled only after thousands of them, which one client would write in half a minute.
+      const works = new Set(cases.map(({ work }) => work));
       for (const name of ['ours', 'before'])
-        await contenders[name]?.({ work: 'insert', clients: 8, runMs: warmUpRuns * runMs });
+        for (const work of works)
+          await contenders[name]?.({ work, clients: 8, runMs: (warmUpRuns * runMs) / works.size });
       const rows: BenchRow[] = [];
       for (const one of cases)
-        for (const clients of one.clients)
+        for (const clients of options.clients ?? one.clients)
           rows.push(...(await compare(contenders, one, clients, options, say)));
       return {
         name: 'sql',
@@ -179,30 +190,50 @@ interface Figure {
   readonly name: string;
   readonly unit: string;
   readonly higherIsBetter: boolean;
+  /** The only work that has this figure. */
+  readonly only?: SqlWork;
   readonly read: (sample: Sample) => number | undefined;
 }
 
 const figures: readonly Figure[] = [
   { name: '', unit: '/s', higherIsBetter: true, read: ({ perSecond }) => perSecond },
+  { name: ', p50', unit: 'ms', higherIsBetter: false, read: ({ p50Ms }) => p50Ms },
+  { name: ', p99', unit: 'ms', higherIsBetter: false, read: ({ p99Ms }) => p99Ms },
   { name: ', CPU of all nodes', unit: 'µs', higherIsBetter: false, read: ({ cpuUs }) => cpuUs },
-  { name: ', timers late, p99', unit: 'ms', higherIsBetter: false, read: ({ lateMs }) => lateMs },
+  {
+    name: ', timers late, p99',
+    unit: 'ms',
+    higherIsBetter: false,
+    read: ({ lateMs }) => lateMs,
+    only: 'insert',
+  },
+  {
+    name: ', log entries',
+    unit: 'each',
+    higherIsBetter: false,
+    read: ({ entries }) => entries,
+    only: 'transaction',
+  },
 ];
 
 const rowsOf = (label: string, work: SqlWork, samples: Samples, limitName: string): readonly BenchRow[] =>
-  (work === 'insert' ? figures : figures.slice(0, 2)).map(({ name, read, ...unit }) => {
-    const { ours = [], [limitName]: limit = [], ...others } = samples;
-    const valuesOf = (runs: readonly Sample[]): number[] =>
-      runs.map(read).filter((value) => value !== undefined);
-    const peers = Object.entries(others).map(([peer, runs]) => [peer, valuesOf(runs)] as const);
-    return pairedRow({
-      case: label + name,
-      ...unit,
-      ours: valuesOf(ours),
-      limit: valuesOf(limit),
-      peers: Object.fromEntries(peers.filter(([, values]) => values.length > 0)),
-      interval: limitName === 'before' ? medianInterval : quartiles,
+  figures
+    .filter(({ only = work }) => only === work)
+    .map(({ name, read, unit, higherIsBetter }) => {
+      const { ours = [], [limitName]: limit = [], ...others } = samples;
+      const valuesOf = (runs: readonly Sample[]): number[] =>
+        runs.map(read).filter((value) => value !== undefined);
+      const peers = Object.entries(others).map(([peer, runs]) => [peer, valuesOf(runs)] as const);
+      return pairedRow({
+        case: label + name,
+        unit,
+        higherIsBetter,
+        ours: valuesOf(ours),
+        limit: valuesOf(limit),
+        peers: Object.fromEntries(peers.filter(([, values]) => values.length > 0)),
+        interval: limitName === 'before' ? medianInterval : quartiles,
+      });
     });
-  });
 
 /** Divides the clients among some processes. */
 async function measured(
@@ -213,16 +244,29 @@ async function measured(
   const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
   const usedUs = async (): Promise<number> =>
     sum(await Promise.all(nodes.map((node) => node.call<number>('cpuUs'))));
-  const beforeUs = await usedUs();
+  const appliedIndex = (): Promise<number> => (nodes[0] as Remote).call<number>('appliedIndex');
+  const [beforeUs, indexBefore] = [await usedUs(), await appliedIndex()];
   const runs = await Promise.all(
-    at.map((one, place) =>
-      one.call<SqlRun>('run', { ...order, clients: Math.floor((order.clients + place) / at.length) }),
-    ),
+    at
+      .slice(0, order.clients)
+      .map((one, place) =>
+        one.call<SqlRun>('run', {
+          ...order,
+          clients: Math.floor((order.clients + at.length - 1 - place) / at.length),
+        }),
+      ),
   );
   const done = sum(runs.map((run) => run.done));
   const seconds = Math.max(...runs.map((run) => run.done / run.perSecond));
-  const lateMs = Math.max(...runs.map((run) => run.lateMs));
-  return { perSecond: done / seconds, lateMs, cpuUs: ((await usedUs()) - beforeUs) / done };
+  const worst = (figure: keyof SqlRun): number => Math.max(...runs.map((run) => run[figure]));
+  return {
+    perSecond: done / seconds,
+    lateMs: worst('lateMs'),
+    p50Ms: worst('p50Ms'),
+    p99Ms: worst('p99Ms'),
+    cpuUs: ((await usedUs()) - beforeUs) / done,
+    entries: ((await appliedIndex()) - indexBefore) / done,
+  };
 }
 
 const programs = { node: join(import.meta.dirname, 'node-program.ts') };
@@ -266,11 +310,19 @@ async function startCluster(
   };
 }
 
-async function startPlain(place: Workplace, program: string): Promise<Run> {
+async function startPlain(
+  place: Workplace,
+  program: string,
+  startHttpClients: (url: string) => Promise<Remote>,
+): Promise<Run> {
   const plain = place.start('SQLite', program, [], { core: null });
-  await plain.call('startPlain', join(place.folder, 'plain.db'));
+  const http = await startHttpClients(await plain.call('startPlain', join(place.folder, 'plain.db')));
   return async (order) => {
-    const { perSecond, cpuUs } = await measured([plain], [plain], order);
-    return { perSecond, cpuUs };
+    const { perSecond, cpuUs, p50Ms, p99Ms } = await measured(
+      [plain],
+      [order.at === 'http' ? http : plain],
+      order,
+    );
+    return { perSecond, cpuUs, p50Ms, p99Ms };
   };
 }

@@ -3,6 +3,7 @@ import { createClient } from '@libsql/client/http';
 import pg from 'pg';
 import { serveParent } from '../process/remote.ts';
 import { runLoad, type SqlRunOrder, type Works } from './load.ts';
+import { anyUser, ordersJoin, ordersSchema } from './orders.ts';
 import { tpcbOn, tpcbSchema, tpcbTransaction } from './tpcb.ts';
 
 const connectionsMax = 64;
@@ -12,12 +13,20 @@ async function connectPostgres(url: string): Promise<void> {
   const pool = new pg.Pool({ connectionString: url, max: connectionsMax, idleTimeoutMillis: 0 });
   // The servers stop before this process does.
   pool.on('error', () => undefined);
-  for (const sql of [...tpcbSchema, 'VACUUM ANALYZE']) await pool.query(sql);
+  for (const sql of [
+    ...tpcbSchema,
+    ...ordersSchema,
+    'CREATE TABLE lines (n INTEGER, body TEXT)',
+    'VACUUM ANALYZE',
+  ])
+    await pool.query(sql);
   const fill = (sql: string, value: (at: number) => string): string => {
     let at = 0;
     return sql.replaceAll('?', () => value(at++));
   };
   works = {
+    executeInsert: () => pool.query('INSERT INTO lines VALUES ($1, $2)', [1, 'a line of an invoice']),
+    join: () => pool.query(ordersJoin.replace('?', '$$1'), [anyUser()]),
     // One round trip. PostgreSQL runs a multi-statement string as one transaction, but takes no parameters for it.
     batch: () =>
       pool.query(

@@ -1,7 +1,15 @@
 /** The closed-loop clients of `bench sql`: each starts its next operation when the previous one has ended. */
-import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { createHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
 
-export type SqlWork = 'insert' | 'read' | 'query' | 'execute' | 'batch' | 'transaction';
+export type SqlWork =
+  | 'insert'
+  | 'read'
+  | 'query'
+  | 'execute'
+  | 'executeInsert'
+  | 'join'
+  | 'batch'
+  | 'transaction';
 export type Works = Readonly<Partial<Record<SqlWork, () => unknown>>>;
 
 export interface SqlRunOrder {
@@ -13,6 +21,9 @@ export interface SqlRunOrder {
 export interface SqlRun {
   readonly perSecond: number;
   readonly done: number;
+  /** Latency percentiles. */
+  readonly p50Ms: number;
+  readonly p99Ms: number;
   /** How late timers were, at the 99th percentile. */
   readonly lateMs: number;
 }
@@ -24,16 +35,26 @@ export async function runLoad(works: Works, { work, clients, runMs }: SqlRunOrde
   const delay = monitorEventLoopDelay({ resolution });
   delay.enable();
   const startMs = performance.now();
-  let done = 0;
+  const latenciesNs = createHistogram();
   const client = async (): Promise<void> => {
+    let nowMs = performance.now();
     do {
-      const answer = once();
+      const [beganMs, answer] = [nowMs, once()];
       if (answer instanceof Promise) await answer;
-      done++;
-    } while (performance.now() - startMs < runMs);
+      nowMs = performance.now();
+      latenciesNs.record(Math.max(1, Math.round((nowMs - beganMs) * 1e6)));
+    } while (nowMs - startMs < runMs);
   };
   await Promise.all(Array.from({ length: clients }, client));
   const tookMs = performance.now() - startMs;
   delay.disable();
-  return { done, perSecond: (done * 1000) / tookMs, lateMs: delay.percentile(99) / 1e6 - resolution };
+  const { count: done } = latenciesNs;
+  const [p50Ms, p99Ms] = [latenciesNs.percentile(50) / 1e6, latenciesNs.percentile(99) / 1e6];
+  return {
+    done,
+    p50Ms,
+    p99Ms,
+    perSecond: (done * 1000) / tookMs,
+    lateMs: delay.percentile(99) / 1e6 - resolution,
+  };
 }

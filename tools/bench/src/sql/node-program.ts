@@ -9,7 +9,9 @@ import { libsqlClient, sqlite } from '@cluster/sql';
 import { serveSql } from '@cluster/sql/server';
 import type { ManagerOrder } from '../manager/session-program.ts';
 import { serveParent } from '../process/remote.ts';
+import { serveBare } from './bare-server.ts';
 import { runLoad, type SqlRunOrder, type Works } from './load.ts';
+import { anyUser, ordersJoin, ordersSchema } from './orders.ts';
 import { tpcbOn, tpcbSchema, tpcbTotals, tpcbTransaction } from './tpcb.ts';
 
 const rows = 10_000;
@@ -17,6 +19,8 @@ const value = randomBytes(256);
 const table = 'CREATE TABLE notes (id INTEGER PRIMARY KEY, text BLOB)';
 const insert = 'INSERT INTO notes (text) VALUES (?)';
 const select = 'SELECT text FROM notes WHERE id = ?';
+const line = { sql: 'INSERT INTO lines VALUES (?, ?)', args: [1, 'a line of an invoice'] };
+const schema = [table, 'CREATE TABLE lines (n INTEGER, body TEXT)', ...tpcbSchema, ...ordersSchema];
 const fill = 'INSERT INTO notes (text) SELECT zeroblob(256) FROM json_each(?)';
 const manyValues = JSON.stringify(Array(rows).fill(0));
 const anyId = (): number => 1 + Math.floor(Math.random() * rows);
@@ -35,6 +39,8 @@ async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
     read: () => node.read(select, { params: [anyId()], consistency: 'stale' }),
     query: () => node.query(select, { params: [anyId()] }),
     execute: () => client.execute({ sql: select, args: [anyId()] }),
+    executeInsert: () => client.execute(line),
+    join: () => client.execute({ sql: ordersJoin, args: [anyUser()] }),
     ...tpcbOn(client),
   };
   await node.start();
@@ -42,14 +48,15 @@ async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
   return formatAddress(node.gossipAddress);
 }
 
-/** SQLite alone, with writes as durable as those of a cluster. */
-function startPlain(path: string): void {
+/** SQLite alone, with writes as durable as those of a cluster. @returns the URL of its HTTP server. */
+function startPlain(path: string): Promise<string> {
   const database = new DatabaseSync(path);
-  database.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; ${[table, ...tpcbSchema].join(';')}`);
+  database.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; ${schema.join(';')}`);
   database.prepare(fill).run(manyValues);
   // The driver would close a database that nothing refers to.
   process.once('exit', () => database.close());
   const [write, read] = [database.prepare(insert), database.prepare(select)];
+  const [writeLine, readOrders] = [database.prepare(line.sql), database.prepare(ordersJoin)];
   const prepared = tpcbTransaction().map(({ sql }) => database.prepare(sql));
   const transaction = (): void => {
     database.exec('BEGIN');
@@ -62,9 +69,12 @@ function startPlain(path: string): void {
     read: query,
     query,
     execute: query,
+    executeInsert: () => writeLine.run(...line.args),
+    join: () => readOrders.all(anyUser()),
     batch: transaction,
     transaction,
   };
+  return serveBare(database);
 }
 
 serveParent({
@@ -73,9 +83,10 @@ serveParent({
   run: (order: SqlRunOrder) => runLoad(works, order),
   serve: async () => manager && (await serveSql(manager, { bind: '127.0.0.1:0' })).url,
   totals: async () => (await manager?.read(tpcbTotals, { timeoutMs: 60_000 }))?.rows[0],
+  appliedIndex: () => manager?.leadership.status().appliedIndex ?? 0,
   waitForLeader: () => manager?.leadership.waitForLeader({ timeoutMs: 30_000 }),
   fill: async () => {
-    for (const sql of [table, ...tpcbSchema]) await manager?.query(sql, { timeoutMs: 60_000 });
+    for (const sql of schema) await manager?.query(sql, { timeoutMs: 60_000 });
     await manager?.query(fill, { params: [manyValues] });
   },
 });

@@ -77,7 +77,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
       '--beside <checkout>',
       'balancer (statement costs), transport, raft, manager (proposals), sql: compare with another checkout, instead of the baseline and the peers',
     )
-    .option('--clients <list>', 'raft, manager: numbers of clients, e.g. 1,8,64', integers(1, 10_000))
+    .option('--clients <list>', 'raft, manager, sql: numbers of clients, e.g. 1,8,64', integers(1, 10_000))
     .option(
       '--seeds <list>',
       'balancer: one run of each case for each seed, e.g. 7,8,9',
@@ -110,7 +110,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
       '--cases <list>',
       'transport: only these of one-way, in-flight-64, in-flight-1, bulk-64KiB, bulk-1MiB, mixed, cold, large-heap, idle, stopped-reader; ' +
         'manager: only these of calls, failover, idle, memory, proposals, replacement, transactions, watched; ' +
-        'sql: only these of insert, read, query, execute, batch, batch-http, transaction, transaction-spread, transaction-http; ' +
+        'sql: only these of insert, read, query, execute, execute-insert, join, batch, batch-http, transaction, transaction-spread, transaction-http; ' +
         'sim: only these of pools, slow, deaths, deaf, mute, half-deaf, half-mute',
       words,
     )
@@ -294,9 +294,10 @@ const managerOptions = (
 const sqlOptions = (
   base: SqlBenchOptions,
   all: readonly string[],
-  { cases = base.cases, beside, dir: folder }: Options,
+  { cases = base.cases, beside, clients, dir: folder }: Options,
 ): SqlBenchOptions => ({
   ...base,
+  ...(clients === undefined ? {} : { clients }),
   ...(beside === undefined ? {} : { beside }),
   cases: chosenFrom(all, cases, 'case'),
   folder,
