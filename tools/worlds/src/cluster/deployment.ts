@@ -2,11 +2,10 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Prng } from '@cluster/core';
 import type { ManagerConfigInput } from '@cluster/manager';
 import type { World } from '@cluster/sim';
 import { EventLoop } from './event-loop.ts';
-import type { Host } from './host/ambient.ts';
+import { type Host, idleHost } from './host/ambient.ts';
 import { invariants } from './invariants.ts';
 import { Machine } from './machine.ts';
 import type { Form, Mix } from './mix.ts';
@@ -43,20 +42,16 @@ export class Deployment {
   expectsErrors = false;
   onServing: (process: NodeProcess) => void = () => undefined;
   readonly #root = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'cluster-sim-'));
-  /** The host of the operator's commands, which take no simulated time. */
-  readonly #console: Host;
+  readonly #console = idleHost();
   #directories = 0;
 
-  constructor(world: World, mix: Mix, entropy: Prng) {
+  constructor(world: World, mix: Mix) {
     this.world = world;
     this.mix = mix;
     this.form = mix.form;
     this.loop = new EventLoop(world);
     const shards = Array.from({ length: mix.shards }, (_, at) => ({ group: 3 + at, name: `shard${3 + at}` }));
     this.databases = [{ group: 0, name: 'main' }, ...shards];
-    const clock = { nowMs: () => world.nowMs, setTimer: () => ({ cancel: () => undefined }) };
-    const [isDiskFull, warn] = [(): boolean => false, (message: string): void => this.note(message)];
-    this.#console = { clock, wallClock: clock, entropy, connections: new Set(), isDiskFull, warn };
   }
 
   /** The host of the code that is running. */
@@ -141,7 +136,7 @@ export class Deployment {
         spareMs,
         raft: { ...(isAged && agedRaft), ...(heartbeatMs !== 50 && timingsFor(heartbeatMs)) },
       },
-      seeds: joinsByCall && (this.isFormed || machine.name !== 'n1') ? seeds : [],
+      seeds: joinsByCall ? seeds.filter((seed) => seed !== machine.address) : [],
       databases: this.databases,
       directory: this.newDirectory(),
       log: (level, message) => {

@@ -25,7 +25,7 @@ export async function runCluster(seed: number, trace = false): Promise<ClusterRu
   const world = new World({ seed, trace });
   const { prng } = world;
   const plan = drawPlan(seed);
-  const deployment = new Deployment(world, plan, prng.fork('entropy'));
+  const deployment = new Deployment(world, plan);
   const operator = new Operator(
     deployment,
     new Clients(deployment, prng.fork('clients')),

@@ -4,7 +4,7 @@
  *
  * All promises settle between two events, so the code that runs always belongs to the process of the latest event.
  */
-import type { Clock, Prng, WallClock } from '@cluster/core';
+import { type Clock, Prng, type WallClock } from '@cluster/core';
 
 /** What a simulated process has in place of an operating system. */
 export interface Host {
@@ -17,12 +17,24 @@ export interface Host {
   warn(message: string): void;
 }
 
-const noHost = (): never => {
-  throw new Error('no simulated process is running');
-};
+/** A host on which no time passes: for the operator's commands, and for modules while they load. */
+export function idleHost(): Host {
+  const clock = { nowMs: () => 0, setTimer: () => ({ cancel: () => undefined }) };
+  const entropy = Prng.fromSeed(0, 'idle');
+  return {
+    clock,
+    wallClock: clock,
+    entropy,
+    connections: new Set(),
+    isDiskFull: () => false,
+    warn: () => undefined,
+  };
+}
+
+const loading = idleHost();
 
 /** A run sets `host`. Runs of one bundle must not overlap. */
-export const ambient: { host: () => Host } = { host: noHost };
+export const ambient: { host: () => Host } = { host: () => loading };
 
 export function fillRandomly<View extends ArrayBufferView>(view: View): View {
   const { entropy } = ambient.host();
