@@ -2,6 +2,7 @@
 import type { Shares } from '@cluster/core';
 import type { Batch, HranaRequest, StreamRequest, Text } from './hrana-requests.ts';
 import { SqliteError } from './sqlite-error.ts';
+import { withCheckedSize } from './statement-size.ts';
 
 /** The cost of storing a SQL string, in addition to its characters. */
 const storedOverhead = 100;
@@ -69,7 +70,7 @@ export class StoredSql {
     const { sql } = this.#resolved(given);
     if (sql === undefined)
       throw new SqliteError('SQLITE_ERROR', 'the request has neither SQL nor a stored sql_id');
-    return sql;
+    return withCheckedSize(sql);
   }
 
   #resolved<T extends Text>(given: T): T {
