@@ -13,6 +13,8 @@ export interface Programs {
   readonly sqlClient: string;
   /** A node of a SQL cluster, with its clients. */
   readonly sqlNode: string;
+  /** A SQL node with all its ports open. */
+  readonly overloadNode: string;
   /** The threads of the databases. */
   readonly sqlWorker: string;
   readonly checkHistory: string;
@@ -31,6 +33,7 @@ export async function bundlePrograms(outdir: string): Promise<Programs> {
     'session-clients': sessionClients,
     'sql-client': sqlClient,
     'sql-node': sqlNode,
+    'overload-node': overloadNode,
     'sql-worker': sqlWorker,
     'check-history': checkHistory,
   } = await bundle({
@@ -41,11 +44,12 @@ export async function bundlePrograms(outdir: string): Promise<Programs> {
       'session-clients': source('managers/client-program.ts'),
       'sql-client': source('managers/sql-client-program.ts'),
       'sql-node': source('sql/node-program.ts'),
+      'overload-node': source('overload/node-program.ts'),
       'sql-worker': source('managers/sql-worker.ts'),
       'check-history': source('programs/check-history-program.ts'),
     },
     outdir,
     outside: { [engine]: join(installed, 'dist/index.mjs') },
   });
-  return { node, client, manager, sessionClients, sqlClient, sqlNode, sqlWorker, checkHistory };
+  return { node, client, manager, sessionClients, sqlClient, sqlNode, overloadNode, sqlWorker, checkHistory };
 }
