@@ -10,7 +10,7 @@ export const isRingAsked = signal(false);
 export const isStoryShown = computed(() => story.value !== null && !isRingAsked.value);
 
 export const StoryView = (): JSX.Element => (
-  <div class="story">
+  <div class="story" key={run.value?.id}>
     <Lines title="Deciding steps" lines={story.value?.steps} />
     <Lines title="Inputs without effect" lines={story.value?.ignored} />
     <Lines title="Faults" lines={story.value?.faults} />
