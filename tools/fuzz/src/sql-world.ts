@@ -5,23 +5,16 @@
  * begin with the database of the last release, and may return from a crash with that of today. It lies here, and not among the worlds, because
  * it needs files and the history of the repository.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
-import { ClusterError, toPromise } from '@cluster/core';
-import { simulatedManager } from '@cluster/manager/simulated';
+import { ClusterError } from '@cluster/core';
 import { nemesis, type OwnWorld, type World } from '@cluster/sim';
-import { libsqlClient, type SqliteDatabase } from '@cluster/sql';
-import { ClusterAccess, newestRules } from '@cluster/sql/internal';
-import { releasedVersion, today } from './targets/sql-version.ts';
-
-type Manager = ReturnType<typeof simulatedManager>;
+import { libsqlClient } from '@cluster/sql';
+import { newestRules } from '@cluster/sql/internal';
+import { type Manager, SqlNodes, voters as names } from './sql-nodes.ts';
+import { releasedVersion } from './targets/sql-version.ts';
 
 /** Injected bugs, which the checks must find. */
 export type SqlWorldBug = 'statementOutside' | 'entriesSkipped';
 
-const names = ['n1', 'n2', 'n3'];
 const faultsMs = 20_000;
 const calmMs = 60_000;
 const schema = `
@@ -30,65 +23,6 @@ const schema = `
   CREATE TABLE transfers (id INTEGER PRIMARY KEY, name TEXT UNIQUE, at TEXT DEFAULT CURRENT_TIMESTAMP, luck INTEGER DEFAULT (random()))`;
 const pay = "UPDATE accounts SET balance = balance - 1 WHERE name = 'paid'";
 const receive = "UPDATE accounts SET balance = balance + 1 WHERE name = 'received'";
-
-/** Closing aborts the open transactions. The promises of a simulated crashed node then continue, and may open the files again. */
-async function release(database: SqliteDatabase | undefined): Promise<void> {
-  await database?.released();
-  await setImmediate();
-  await database?.released();
-}
-
-class SqlNodes {
-  readonly managers = new Map<string, Manager>();
-  readonly databases = new Map<string, SqliteDatabase>();
-  /** The nodes whose database is that of the last release. */
-  readonly old = new Set<string>();
-  readonly #world: World;
-  readonly #bug: SqlWorldBug | undefined;
-  readonly #folder = mkdtempSync(join(tmpdir(), 'sql-world-'));
-
-  constructor(world: World, bug?: SqlWorldBug) {
-    this.#bug = bug;
-    this.#world = world;
-    for (const name of names)
-      world.spawn(
-        name,
-        (ports) => {
-          const seeds = names.map((other) => `${world.addressOf(other)}:7946`);
-          const database = this.databases.get(name) as SqliteDatabase;
-          const manager = simulatedManager(ports, { database, config: { voters: names, join: seeds } });
-          this.managers.set(name, manager);
-          ClusterAccess.of(manager, ports.clock);
-          manager.start().catch((error: ClusterError) => world.fail('a node starts', error.line));
-          return {};
-        },
-        { down: true },
-      );
-  }
-
-  /** Virtual time stands still while the files are opened. */
-  async start(name: string): Promise<void> {
-    // At its end, the nemesis restarts all nodes that are down.
-    if (this.#world.isUp(name)) this.#world.crash(name);
-    await release(this.databases.get(name));
-    const version = (this.old.has(name) ? await releasedVersion() : null) ?? today;
-    const skips = this.#bug === 'entriesSkipped' && name === 'n1';
-    const skipped = skips ? { skipEntries: Array.from({ length: 20 }, (_, at) => 10 + at) } : {};
-    const database = version.sqlite({ dir: join(this.#folder, name), worker: null, ...skipped });
-    await toPromise((done) => database.stateMachine.restore(done));
-    // Read barriers send this query. The database's own fast path would depend on real time.
-    Object.assign(database, {
-      readNow: (sql: string) => (sql === 'SELECT 1' ? { columns: ['1'], rows: [[1]] } : null),
-    });
-    this.databases.set(name, database);
-    this.#world.restart(name);
-  }
-
-  async close(): Promise<void> {
-    for (const database of this.databases.values()) await release(database);
-    rmSync(this.#folder, { recursive: true });
-  }
-}
 
 /** What the programs were told about their transfers, by name. */
 interface Outcomes {
@@ -234,7 +168,7 @@ export const sqlWorld = (bug?: SqlWorldBug): OwnWorld => ({
   name: 'sql',
   mustHappen: ['transactionsCommitted', 'transfersFailed', 'programsDied', 'crashes'],
   run: async (world) => {
-    const nodes = new SqlNodes(world, bug);
+    const nodes = new SqlNodes(world, names, bug === 'entriesSkipped');
     try {
       await run(world, nodes, bug);
     } finally {

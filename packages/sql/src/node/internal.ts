@@ -11,3 +11,4 @@ export { ClusterAccess } from './clients/cluster.ts';
 export { Executor } from './apply/worker/executor.ts';
 export { LocalReplica } from './transactions/local-replica.ts';
 export { Speculation } from './transactions/worker/speculation.ts';
+export { InteractiveTransactions } from '@cluster/transactions/database';

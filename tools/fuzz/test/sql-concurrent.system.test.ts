@@ -1,0 +1,32 @@
+import { World } from '@cluster/sim';
+import { InteractiveTransactions } from '@cluster/sql/internal';
+import { afterEach, expect, it, vi } from 'vitest';
+import concurrentSqlWorld, { serialInvariant } from '../src/concurrent/world.ts';
+
+afterEach(() => void vi.restoreAllMocks());
+
+it('what concurrent clients see fits one serial order, while leaders fail', async () => {
+  const world = new World({ seed: 3 });
+  await concurrentSqlWorld.run(world);
+  expect(world.broke).toBeNull();
+  const { serializable, commits, rollbacks, constraintErrors, failovers } = world.counters.snapshot();
+  for (const count of [serializable, commits, rollbacks, constraintErrors, failovers])
+    expect(count).toBeGreaterThan(0);
+}, 120_000);
+
+it('finds the injected bug: rollbacks and constraint errors do not wait for the writes that they saw', async () => {
+  const { prototype } = InteractiveTransactions;
+  const begin = Reflect.get(prototype, 'begin');
+  vi.spyOn(prototype, 'begin').mockImplementation(function (this: InteractiveTransactions, execution) {
+    const transaction = begin.call(this, execution);
+    const start = transaction.startStatement.bind(transaction);
+    return Object.assign(transaction, { startStatement: () => (start(), () => undefined) });
+  });
+  let problem: string | undefined;
+  for (let seed = 1; seed <= 20 && problem === undefined; seed++) {
+    const world = new World({ seed });
+    await Promise.resolve(concurrentSqlWorld.run(world)).catch(() => undefined);
+    problem = world.broke?.invariant;
+  }
+  expect(problem).toBe(serialInvariant);
+}, 300_000);
