@@ -45,6 +45,9 @@ catalogs:
     commander:
       specifier: 14.0.3
       version: 14.0.3
+    csv-parse:
+      specifier: ^7.0.3
+      version: 7.0.3
     drizzle-orm:
       specifier: ^0.45.4
       version: 0.45.4
@@ -131,6 +134,9 @@ importers:
       commander:
         specifier: 14.0.3
         version: 14.0.3
+      csv-parse:
+        specifier: ^7.0.3
+        version: 7.0.3
       esbuild-wasm:
         specifier: ^0.28.2
         version: 0.28.2
@@ -403,6 +409,9 @@ importers:
       '@photostructure/sqlite':
         specifier: 'catalog:'
         version: 1.2.1
+      csv-parse:
+        specifier: 'catalog:'
+        version: 7.0.3
       msgpackr:
         specifier: 'catalog:'
         version: 2.1.3
@@ -2252,6 +2261,9 @@ packages:
   croner@11.2.0:
     resolution: {integrity: sha512-+Aq6/3KuXdJLKVS7sjykUMyqgfIOogCJwcaqhB/6QU/toTrOnEWNhr5EPblhms5Wx+rlOr63N9m7al6lQR0NrQ==}
     engines: {node: '>=18.0'}
+
+  csv-parse@7.0.3:
+    resolution: {integrity: sha512-YFd3QM/yo17vH91L1IOZuvl09zM0zEEtdfTcOCKWcMdM++MNaQSyp09slXyFCLaPXvHstQFx/xC8myiFHSMUvw==}
 
   delay@7.0.0:
     resolution: {integrity: sha512-C3vaGs818qzZjCvVJ98GQUMVyWeg7dr5w2Nwwb2t5K8G98jOyyVO2ti2bKYk5yoYElqH3F2yA53ykuEnwD6MCg==}
@@ -4215,6 +4227,8 @@ snapshots:
       is-what: 4.1.16
 
   croner@11.2.0: {}
+
+  csv-parse@7.0.3: {}
 
   delay@7.0.0:
     dependencies:

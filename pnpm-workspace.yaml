@@ -17,6 +17,7 @@ catalog:
   '@types/ws': ^8.18.2
   '@types/pg': ^8.23.1
   commander: 14.0.3
+  csv-parse: ^7.0.3
   drizzle-orm: ^0.45.4
   elkjs: ^0.13.0
   esbuild: ^0.28.2

@@ -33,14 +33,17 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
     script: {
       accepts: (value) =>
         typeof value === 'string' ||
+        value instanceof Uint8Array ||
         typeof (value as { readonly [Symbol.asyncIterator]?: unknown } | null)?.[Symbol.asyncIterator] ===
           'function',
-      expected: 'a SQL string, or a stream of strings or bytes',
+      expected: 'a string, bytes, or a stream of either',
     },
     sql: rules.text,
+    table: rules.name,
     changes: {
-      accepts: (value) => Array.isArray(value) && value.every(rules.text.accepts),
-      expected: 'an array of SQL strings',
+      accepts: (value) =>
+        Array.isArray(value) && value.every((one) => rules.text.accepts(one) || one instanceof Uint8Array),
+      expected: 'an array of SQL strings, or of their bytes',
     },
   },
   options: {
@@ -57,13 +60,24 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
       onProgress: { accepts: (value) => typeof value === 'function', expected: 'a function' },
       signal: rules.signal,
     },
-    importSql: { onProgress: rules.any },
+    importSql: { onProgress: rules.any, foreignKeys: rules.flag },
+    importCsv: {
+      onProgress: rules.any,
+      foreignKeys: rules.flag,
+      delimiter: {
+        accepts: (value) => typeof value === 'string' && /^[^"\r\n]$/u.test(value),
+        expected: 'one character',
+      },
+      decimal: { accepts: (value) => value === '.' || value === ',', expected: "'.' or ','" },
+      nullText: { accepts: (value) => typeof value === 'string', expected: 'a string' },
+    },
     libsqlClient: { transactionMaxMs: rules.whole(1), consistency, intMode },
     drain: { timeoutMs: rules.whole(0) },
     serveSql: {
       transactionMaxMs: rules.whole(1),
       consistency,
       bind: rules.name,
+      integralFloatsAsIntegers: rules.flag,
       connectionsMax: rules.whole(2),
       token: rules.name,
       tokens: {

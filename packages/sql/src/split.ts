@@ -19,13 +19,16 @@ export class StatementEnds {
   }
 }
 
+/** From this length on, an unfinished statement is read again only when it has grown by a quarter. That keeps the time linear. */
+const longLength = 256 * 1024;
+
 export class StatementSplitter {
   /** From the beginning of the unfinished statement. */
   #text = '';
-  /** Further pieces of the text. They are all within one string. */
-  #more: string[] = [];
-  /** What ends the string at the end of the text. */
-  #closer: string | null = null;
+  /** Further pieces of the text. */
+  #more = '';
+  /** Whether the text begins at the start of a line. */
+  #isLineStart = true;
   /** How far the text has been read. */
   #at = 0;
   #isEmpty = true;
@@ -35,22 +38,23 @@ export class StatementSplitter {
   #line = 1;
   #counted = 0;
 
-  /** @param onStatement receives the line number of each statement's first token, as soon as that is read. */
+  /**
+   * @param onStatement receives the line number of each statement's first token, as soon as that is read. With it, the text is a script of the
+   * `sqlite3` shell: between statements, a line that begins with a dot is returned as a statement, and one that begins with `#` is a comment.
+   */
   constructor(onStatement?: (line: number) => void) {
     this.#onStatement = onStatement;
   }
 
   /** @returns the statements that are complete, without their semicolons. */
   add(piece: string): string[] {
-    this.#more.push(piece);
-    // Otherwise, a long string would be read again with each piece.
-    if (this.#closer !== null && !piece.includes(this.#closer)) return [];
-    return this.#read(false);
+    this.#more += piece;
+    return this.#text.length > Math.max(longLength, 4 * this.#more.length) ? [] : this.#read(false);
   }
 
   /** The text after the last complete statement. */
   get rest(): string {
-    return this.#text + this.#more.join('');
+    return this.#text + this.#more;
   }
 
   /** @returns the rest. */
@@ -60,18 +64,25 @@ export class StatementSplitter {
   }
 
   #read(isEnd: boolean): string[] {
-    const text = this.#text + this.#more.join('');
-    this.#more = [];
-    this.#closer = null;
+    const text = this.#text + this.#more;
+    this.#more = '';
     const statements: string[] = [];
     let start = 0;
-    for (const { kind, start: from, end } of sqlTokens(text, this.#at)) {
-      const isSemicolon = text[from] === ';' && end === from + 1;
-      // The next piece may go on with this token.
-      if (end === text.length && !isEnd && !isSemicolon) {
-        if (kind === 'quoted') this.#closer = text[from] === '[' ? ']' : (text[from] ?? null);
-        break;
+    let tokens = sqlTokens(text, this.#at);
+    for (let next = tokens.next(); next.done !== true; next = tokens.next()) {
+      const { kind, start: from, end } = next.value;
+      if (this.#isEmpty && this.#isShellLine(text, from)) {
+        const lineEnd = text.indexOf('\n', from);
+        if (lineEnd === -1 && !isEnd) break;
+        start = this.#at = lineEnd === -1 ? text.length : lineEnd;
+        tokens = sqlTokens(text, start);
+        if (text[from] === '#') continue;
+        this.#onStatement?.(this.#lineAt(text, from));
+        statements.push(text.slice(from, start).trim());
+        continue;
       }
+      // The next piece may continue this token.
+      if (end === text.length && !isEnd && text[from] !== ';') break;
       this.#at = end;
       if (this.#ends.take(kind === 'quoted' ? '' : text.slice(from, end).toLowerCase())) {
         if (!this.#isEmpty) statements.push(withPlainSpaces(text.slice(start, from).trim()));
@@ -83,10 +94,18 @@ export class StatementSplitter {
       }
     }
     if (this.#onStatement !== undefined) this.#lineAt(text, start);
+    this.#isLineStart &&= start === 0;
     this.#counted -= start;
     this.#text = text.slice(start);
     this.#at -= start;
     return statements;
+  }
+
+  #isShellLine(text: string, from: number): boolean {
+    if (this.#onStatement === undefined || (text[from] !== '.' && text[from] !== '#')) return false;
+    let at = from;
+    while (text[at - 1] === ' ' || text[at - 1] === '\t') at--;
+    return at === 0 ? this.#isLineStart : text[at - 1] === '\n';
   }
 
   #lineAt(text: string, offset: number): number {

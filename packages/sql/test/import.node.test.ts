@@ -1,10 +1,13 @@
+import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { silentLogger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { importSql, sqlite } from '../src/node.ts';
+import { importSql, migrate, sqlite } from '../src/node.ts';
+import { LegacyImportParts } from '../src/node/legacy/import-parts.ts';
+import { legacyScripts } from './support/legacy-scripts.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'sql-import-'));
 let manager: ClusterNetworkManager;
@@ -111,4 +114,82 @@ it('says at which statement the database has refused a script, and what to do', 
   });
   await expect(importSql(manager, 'SQLite format 3\0\u0010')).rejects.toThrow('a SQLite database file');
   await expect(importSql(manager, 7 as never)).rejects.toMatchObject({ code: 'SQL_ARGUMENT_INVALID' });
+});
+
+// The digests are those that 0.3 computes.
+it.each([
+  ['header', 'cf2a4a27 5fbc0a45 a164d252'],
+  ['windows', '5f8fe398 e2b3b869 57dd3d27'],
+  ['middle', '6c4d882a dfe8bed1 c27c5459'],
+  ['words', '0b95c175 c7273c0d 27ae272f'],
+] as const)('resumes the import of the script "%s" that 0.3 began', async (table, digests) => {
+  const legacy = new LegacyImportParts();
+  const parts = [...legacy.add(legacyScripts[table]), ...legacy.end()].map(({ sql }) => ({
+    sql,
+    digest: createHash('sha256').update(sql).digest('hex'),
+  }));
+  expect(parts.map(({ digest }) => digest.slice(0, 8)).join(' ')).toBe(digests);
+  await manager.query(
+    'CREATE TABLE sql_imports (script TEXT, part INTEGER, digest TEXT, PRIMARY KEY (script, part))',
+  );
+  for (const [number, { sql, digest }] of parts.slice(0, 2).entries())
+    await manager.query(
+      `INSERT INTO sql_imports VALUES ('${parts[0]?.digest}', ${number}, '${digest}'); ${sql}`,
+    );
+  await importSql(manager, legacyScripts[table]);
+  expect((await manager.query(`SELECT count(*), count(DISTINCT text) FROM ${table}`)).rows).toEqual([
+    [600, 1],
+  ]);
+  await expect(manager.query('SELECT * FROM sql_imports')).rejects.toThrow('no such table');
+});
+
+it('reports the foreign key violations that it leaves, and enforces the keys with `foreignKeys`', async () => {
+  await manager.query(`CREATE TABLE users (id INTEGER PRIMARY KEY); CREATE TABLE notes (user REFERENCES users ON DELETE CASCADE);
+    INSERT INTO users VALUES (1), (2); INSERT INTO notes VALUES (1), (2), (2)`);
+  const options = { foreignKeys: true };
+  expect(await importSql(manager, 'DELETE FROM users WHERE id = 1', options)).not.toHaveProperty('warnings');
+  await expect(importSql(manager, 'INSERT INTO notes VALUES (9)', options)).rejects.toThrow('FOREIGN KEY');
+  expect((await importSql(manager, 'DELETE FROM users')).warnings).toEqual([
+    expect.stringMatching(/^2 rows of notes violate a foreign key to users/),
+  ]);
+  await manager.query('DROP TABLE notes');
+});
+
+it('warns about tables that reject writes and views that cannot be read, and changes nothing by checking', async () => {
+  const { warnings } = await importSql(
+    manager,
+    `.headers on
+     CREATE TABLE fine (id INTEGER PRIMARY KEY AUTOINCREMENT, zone DEFAULT 'localtime', at DEFAULT (datetime('now', 'utc')));
+     CREATE TABLE local (a, at DEFAULT (datetime('now', 'LocalTime')));
+     CREATE TABLE converted (at, CHECK (date(at, 'utc') > '2000'));
+     CREATE TABLE unknown (id DEFAULT (uuid()), a);
+     CREATE TABLE logged (a);
+     CREATE TRIGGER logs AFTER UPDATE ON "logged" BEGIN INSERT INTO fine (zone) VALUES ("updated"); END;
+     CREATE VIEW matches AS SELECT a REGEXP 'x' FROM logged;`,
+  );
+  expect(warnings).toEqual(
+    [
+      /table local .*'localtime'/,
+      /table converted .*'utc'/,
+      /table unknown .*uuid/,
+      /table logged .*"updated".*single-quotes/,
+      /view matches .*regexp/i,
+    ].map((pattern) => expect.stringMatching(pattern) as string),
+  );
+  expect((await manager.query("SELECT * FROM sqlite_sequence WHERE name = 'fine'")).rows).toEqual([]);
+  expect((await manager.query('INSERT INTO fine DEFAULT VALUES')).rowsAffected).toBe(1);
+});
+
+it('migrate() reads the same files and scripts', async () => {
+  const script =
+    "BEGIN;\r\n.echo on\r\nCREATE TABLE migrated (a); INSERT INTO migrated VALUES ('é\r\n');\r\nCOMMIT;\r\n";
+  expect(await migrate(manager, [Buffer.from(`\uFEFF${script}`, 'utf16le')])).toBe(1);
+  expect((await manager.query('SELECT a FROM migrated')).rows).toEqual([['é\n']]);
+  expect(await migrate(manager, [script])).toBe(0);
+  await expect(migrate(manager, [script, Buffer.from("SELECT 'é'", 'latin1')])).rejects.toThrow(
+    /migration 2 .*UTF-8/,
+  );
+  await expect(migrate(manager, [script, '\n.read other.sql'])).rejects.toThrow(
+    /migration 2 .*Line 2 .*\.read/,
+  );
 });

@@ -1,5 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import * as tokens from '@cluster/transactions/thread';
+import { describe, expect, it, vi } from 'vitest';
 import { ImportParts } from '../src/node/import/import-parts.ts';
+import { ScriptReader, type ScriptStatement } from '../src/node/import/script-reader.ts';
 import { splitStatements, StatementSplitter } from '../src/split.ts';
 
 const script = [
@@ -8,6 +10,51 @@ const script = [
   'SELECT 1 -- not; here\n + 2',
   'SELECT /* nor; here */ trigger FROM a',
 ];
+
+function read(pieces: Iterable<string>): ScriptStatement[] {
+  const reader = new ScriptReader();
+  return [...Array.from(pieces).flatMap((piece) => reader.add(piece)), ...reader.end()];
+}
+
+describe('the script reader', () => {
+  it('finds dot commands and # comments only at the start of a line between statements', () => {
+    const text =
+      "# it's a note\n-- another\n .print it's; here\nSELECT\n.5; .x;\n/* a */ SELECT '\n.b';\n.quit";
+    for (const pieces of [[text], text])
+      expect(read(pieces)).toEqual([
+        { sql: ".print it's; here", line: 3 },
+        { sql: 'SELECT\n.5', line: 4 },
+        { sql: '.x', line: 5 },
+        { sql: "SELECT '\n.b'", line: 6 },
+        { sql: '.quit', line: 8 },
+      ]);
+  });
+
+  it.each([
+    ['a lone CR', "SELECT 'a\rb';\n", "SELECT 'a\rb'"],
+    ['a CRLF in a file with LF', "\nSELECT 'a\r\nb';\n", "SELECT 'a\r\nb'"],
+    ['a CRLF in a string on the first line', "SELECT 'a\r\nb';\n", "SELECT 'a\r\nb'"],
+    ['a line break in a file with CRLF', "-- it's\r\nSELECT 'a\r\nb';\r\n", "SELECT 'a\nb'"],
+  ])('reads %s', (_name, text, sql) => {
+    for (const pieces of [[text], text]) expect(read(pieces)).toMatchObject([{ sql }]);
+  });
+
+  it('rejects a script whose comment never ends, because its lines end with CR', () => {
+    expect(() => read(['SELECT 1;\r-- note\rSELECT 2;\r'])).toThrow('CR alone');
+    expect(read(['/* a\rb */ SELECT 1;\rSELECT 2;\r-- end\r'])).toHaveLength(2);
+  });
+
+  it('does not read a long string again for each piece', () => {
+    const piece = "it''s\n".repeat(1000);
+    const tokenized = vi.spyOn(tokens, 'sqlTokens');
+    const [statement] = read(["SELECT '", ...Array.from({ length: 1000 }, () => piece), "';"]);
+    const total = tokenized.mock.calls.reduce((sum, [text, from = 0]) => sum + text.length - from, 0);
+    tokenized.mockRestore();
+    expect(statement?.sql.length).toBe(1000 * piece.length + 9);
+    expect(total / (1000 * piece.length)).toBeGreaterThan(1);
+    expect(total / (1000 * piece.length)).toBeLessThan(12);
+  });
+});
 
 describe('a script', () => {
   it('has the same statements, whatever the pieces in which it comes', () => {
@@ -31,8 +78,8 @@ describe('a script', () => {
 
 describe('the parts of an import', () => {
   const partsOf = (text: string) => {
-    const parts = new ImportParts();
-    return [...parts.add(text), ...parts.end()];
+    const parts = new ImportParts(false);
+    return [...parts.add(read([text])), ...parts.end()];
   };
 
   it('have no settings and no frame of a transaction, and insert rows together', () => {

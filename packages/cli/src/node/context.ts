@@ -6,6 +6,8 @@ import type { Command } from 'commander';
 export interface Context {
   /** Standard output: results. */
   readonly out: (text: string) => void;
+  /** Standard output without the escaping of control characters, for data. Missing if it is a terminal. */
+  readonly exactOut?: (text: string) => void;
   /** Standard error: progress and errors. */
   readonly err: (text: string) => void;
   /** Null unless standard input and output are both terminals. */
@@ -24,6 +26,7 @@ export function processContext(args: readonly string[]): Context {
   const { stdin, stdout, stderr } = process;
   return {
     out: (text) => void stdout.write(text),
+    ...(!stdout.isTTY && { exactOut: (text: string) => void stdout.write(text) }),
     err: (text) => void stderr.write(text),
     terminal: stdin.isTTY && stdout.isTTY ? { input: stdin, output: stdout } : null,
     input: () => stdin,

@@ -12,6 +12,7 @@ export const sqlSettings = {
   'sql.tls.key': 'string',
   'sql.transactionMaxMs': 'number',
   'sql.consistency': 'string',
+  'sql.integralFloatsAsIntegers': 'boolean',
 } as const;
 
 const defaultPort = 8080;

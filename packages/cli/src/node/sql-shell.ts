@@ -1,72 +1,180 @@
-/** `cluster sql` without a statement: an interactive shell, or a script on standard input. */
+/** `cluster sql` on one connection: an interactive shell, or a script. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
-import type { Querying } from '@cluster/sql';
+import { ClusterError } from '@cluster/core';
+import {
+  ScriptReader,
+  type ScriptStatement,
+  type ShellCluster,
+  ShellConnection,
+  type TextInput,
+} from '@cluster/sql';
 import type { Context } from './context.ts';
+import { type OutputFormat, printResult } from './sql-output.ts';
 import { failureOf, usageError } from './usage.ts';
 
 const historySize = 1000;
-const help = `End each statement with a semicolon. Each is a transaction of its own.
-.tables            list the tables and views
-.schema [table]    show the CREATE statements
-.quit              exit, like Ctrl-D
+const help = `End each statement with a semicolon. Outside BEGIN and COMMIT, each is a transaction of its own.
+.tables [pattern]       list the tables and views
+.schema [table]         show the CREATE statements
+.mode table|csv|json    set the output format
+.headers on|off         print CSV with or without a header
+.print text             print the text
+.quit                   exit, like Ctrl-D
 `;
+/** Settings of `sqlite3` that only affect its display, or that always hold here. */
+const ignored = /^\.(?:changes|echo|eqp|timeout|timer|width)$/;
+const tableModes = /^(?:box|column|line|list|markdown|table)$/;
 
-export interface Shell {
-  readonly cluster: Querying;
-  /** Runs one statement and prints its result. */
-  readonly execute: (sql: string) => Promise<void>;
-  readonly input: NodeJS.ReadableStream;
-}
+export class Shell {
+  readonly #connection: ShellConnection;
+  readonly #format: OutputFormat;
+  readonly #context: Context;
+  #hasQuit = false;
+  /** The line on which the open transaction began. */
+  #transactionLine = 0;
 
-/** In a terminal it reports an error and continues. Otherwise it stops at the first one. */
-export async function runShell(
-  { cluster, execute, input }: Shell,
-  { out, err, terminal }: Context,
-): Promise<void> {
-  const { splitSql } = await import('@cluster/sql');
-  const lines =
-    terminal === null ? createInterface({ input, crlfDelay: Infinity }) : await withHistory(terminal);
-  let read = splitSql('');
-  let [isEmpty, isClosed] = [true, false];
-  const prompt = (): void => {
-    if (terminal === null || isClosed) return;
-    lines.setPrompt(read.isPartial ? '...> ' : 'sql> ');
-    lines.prompt();
-  };
-  const attempt = (work: Promise<void>): Promise<void> =>
-    terminal === null ? work : work.catch((error: unknown) => err(`${failureOf(error, 'sql').line}\n`));
-  lines.on('close', () => (isClosed = true));
-  lines.on('SIGINT', () => {
-    read = splitSql('');
-    lines.write(null, { ctrl: true, name: 'e' });
-    lines.write(null, { ctrl: true, name: 'u' });
-    out('\n');
-    prompt();
-  });
-  try {
-    if (terminal !== null) out('Enter .help for the commands.\n');
-    prompt();
-    for await (const text of lines) {
-      isEmpty = false;
-      const [command = '', argument] = read.isPartial ? [] : text.trim().replace(/;$/, '').split(/\s+/);
-      if (command === '.quit' || command === '.exit') return;
-      if (command.startsWith('.')) await attempt(dotCommand(cluster, command, argument).then(out));
-      else {
-        read = splitSql(`${read.rest}${text}\n`);
-        for (const sql of read.statements) await attempt(execute(sql));
+  constructor(cluster: ShellCluster, format: OutputFormat, context: Context) {
+    this.#connection = new ShellConnection(cluster);
+    this.#format = format;
+    this.#context = context;
+  }
+
+  /** Stops at the first error, and rolls back an open transaction. @param namesLines whether errors name their line. */
+  async runScript(input: TextInput, namesLines = true): Promise<void> {
+    let isEmpty = true;
+    async function* watched(): AsyncGenerator<string | Uint8Array> {
+      for await (const piece of typeof input === 'string' || input instanceof Uint8Array ? [input] : input) {
+        isEmpty &&= piece.length === 0;
+        yield piece;
       }
-      prompt();
     }
-    if (terminal !== null) return out('\n');
-    if (isEmpty) throw usageError('Missing SQL: pass a statement, or a script on standard input', 'sql');
-    if (read.isPartial) await execute(read.rest);
-  } finally {
-    lines.close();
+    try {
+      for await (const statements of ScriptReader.read(watched())) {
+        await this.#run(statements, namesLines);
+        if (this.#hasQuit) break;
+      }
+      if (isEmpty) throw usageError('Missing SQL: pass a statement, or a script on standard input', 'sql');
+      if (this.#connection.isTransaction) throw uncommitted(this.#transactionLine);
+    } finally {
+      await this.#connection.close();
+    }
+  }
+
+  /** Reports an error, and continues. */
+  async runInteractive(terminal: NonNullable<Context['terminal']>): Promise<void> {
+    const { out, err } = this.#context;
+    const lines = await withHistory(terminal);
+    let reader = new ScriptReader();
+    let isClosed = false;
+    const prompt = (): void => {
+      if (isClosed) return;
+      lines.setPrompt(reader.isPartial ? '...> ' : this.#connection.isTransaction ? 'sql*> ' : 'sql> ');
+      lines.prompt();
+    };
+    lines.on('close', () => (isClosed = true));
+    lines.on('SIGINT', () => {
+      reader = new ScriptReader();
+      lines.write(null, { ctrl: true, name: 'e' });
+      lines.write(null, { ctrl: true, name: 'u' });
+      out('\n');
+      prompt();
+    });
+    try {
+      out('Enter .help for the commands.\n');
+      prompt();
+      for await (const text of lines) {
+        for (const statement of reader.add(`${text}\n`))
+          await this.#run([statement], false).catch((error: unknown) =>
+            err(`${failureOf(error, 'sql').line}\n`),
+          );
+        if (this.#hasQuit) break;
+        prompt();
+      }
+      if (!this.#hasQuit) out('\n');
+      if (this.#connection.isTransaction) err('The open transaction is rolled back.\n');
+    } finally {
+      lines.close();
+      await this.#connection.close();
+    }
+  }
+
+  async #run(statements: readonly ScriptStatement[], namesLines: boolean): Promise<void> {
+    let at = 0;
+    try {
+      while (at < statements.length && !this.#hasQuit) {
+        let end = at;
+        while (statements[end]?.sql.startsWith('.') === false) end++;
+        if (end === at) {
+          await this.#dotCommand(statements[at]?.sql ?? '');
+          at++;
+          continue;
+        }
+        for await (const result of this.#connection.run(statements.slice(at, end).map(({ sql }) => sql))) {
+          printResult(result, this.#format, this.#context);
+          this.#transactionLine = this.#connection.isTransaction
+            ? this.#transactionLine || (statements[at]?.line ?? 0)
+            : 0;
+          at++;
+        }
+      }
+    } catch (error) {
+      throw namesLines && ClusterError.is(error) ? atLine(error, statements[at]?.line ?? 0) : error;
+    }
+  }
+
+  async #dotCommand(text: string): Promise<void> {
+    const [, command = '', rest = ''] = /^(\S+?);?(?:\s+(.*?);?)?$/s.exec(text) ?? [];
+    const argument = rest.replace(/^(["'])(.*)\1$/s, '$2');
+    const isSwitch = /^(?:on|off)$/i.test(argument);
+    const { out } = this.#context;
+    if (command === '.quit' || command === '.exit') this.#hasQuit = true;
+    else if (command === '.help') out(help);
+    else if (command === '.print') out(`${argument}\n`);
+    else if (command === '.tables')
+      out(await this.#list('name', argument, "type IN ('table', 'view') ORDER BY name"));
+    else if (command === '.schema')
+      out(
+        await this.#list("sql || ';'", argument, "sql IS NOT NULL ORDER BY tbl_name, type <> 'table', name"),
+      );
+    else if (/^\.headers?$/.test(command) && isSwitch) this.#format.headers = /on/i.test(argument);
+    else if (command === '.mode' && (argument === 'csv' || argument === 'json')) this.#format.mode = argument;
+    else if (command === '.mode' && tableModes.test(argument)) this.#format.mode = 'table';
+    else if (!ignored.test(command) && !(command === '.bail' && /^on$/i.test(argument)))
+      throw usageError(
+        `Unknown command ${text}: choose from .tables, .schema, .mode, .headers, .print, .help, .quit`,
+        'sql',
+      );
+  }
+
+  async #list(column: string, pattern: string, condition: string): Promise<string> {
+    const like = `'${(pattern || '%').replaceAll("'", "''")}'`;
+    const sql = `SELECT ${column} FROM sqlite_schema WHERE tbl_name LIKE ${like} AND name NOT GLOB 'sqlite_*' AND ${condition}`;
+    let text = '';
+    for await (const { rows } of this.#connection.run([sql]))
+      for (const [value] of rows) text += `${String(value)}\n`;
+    return text;
   }
 }
+
+function atLine(error: ClusterError, line: number): ClusterError {
+  const { code, fault, stateChanged, retry } = error;
+  const advice = /(?<!RESULT_)TOO_LARGE|writable_schema/.test(error.line)
+    ? `${error.advice} Load a dump with \`cluster import\`.`
+    : error.advice;
+  const message = `Line ${line} of the script: ${error.message}`;
+  return new ClusterError({ code, fault, message, advice, stateChanged, retry, cause: error });
+}
+
+const uncommitted = (line: number): ClusterError =>
+  new ClusterError({
+    code: 'SQL_NOT_ALLOWED',
+    fault: 'caller',
+    message: `The script ends before the COMMIT of the transaction on line ${line}, so the transaction was rolled back.`,
+    advice: 'Check that the script is complete.',
+  });
 
 async function withHistory({ input, output }: NonNullable<Context['terminal']>): Promise<Interface> {
   const path = join(homedir(), '.cluster_history');
@@ -84,17 +192,4 @@ async function withHistory({ input, output }: NonNullable<Context['terminal']>):
       saved = saved.then(() => writeFile(path, text, { mode: 0o600 })).catch(() => undefined);
     },
   );
-}
-
-async function dotCommand(cluster: Querying, command: string, pattern = '%'): Promise<string> {
-  const list = async (column: string, condition: string): Promise<string> => {
-    const sql = `SELECT ${column} FROM sqlite_schema WHERE tbl_name LIKE ? AND name NOT GLOB 'sqlite_*' AND ${condition}`;
-    const { rows } = await cluster.query(sql, { params: [pattern] });
-    return rows.map(([value]) => `${String(value)}\n`).join('');
-  };
-  if (command === '.tables') return list('name', "type IN ('table', 'view') ORDER BY name");
-  if (command === '.schema')
-    return list("sql || ';'", "sql IS NOT NULL ORDER BY tbl_name, type <> 'table', name");
-  if (command === '.help') return help;
-  throw usageError(`Unknown command ${command}: choose from .tables, .schema, .help, .quit`, 'sql');
 }

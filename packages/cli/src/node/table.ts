@@ -42,7 +42,8 @@ export function align(rows: readonly (readonly string[])[]): {
   return { lines, rule: widths.map((width) => '-'.repeat(width)).join('  ') };
 }
 
-function cell(value: SqlValue): string {
+/** A value as text. */
+export function cell(value: SqlValue): string {
   if (value === null) return 'NULL';
   if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString('hex')}'`;
   return String(value);

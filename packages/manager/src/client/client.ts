@@ -11,7 +11,7 @@ import { type ChangeOptions, followChanges } from '../changes/change-feed.ts';
 import { patienceMs } from '../changes/change-source.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { type Deadline, renewableDeadline } from '../deadline.ts';
-import { asClusterError, managerError, remotePermissionError } from '../errors.ts';
+import { asClusterError, isUnknownType, managerError, remotePermissionError } from '../errors.ts';
 import { decodeMatrix } from '../health/path-wire.ts';
 import { MessageCodec } from '../messaging/codec.ts';
 import { controlTypeIds } from '../messaging/control-messages.ts';
@@ -211,6 +211,36 @@ export class PortableClient implements AsyncDisposable {
   async openSession(options: CallOptions = {}): Promise<number> {
     calls.check('client.openSession', {}, options);
     return this.#remote.openWriter(null, this.#deadline(options));
+  }
+
+  /**
+   * For `cluster sql`: sends a request to `serveConnection` of a node's database, once. Applications do not need it.
+   * @param nodeId null: the first node that can be reached and has such connections.
+   * @returns null if no node has them.
+   */
+  async requestConnection(
+    request: Uint8Array,
+    nodeId: string | null,
+    timeoutMs: number,
+  ): Promise<{ readonly nodeId: string; readonly response: Uint8Array } | null> {
+    this.assertOpen();
+    const { messenger, nodes } = this.#parts;
+    let failure: ClusterError | null = null;
+    for (const to of nodeId === null ? new Set([...this.#reads.view.inOrder(), ...nodes]) : [nodeId]) {
+      try {
+        const response = await messenger.request(to, controlTypeIds.connection, request, {
+          timeoutMs,
+          failFast: true,
+        });
+        if (response.length > 0) return { nodeId: to, response };
+      } catch (error) {
+        if (isUnknownType(error)) continue;
+        failure = asClusterError(error);
+        if (failure.retry !== 'safe') break;
+      }
+    }
+    if (failure !== null) throw failure;
+    return null;
   }
 
   /** Returns the path quality between each pair of nodes, like `manager.paths()`, from the first node that responds. */

@@ -134,19 +134,28 @@ export async function queryRunning(
   dataDir: string,
   sql: string,
   { params = [], timeoutMs }: CallOptions & { readonly params?: readonly SqlValue[] } = {},
-): Promise<Pick<QueryResult, 'columns' | 'rows' | 'rowsAffected'>> {
+): Promise<
+  Pick<QueryResult, 'columns' | 'rows' | 'rowsAffected'> & Partial<Pick<QueryResult, 'lastInsertRowid'>>
+> {
   const answer = await askRunning(
     dataDir,
     '/sql',
     { sql, params: params.map(valueToJson), timeoutMs },
     timeoutMs === undefined ? {} : { timeoutMs: timeoutMs + responseMs },
   );
-  const result = JSON.parse(answer) as {
+  const { lastInsertRowid, ...result } = JSON.parse(answer) as {
+    readonly lastInsertRowid?: unknown;
     readonly columns: readonly string[];
     readonly rows: readonly (readonly unknown[])[];
     readonly rowsAffected: number;
   };
-  return { ...result, rows: result.rows.map((row) => row.map(valueFromJson)) };
+  return {
+    ...result,
+    rows: result.rows.map((row) => row.map(valueFromJson)),
+    ...(lastInsertRowid !== undefined && {
+      lastInsertRowid: valueFromJson(lastInsertRowid) as number | bigint,
+    }),
+  };
 }
 
 /** How `restartRunning()` restarts each node. */

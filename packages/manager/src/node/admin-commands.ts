@@ -37,6 +37,7 @@ const bodies = {
   remove: z.strictObject({ id: z.string().min(1).max(128), bar: z.boolean().optional(), timeoutMs }),
   certificate: z.strictObject({ id: z.string(), timeoutMs }),
   sql: z.strictObject({ sql: z.string(), params: params.default([]), timeoutMs }),
+  connection: z.strictObject({ request: z.base64() }),
   restart: z.strictObject({ delayMs: z.number().min(0).optional(), soakMs: z.number().min(0).optional() }),
 };
 
@@ -62,8 +63,16 @@ export function adminCommands(manager: PortableManager): Readonly<Record<string,
     '/revoke': call(bodies.certificate, async ({ id, ...options }) => manager.revoke(id, given(options))),
     '/readmit': call(bodies.certificate, async ({ id, ...options }) => manager.readmit(id, given(options))),
     '/sql': call(bodies.sql, async ({ sql, ...options }) => {
-      const { columns, rows, rowsAffected } = await manager.query(sql, given(options));
-      return { columns, rows: rows.map((row) => row.map(valueToJson)), rowsAffected };
+      const { columns, rows, rowsAffected, lastInsertRowid } = await manager.query(sql, given(options));
+      const result = { columns, rows: rows.map((row) => row.map(valueToJson)), rowsAffected };
+      return {
+        ...result,
+        ...(lastInsertRowid !== null && { lastInsertRowid: valueToJson(lastInsertRowid) }),
+      };
+    }),
+    '/connection': call(bodies.connection, async ({ request }) => {
+      const response = await manager.database?.serveConnection?.(Buffer.from(request, 'base64'), null);
+      return { response: response === undefined ? null : Buffer.from(response).toString('base64') };
     }),
     '/restart': (request, response) => restart(manager, request, response),
   };

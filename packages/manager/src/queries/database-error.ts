@@ -8,10 +8,14 @@ const codeLengthMax = 128;
 /**
  * Converts an error of the database. It keeps its `code`, and is final unless it has `retryable: true`: a bad statement fails on
  * every replica. A `ClusterError` states its own `fault` and `retry`.
+ * @param isRetryable for an error that does not say.
  */
-export function databaseError(error: unknown): ClusterError {
+export function databaseError(error: unknown, isRetryable = false): ClusterError {
   if (ClusterError.is(error)) return error;
-  const { code, retryable } = (error ?? {}) as { readonly code?: unknown; readonly retryable?: unknown };
+  const { code, retryable = isRetryable } = (error ?? {}) as {
+    readonly code?: unknown;
+    readonly retryable?: unknown;
+  };
   const name = typeof code === 'string' || typeof code === 'number' ? String(code) : '';
   return new ClusterError({
     code: name === '' || name.length > codeLengthMax ? 'MANAGER_QUERY_FAILED' : name,

@@ -197,6 +197,14 @@ export class NodeQueries {
         })),
       };
     });
+    handleControl(messenger, controlMessages.connection, (bytes, { role, from }) => {
+      assertOpen('connection');
+      const identity = identityOf(role, from);
+      // A connection would bypass the application's handler, and knows only the main database.
+      const isOffered = !dispatcher.hasHandler('Query') && guard.databaseOf(identity) === mainParticipant;
+      const database = isOffered ? this.#options.context.database : null;
+      return database?.serveConnection?.(bytes, identity.slice('client/'.length)) ?? new Uint8Array(0);
+    });
     handleControl(messenger, controlMessages.rows, async (bytes, peer) => {
       const refusal = guard.refusalOfQuery(peer, 'read');
       return this.#rowStreams.answer(bytes, identityOf(peer.role, peer.from), refusal);

@@ -453,14 +453,18 @@ export class QueryService {
     } else if (request.minIndex > 0) {
       index = await this.#applied(request, deadline);
     }
-    const { columns, rows } =
-      (await database.readNow?.(request.sql, request.params)) ??
-      (await deadline.run(
-        (signal) => database.read(request.sql, request.params, signal, request.caller),
-        'MANAGER_QUERY_TIMEOUT',
-      ));
-    metrics.add('queries_served');
-    return { columns, rows, rowsAffected: 0, lastInsertRowid: null, nodeId, index };
+    try {
+      const { columns, rows } =
+        (await database.readNow?.(request.sql, request.params)) ??
+        (await deadline.run(
+          (signal) => database.read(request.sql, request.params, signal, request.caller),
+          'MANAGER_QUERY_TIMEOUT',
+        ));
+      metrics.add('queries_served');
+      return { columns, rows, rowsAffected: 0, lastInsertRowid: null, nodeId, index };
+    } catch (error) {
+      throw databaseError(error, database.retriesReads);
+    }
   }
 
   /** Waits until this replica has every write that was acknowledged before. @returns an index that covers them. */

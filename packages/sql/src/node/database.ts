@@ -47,6 +47,7 @@ import { withExactValues } from '../values.ts';
 import type { Batch } from './apply/batch-parts.ts';
 import { BlockChecksums } from './integrity/block-checksums.ts';
 import { serveGateways } from './clients/gateway-service.ts';
+import { ShellService } from './shell/shell-service.ts';
 import { savepointStatement } from './sqlite/control-statements.ts';
 import { DiskPause } from './apply/disk-pause.ts';
 import { DiskSpace } from './apply/disk-space.ts';
@@ -508,6 +509,11 @@ export class SqliteDatabase implements Database {
   attach(host: DatabaseHost): void {
     this.#local.host = host;
     serveGateways(host, this.#disk);
+  }
+
+  /** Called by the manager for `cluster sql`. */
+  serveConnection(request: Uint8Array, client: string | null): Promise<Uint8Array> {
+    return ShellService.of(this.#local.host).respond(request, client);
   }
 
   /** Called by the manager when it has started. */

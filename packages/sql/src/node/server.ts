@@ -21,6 +21,11 @@ export type { ConnectionOptions } from './clients/connection.ts';
 
 /** The address of the server, and how clients authenticate. */
 export interface ServeSqlOptions extends ConnectionOptions {
+  /**
+   * Binds a float parameter without a fraction as INTEGER, as 0.3 did. `@libsql/client` sends every number as a float, so a TEXT column then stores
+   * `4711` instead of `4711.0`. Give all servers the same value. Default false, as in libSQL.
+   */
+  readonly integralFloatsAsIntegers?: boolean;
   /** `host:port`; port 0 picks a free one. Default `127.0.0.1:8080`. A non-loopback address needs `tls` and a token. */
   readonly bind?: string;
   /** The `authToken` of clients with all permissions. Without any token, every local process has them. */

@@ -173,6 +173,8 @@ export interface Database extends DatabaseReading, DatabaseWriting, DatabaseMoni
 
 /** Optional: fast and streamed reads. */
 export interface DatabaseReading {
+  /** Whether every error of a read is retried on another replica, as in 0.3, unless it has `retryable: false` or is a `ClusterError`. Default false. */
+  readonly retriesReads?: boolean;
   /** A fast path for a short statement, without a deadline or routing. Returns null if the statement may be slow and must go through `read`. */
   readNow?(sql: string, params: readonly SqlValue[]): QueryRows | Promise<QueryRows | null> | null;
   /** Streams a result of any size. Without it, `manager.rows()` buffers the whole result. */
@@ -228,6 +230,11 @@ export interface DatabaseWriting {
   readonly transactions?: DatabaseTransactions;
   /** Called for the main database when its manager is created. */
   attach?(host: DatabaseHost): void;
+  /**
+   * Serves a request of `cluster sql`, in the database's own encoding.
+   * @param client the name of a client, whose permissions the database must check; null: it has all.
+   */
+  serveConnection?(request: Uint8Array, client: string | null): Promise<Uint8Array>;
 }
 
 /** Optional: load reports and detection of divergence. */

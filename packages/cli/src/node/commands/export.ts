@@ -8,6 +8,7 @@ import { line } from '../safe-output.ts';
 import { type BackupFlags, interruptible, withBackupFlags, withProgress } from '../transfer.ts';
 import { usageError } from '../usage.ts';
 import { isDirectory } from './backup.ts';
+import { csvExtension } from './import.ts';
 
 /** Writes the database as a plain SQLite file. */
 export const exportCommand: MakeCommand = ({ out, err }, done) =>
@@ -18,6 +19,13 @@ export const exportCommand: MakeCommand = ({ out, err }, done) =>
     .action(async (source: string, file: string, { stale, timeout, json }: BackupFlags) => {
       if (file === '-' || isDirectory(file))
         throw usageError('Missing the name of the SQLite file', 'export');
+      if (csvExtension.test(file))
+        throw usageError(
+          `export writes a SQLite database, not CSV. For CSV, run: cluster sql --csv 'SELECT * FROM table' > ${file}`,
+          'export',
+        );
+      if (/\.(?:sql|txt|jsonl?|xlsx?|gz|zip)$/i.test(file))
+        err(line`Warning: ${file} will be a SQLite database, despite its extension.`);
       const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node');
       const { snapshotInBackup } = await import('@cluster/raft/node');
       const { stripInternalTables } = await import('@cluster/sql');

@@ -38,9 +38,12 @@ const messageLengthMax = 1024;
 export class HranaStream {
   readonly connection: Connection;
   readonly store: StoredSql;
+  readonly #valueOf: (given: HranaValue) => GivenValue;
   #isClosed = false;
 
-  constructor(connection: Connection, store: StoredSql) {
+  /** @param bindsIntegers see `integralFloatsAsIntegers` of `serveSql()`. */
+  constructor(connection: Connection, store: StoredSql, bindsIntegers = false) {
+    this.#valueOf = (given) => (bindsIntegers && given.type === 'float' ? given.value : valueOf(given));
     this.connection = connection;
     this.store = store;
   }
@@ -213,8 +216,8 @@ export class HranaStream {
 
   #bound({ args, named_args: named = [], ...rest }: HranaStatement): BoundStatement {
     return numbered(this.store.sqlOf(rest), {
-      args: args?.map(valueOf),
-      named: Object.fromEntries(named.map((one) => [one.name, valueOf(one.value)])),
+      args: args?.map(this.#valueOf),
+      named: Object.fromEntries(named.map((one) => [one.name, this.#valueOf(one.value)])),
     });
   }
 }

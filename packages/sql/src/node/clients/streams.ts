@@ -63,10 +63,12 @@ export const shuttingDown = (): HttpError =>
     'The node is shutting down, and has not executed the request. Retry it at another node.',
   );
 
+type StreamOptions = ConnectionOptions & { readonly integralFloatsAsIntegers?: boolean };
+
 /** The streams of one server. */
 export class Streams {
   readonly #cluster: SqlCluster;
-  readonly #options: ConnectionOptions;
+  readonly #options: StreamOptions;
   /** The open streams, by client. */
   readonly #shares = new Shares(streamsMax);
   readonly #stored = new Shares(storedMax);
@@ -75,7 +77,7 @@ export class Streams {
   #isDraining = false;
   #isClosed = false;
 
-  constructor(cluster: SqlCluster, options: ConnectionOptions) {
+  constructor(cluster: SqlCluster, options: StreamOptions) {
     this.#cluster = cluster;
     this.#options = options;
   }
@@ -138,7 +140,11 @@ export class Streams {
       );
     }
     this.#shares.add(client ?? '');
-    const stream = new HranaStream(new Connection(this.#cluster, this.#options, client, state), store);
+    const stream = new HranaStream(
+      new Connection(this.#cluster, this.#options, client, state),
+      store,
+      this.#options.integralFloatsAsIntegers,
+    );
     this.#open.add(stream);
     return stream;
   }

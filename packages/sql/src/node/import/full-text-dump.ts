@@ -84,7 +84,7 @@ export class FullTextDump {
   }
 }
 
-function unquoted(word: string): string {
+export function unquoted(word: string): string {
   const [quote = ''] = word;
   if (quote === '[') return word.slice(1, -1);
   return /["'`]/.test(quote) ? word.slice(1, -1).replaceAll(quote + quote, quote) : word;

@@ -3,11 +3,9 @@
  *
  * An interrupted import recognises its parts by their digests, also after an upgrade. So the SQL of the parts of a dump must not change.
  */
-import { ClusterError } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
 import { sqlTokens } from '@cluster/transactions/thread';
 import { headerPragmas, type PragmaStep } from '../../script.ts';
-import { StatementSplitter } from '../../split.ts';
 import {
   beginsWithControl,
   type ControlStatement,
@@ -15,13 +13,9 @@ import {
   isSameName,
   type Pragma,
 } from '../sqlite/control-statements.ts';
-import { FullTextDump } from './full-text-dump.ts';
-
-export interface ScriptStatement {
-  readonly sql: string;
-  /** The line of the script on which it begins. */
-  readonly line: number;
-}
+import { FullTextDump, unquoted } from './full-text-dump.ts';
+import { invalidScript } from './import-errors.ts';
+import { isIgnoredCommand, type ScriptStatement } from './script-reader.ts';
 
 export interface ImportPart {
   readonly sql: string;
@@ -41,7 +35,8 @@ const rowsTogether = 500;
 /** From this length on, blobs become parameters: as hex digits they would take twice the space. */
 const longLength = 64 * 1024;
 
-const insert = /^INSERT INTO (?:"(?:[^"]|"")+"|[^\s"(]+)(?:\s*\([^()]*\))?\s*VALUES(?=\s*\()/i;
+export const literalInsertHead =
+  /^INSERT INTO (?:"(?:[^"]|"")+"|[^\s"(]+)(?:\s*\([^()]*\))?\s*VALUES(?=\s*\()/i;
 /** The words with which dumps write values. */
 const literalWords = /^(?:null|x|replace|char|unistr|cast|as|text)$/i;
 /** They change what later statements do, and the cluster does not have them. Other unknown PRAGMAs only tune a connection. */
@@ -60,21 +55,15 @@ const sequenceStatements = [
 /** Statements without an effect on the data: the planner's samples, whose format depends on the build of SQLite, and VACUUM. */
 const skipped = /^(?:INSERT\s+INTO\s+"?sqlite_stat[2-4]\b|VACUUM$)/i;
 
-/** @param what is wrong, as a sentence. */
-export const invalidScript = (
-  line: number,
-  what: string,
-  advice: string,
-  code = 'SQL_NOT_ALLOWED',
-): ClusterError =>
-  new ClusterError({ code, fault: 'caller', message: `Line ${line} of the script: ${what}`, advice });
+/** The settings of a part that runs without foreign keys. */
+export const keysOff = 'PRAGMA foreign_keys = OFF; PRAGMA foreign_key_check = OFF;\n';
 
-/** Takes a script piece by piece, and returns the parts that are complete. Both methods throw `SQL_NOT_ALLOWED`. */
+/** Takes the statements of a script, and returns the parts that are complete. Both methods throw `SQL_NOT_ALLOWED`. */
 export class ImportParts {
   /** The values of `user_version` and `application_id` that the script has set. */
   readonly header = new Map<PragmaStep['name'], number>();
-  readonly #lines: number[] = [];
-  readonly #splitter = new StatementSplitter((line) => this.#lines.push(line));
+  /** The tables and views whose definition the script may have changed, in lower case, among other words. */
+  readonly defined = new Set<string>();
   readonly #fullText = new FullTextDump();
   /** The defaults are those of `sqlite3`. */
   readonly #flags = { foreign_keys: false, legacy_alter_table: false };
@@ -87,18 +76,22 @@ export class ImportParts {
   #statements = 0;
   #line = 1;
 
+  /** @param foreignKeys whether they are on until the script says otherwise. */
+  constructor(foreignKeys: boolean) {
+    this.#flags.foreign_keys = foreignKeys;
+  }
+
   /** Number of statements so far. */
   get statements(): number {
     return this.#statements;
   }
 
-  add(piece: string): ImportPart[] {
-    this.#take(this.#splitter.add(piece));
+  add(statements: readonly ScriptStatement[]): ImportPart[] {
+    this.#take(statements);
     return this.#complete.splice(0);
   }
 
   end(): ImportPart[] {
-    this.#take(this.#splitter.end());
     if (this.#transaction !== null)
       throw invalidScript(
         this.#line,
@@ -110,12 +103,12 @@ export class ImportParts {
     return this.#complete.splice(0);
   }
 
-  #take(statements: readonly string[]): void {
-    const lines = this.#lines.splice(0, statements.length);
-    for (const [at, text] of statements.entries()) {
-      this.#line = lines[at] ?? this.#line;
-      const [first] = sqlTokens(text);
-      const sql = text.slice(first?.start);
+  #take(statements: readonly ScriptStatement[]): void {
+    for (const statement of statements) {
+      if (isIgnoredCommand(statement)) continue;
+      const { sql, line } = statement;
+      this.#line = line;
+      for (const name of definedNames(sql)) this.defined.add(name);
       if (skipped.test(sql)) this.#statements++;
       else if (beginsWithControl(sql)) this.#control(sql);
       else {
@@ -219,9 +212,7 @@ export class ImportParts {
       ...(text ?? { sql: this.#usesCounters ? joined(sources) : withMergedInserts(sources), params: [] }),
       sources,
       statements: this.#statements + Number(text !== undefined),
-      settings:
-        (checksKeys ? '' : 'PRAGMA foreign_keys = OFF; PRAGMA foreign_key_check = OFF;\n') +
-        (isLegacy ? 'PRAGMA legacy_alter_table = ON;\n' : ''),
+      settings: (checksKeys ? '' : keysOff) + (isLegacy ? 'PRAGMA legacy_alter_table = ON;\n' : ''),
     });
     this.#pending = [];
     this.#length = 0;
@@ -245,7 +236,7 @@ function withMergedInserts(statements: readonly ScriptStatement[]): string {
 
 /** The text up to VALUES, if only literals follow. A subquery would not see the earlier rows of a merged statement. */
 function headOfLiteralInsert(sql: string): string {
-  const head = insert.exec(sql)?.[0] ?? '';
+  const head = literalInsertHead.exec(sql)?.[0] ?? '';
   if (head === '') return '';
   let lastEnd = 0;
   for (const { kind, start, end } of sqlTokens(sql, head.length)) {
@@ -254,6 +245,16 @@ function headOfLiteralInsert(sql: string): string {
   }
   // A trailing comment would swallow the next row.
   return lastEnd === sql.length ? head : '';
+}
+
+/** The words of a CREATE or ALTER statement before its body. */
+function* definedNames(sql: string): Generator<string> {
+  if (!/^(?:CREATE|ALTER)\b/i.test(sql)) return;
+  for (const { start, end } of sqlTokens(sql)) {
+    const word = sql.slice(start, end).toLowerCase();
+    if (word === '(' || word === 'as' || word === 'begin') return;
+    yield unquoted(word);
+  }
 }
 
 function readsCounters(sql: string): boolean {
@@ -265,7 +266,7 @@ function readsCounters(sql: string): boolean {
 }
 
 /** A statement with parameters in place of `X'…'`. A malformed literal stays, so that SQLite rejects it. */
-function withBlobParameters(sql: string): Pick<ImportPart, 'sql' | 'params'> {
+export function withBlobParameters(sql: string): Pick<ImportPart, 'sql' | 'params'> {
   const params: SqlValue[] = [];
   let [text, copied, sign] = ['', 0, -1];
   for (const { kind, start, end } of sqlTokens(sql)) {

@@ -4,10 +4,14 @@ import { ClusterError, onAbort } from '@cluster/core';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import { calls } from '../../arguments.ts';
 import { dropsTable, outdated, takeSettings } from '../../settings.ts';
-import { splitStatements } from '../../split.ts';
 import { parseStatements } from '../../statements.ts';
 import { localReplicas } from '../transactions/local-replica.ts';
+import { controlStatement } from '../sqlite/control-statements.ts';
+import { decodeText } from './decode-text.ts';
+import { joined } from './import-parts.ts';
+import { invalidScript } from './import-errors.ts';
 import { createTable, recordVersion, table } from './migration-table.ts';
+import { isIgnoredCommand, ScriptReader, type ScriptStatement } from './script-reader.ts';
 import { isVacuum, vacuumSql } from '../apply/vacuum.ts';
 
 /** A manager or a client. */
@@ -59,16 +63,17 @@ const progressMs = 1000;
  *
  * A migration that drops a table runs with foreign keys off, so it can rebuild the table. All foreign keys are checked at its end. A `VACUUM` in a
  * migration runs after its other statements have committed.
+ * @param changes scripts, as strings or as the bytes of their files: UTF-8, or UTF-16 with a byte order mark.
  * @returns how many migrations this call has applied.
  * @throws ClusterError `SQL_MIGRATION_CHANGED`, `SQL_NODES_OUTDATED`, `MANAGER_ABORTED`, or the error of the database for a migration.
  */
 export async function migrate(
   cluster: Querying,
-  changes: readonly string[],
+  changes: readonly (string | Uint8Array)[],
   options: MigrateOptions = {},
 ): Promise<number> {
   calls.check('migrate', { changes }, options);
-  const run = new MigrationRun(cluster, changes, options);
+  const run = new MigrationRun(cluster, await Promise.all(changes.map(textOf)), options);
   const timer = setInterval(() => run.report(), progressMs);
   try {
     return await run.applyAll();
@@ -90,7 +95,7 @@ class MigrationRun {
 
   constructor(cluster: Querying, changes: readonly string[], { onProgress, signal }: MigrateOptions) {
     this.#cluster = cluster;
-    this.#changes = [...changes];
+    this.#changes = changes;
     this.#onProgress = onProgress;
     this.#signal = signal;
   }
@@ -129,14 +134,15 @@ class MigrationRun {
   /** @returns false if another node has applied it. */
   async #apply(version: number): Promise<boolean> {
     const given = this.#changes[version - 1] as string;
-    const statements = /vacuum/i.test(given) ? splitStatements(given) : [];
-    const vacuums = statements.some(isVacuum);
-    const sql = vacuums ? statements.filter((one) => !isVacuum(one)).join('\n;') : given;
-    const text = `${dropsTable(sql) ? 'PRAGMA foreign_keys = OFF; ' : ''}${recordVersion} ${sql}`;
+    let vacuums = false;
     [this.#migration, this.#sinceMs] = [version, performance.now()];
     this.report('applying');
     let isMine = true;
     try {
+      const statements = statementsOf(given);
+      vacuums = statements.some(({ sql }) => isVacuum(sql));
+      const sql = joined(statements.filter((one) => !isVacuum(one.sql)));
+      const text = `${dropsTable(sql) ? 'PRAGMA foreign_keys = OFF; ' : ''}${recordVersion} ${sql}`;
       // What this release refuses has nothing to do with the age of the nodes.
       parseStatements(takeSettings(text).sql);
       await whenUpToDate(() => this.#write(text, [version, given]));
@@ -178,6 +184,41 @@ class MigrationRun {
       await this.#write(createTable);
       return this.#versions(performance.now() - startMs > progressMs);
     }
+  }
+}
+
+/** A string is stored as it was given, and may have been applied already. So only bytes are validated here. */
+async function textOf(change: string | Uint8Array, at: number): Promise<string> {
+  if (typeof change === 'string') return change;
+  let text = '';
+  try {
+    for await (const piece of decodeText(change, 'script')) text += piece;
+  } catch (error) {
+    throw ofChange(error, at + 1);
+  }
+  return text;
+}
+
+/** The statements of a migration, without its `BEGIN` and `COMMIT`: it is one transaction anyway. */
+function statementsOf(script: string): readonly ScriptStatement[] {
+  if (script.includes('\0'))
+    throw invalidScript(
+      script.slice(0, script.indexOf('\0')).split('\n').length,
+      'it contains a NUL character.',
+      'If the file is UTF-16, pass its bytes instead of a string.',
+    );
+  const reader = new ScriptReader();
+  return [...reader.add(script), ...reader.end()].filter(
+    (one) => !isIgnoredCommand(one) && !isFrame(one.sql),
+  );
+}
+
+function isFrame(sql: string): boolean {
+  try {
+    return /^(?:begin|commit)$/.test(controlStatement(sql)?.kind ?? '');
+  } catch {
+    // The write reports the malformed statement.
+    return false;
   }
 }
 

@@ -1,0 +1,141 @@
+/** Decodes a script or CSV file: UTF-8, or UTF-16 with a byte order mark, gzipped or not. Anything else is rejected, and never guessed. */
+import { pipeline } from 'node:stream';
+import { createGunzip } from 'node:zlib';
+import { describeError } from '@cluster/core';
+import { type InputKind, invalidInput, invalidLine } from './import-errors.ts';
+
+/** A text, the bytes of a file, or a stream of either. */
+export type TextInput = string | Uint8Array | AsyncIterable<string | Uint8Array>;
+
+type Piece = string | Uint8Array;
+
+const pieceLength = 256 * 1024;
+const saveAsUtf8 = 'Save it as UTF-8.';
+const decompress = 'Decompress it first. Only gzip is read directly.';
+
+/** Formats by their first bytes, as Latin-1. */
+const otherFormats: readonly (readonly [start: string, name: string, advice: string])[] = [
+  [
+    'SQLite format 3',
+    'a SQLite database file',
+    'Pass the path of the uncompressed file to `cluster import`, or `dumpSqlite(path)` to importSql().',
+  ],
+  ['PK\x03\x04', 'a ZIP archive or an Excel workbook', 'Extract the file, or save the sheet as CSV.'],
+  ['\xD0\xCF\x11\xE0', 'an Excel workbook', 'Save the sheet as CSV.'],
+  ['BZh91AY&SY', 'compressed with bzip2', decompress],
+  ['\xFD7zXZ', 'compressed with xz', decompress],
+  ['\x28\xB5\x2F\xFD', 'compressed with Zstandard', decompress],
+  ['\xFF\xFE\0\0', 'encoded as UTF-32', saveAsUtf8],
+  ['\0\0\xFE\xFF', 'encoded as UTF-32', saveAsUtf8],
+];
+const signatureBytes = 16;
+
+/**
+ * The text in pieces, without a byte order mark.
+ * @throws ClusterError `SQL_ARGUMENT_INVALID`
+ */
+export async function* decodeText(input: TextInput, kind: InputKind): AsyncGenerator<string> {
+  const isWhole = typeof input === 'string' || input instanceof Uint8Array;
+  const { start, pieces } = await peek(isWhole ? piecesOf(input) : input);
+  if (start.startsWith('\x1F\x8B')) return yield* decodeText(gunzip(pieces), kind);
+  const decoder = new StrictDecoder(encodingOf(start), kind);
+  let isFirst = true;
+  for await (const piece of pieces) {
+    const text = typeof piece === 'string' ? piece : decoder.decode(piece);
+    if (text === '') continue;
+    yield isFirst ? text.replace(/^\uFEFF/, '') : text;
+    isFirst = false;
+  }
+  decoder.decode();
+}
+
+/** Reads the first bytes, as Latin-1, but not beyond a line break: the writer of a pipe may be waiting for a result. */
+async function peek(
+  input: AsyncIterable<Piece>,
+): Promise<{ readonly start: string; readonly pieces: AsyncIterable<Piece> }> {
+  const iterator = input[Symbol.asyncIterator]();
+  const read: Piece[] = [];
+  let start = '';
+  while (start.length < signatureBytes && !start.includes('\n')) {
+    const next = await iterator.next();
+    if (next.done === true) break;
+    read.push(next.value);
+    start += Buffer.from(next.value.slice(0, signatureBytes)).toString('latin1');
+  }
+  async function* pieces(): AsyncGenerator<Piece> {
+    try {
+      yield* read;
+      yield* { [Symbol.asyncIterator]: () => iterator };
+    } finally {
+      await iterator.return?.();
+    }
+  }
+  return { start, pieces: pieces() };
+}
+
+function encodingOf(start: string): string {
+  const [, name, advice] = otherFormats.find(([signature]) => start.startsWith(signature)) ?? [];
+  if (advice !== undefined) throw invalidInput(`The input is ${name}.`, advice);
+  if (start.startsWith('\xFF\xFE')) return 'UTF-16LE';
+  if (start.startsWith('\xFE\xFF')) return 'UTF-16BE';
+  if (start.split('\0').length > 2)
+    throw invalidInput(
+      'The input is binary, or UTF-16 that has no byte order mark or was read as UTF-8.',
+      saveAsUtf8,
+    );
+  return 'UTF-8';
+}
+
+async function* gunzip(pieces: AsyncIterable<Piece>): AsyncGenerator<Uint8Array> {
+  try {
+    // The iterator reports the error.
+    yield* pipeline(pieces, createGunzip(), () => undefined);
+  } catch (cause) {
+    if (!String((cause as { readonly code?: unknown }).code).startsWith('Z_')) throw cause;
+    throw invalidInput(
+      `The gzip data is truncated or corrupt: ${describeError(cause)}.`,
+      'Copy or create the file again.',
+      cause,
+    );
+  }
+}
+
+/** Fails at the first invalid byte, and names its line. */
+class StrictDecoder {
+  readonly #encoding: string;
+  readonly #kind: InputKind;
+  readonly #decoder: InstanceType<typeof TextDecoder>;
+  #line = 1;
+
+  constructor(encoding: string, kind: InputKind) {
+    this.#encoding = encoding;
+    this.#kind = kind;
+    this.#decoder = new TextDecoder(encoding, { fatal: true });
+  }
+
+  /** @param bytes undefined: the input has ended. */
+  decode(bytes?: Uint8Array): string {
+    try {
+      const text = this.#decoder.decode(bytes, { stream: bytes !== undefined });
+      this.#line += lineBreaks(text);
+      return text;
+    } catch {
+      // The piece may begin within a character.
+      const text = new TextDecoder(this.#encoding).decode(bytes).replace(/^\uFFFD+/, '');
+      throw invalidLine(
+        this.#kind,
+        this.#line + lineBreaks(text.slice(0, Math.max(0, text.indexOf('\uFFFD')))),
+        `the text is not valid ${this.#encoding}.`,
+        bytes === undefined || this.#encoding !== 'UTF-8'
+          ? 'The file is truncated or corrupt: create it again.'
+          : 'It has another encoding, probably Windows-1252 or Latin-1. Convert it, as with `iconv -f windows-1252 -t utf-8`.',
+      );
+    }
+  }
+}
+
+const lineBreaks = (text: string): number => text.split('\n').length - 1;
+
+async function* piecesOf(whole: Piece): AsyncGenerator<Piece> {
+  for (let at = 0; at < whole.length; at += pieceLength) yield whole.slice(at, at + pieceLength);
+}

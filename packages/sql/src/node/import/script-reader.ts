@@ -1,0 +1,128 @@
+/** Reads a script as the `sqlite3` shell does, for `cluster sql`, `importSql()` and `migrate()`. */
+import { sqlTokens } from '@cluster/transactions/thread';
+import { StatementSplitter } from '../../split.ts';
+import { decodeText, type TextInput } from './decode-text.ts';
+import { invalidInput, invalidScript } from './import-errors.ts';
+
+/** A statement of a script, or a dot command. */
+export interface ScriptStatement {
+  /** Without its leading comments and its semicolon. A dot command begins with its dot. */
+  readonly sql: string;
+  /** The line of the script on which it begins. */
+  readonly line: number;
+}
+
+/** Splits a script into statements and dot commands, in linear time. It takes the text in pieces of any size. */
+export class ScriptReader {
+  readonly #lineEndings: LineEndings;
+  readonly #lines: number[] = [];
+  readonly #splitter = new StatementSplitter((line) => this.#lines.push(line));
+
+  /** @param lineEndings only to recognise an import that an earlier release began. */
+  constructor(lineEndings: LineEndings = new LineEndings()) {
+    this.#lineEndings = lineEndings;
+  }
+
+  /**
+   * Yields the statements of a file or stream, as many as have arrived. It reads UTF-8, UTF-16 with a byte order mark, and gzip.
+   * @throws ClusterError `SQL_ARGUMENT_INVALID` for any other encoding.
+   */
+  static async *read(input: TextInput): AsyncGenerator<readonly ScriptStatement[]> {
+    const reader = new ScriptReader();
+    for await (const text of decodeText(input, 'script')) yield reader.add(text);
+    yield reader.end();
+  }
+
+  /** Whether a statement has begun, and has not ended. */
+  get isPartial(): boolean {
+    return this.#lines.length > 0;
+  }
+
+  /** Returns the statements that this piece completes. */
+  add(piece: string): ScriptStatement[] {
+    return this.#located(this.#splitter.add(this.#lineEndings.convert(piece)));
+  }
+
+  /**
+   * Returns the rest. The last statement needs no semicolon.
+   * @throws ClusterError `SQL_ARGUMENT_INVALID` if a comment has swallowed the script, because its lines end with CR alone.
+   */
+  end(): ScriptStatement[] {
+    if (!this.#lineEndings.hasLineFeed && hasCrInLastLine(this.#splitter.rest))
+      throw invalidInput(
+        'The lines of the script end with CR alone, so its first comment or dot command never ends.',
+        'Save it with LF or CRLF line endings.',
+      );
+    return this.#located(this.#splitter.end());
+  }
+
+  #located(statements: readonly string[]): ScriptStatement[] {
+    const lines = this.#lines.splice(0, statements.length);
+    return statements.map((text, at) => {
+      const [first] = sqlTokens(text);
+      return { sql: text.slice(first?.start), line: lines[at] ?? 1 };
+    });
+  }
+}
+
+/** Whether text follows a CR in a line comment or dot command at the end. */
+function hasCrInLastLine(rest: string): boolean {
+  let end = 0;
+  if (!/^\s*[#.]/.test(rest)) for (const token of sqlTokens(rest)) ({ end } = token);
+  const line = rest.slice(end).replaceAll(/\/\*.*?(?:\*\/|$)/gs, '');
+  return line.trim().includes('\r');
+}
+
+/** Only so much of the first line is examined for an open string. */
+const firstLineMax = 64 * 1024;
+
+/** If the first line ends with CRLF, outside a string, every CRLF becomes LF, also inside strings, as in `sqlite3`. Otherwise a CRLF is data. */
+export class LineEndings {
+  readonly #checksStrings: boolean;
+  #isCrlf: boolean | null = null;
+  #firstLine = '';
+  #carried = '';
+
+  constructor(checksStrings = true) {
+    this.#checksStrings = checksStrings;
+  }
+
+  get hasLineFeed(): boolean {
+    return this.#isCrlf !== null;
+  }
+
+  convert(piece: string): string {
+    const text = this.#carried + piece;
+    // The line feed may be in the next piece.
+    this.#carried = text.endsWith('\r') ? '\r' : '';
+    const complete = text.slice(0, text.length - this.#carried.length);
+    this.#isCrlf ??= this.#decide(complete);
+    return this.#isCrlf === true ? complete.replaceAll('\r\n', '\n') : complete;
+  }
+
+  #decide(text: string): boolean | null {
+    const end = text.indexOf('\n');
+    if (this.#firstLine.length <= firstLineMax) this.#firstLine += end === -1 ? text : text.slice(0, end + 1);
+    if (end === -1) return null;
+    const line = this.#checksStrings && this.#firstLine.length <= firstLineMax ? this.#firstLine : '';
+    return text[end - 1] === '\r' && Array.from(sqlTokens(line)).at(-1)?.end !== line.length;
+  }
+}
+
+/** Dot commands of `sqlite3` that change no data. */
+const displayCommands =
+  /^\.(?:bail|changes|dbconfig\s+defensive|echo|eqp|explain|headers?|mode|nullvalue|print|schema|separator|stats|tables|timeout|timer|width)\b/;
+
+/**
+ * Whether it is a dot command that an import or a migration can ignore.
+ * @throws ClusterError `SQL_NOT_ALLOWED` for any other dot command
+ */
+export function isIgnoredCommand({ sql, line }: ScriptStatement): boolean {
+  if (!sql.startsWith('.')) return false;
+  if (displayCommands.test(sql)) return true;
+  throw invalidScript(
+    line,
+    `the sqlite3 command ${sql.split(/\s/, 1).join()} is not supported.`,
+    'Run the script in sqlite3, and import the database file.',
+  );
+}

@@ -1,0 +1,135 @@
+/**
+ * The connection of `cluster sql`. A statement that needs no connection state is an ordinary query, which survives a failover and works on nodes of
+ * every release. The others run on a connection at one node: see `shell-service.ts`.
+ */
+import { ClusterError } from '@cluster/core';
+import { type QueryResult, transactionsError } from '@cluster/transactions';
+import { initialCounters } from '../../script.ts';
+import { isVacuum } from '../apply/vacuum.ts';
+import { defaultFlags } from '../clients/pragmas.ts';
+import { beginsWithControl } from '../sqlite/control-statements.ts';
+import { packRequest, readResponse, type ShellResult, type ShellState } from './shell-wire.ts';
+
+export type { ShellResult } from './shell-wire.ts';
+
+/** How a shell reaches the cluster. */
+export interface ShellCluster {
+  query(
+    sql: string,
+    options?: { readonly params?: readonly string[] },
+  ): Promise<ShellResult & Partial<Pick<QueryResult, 'lastInsertRowid'>>>;
+  /**
+   * Sends a request to `serveConnection` of a node's database, once.
+   * @param isPinned whether it must reach the same node as the previous request.
+   * @returns null if the node has no such connections.
+   */
+  connection(request: Uint8Array, isPinned: boolean): Promise<Uint8Array | null>;
+}
+
+/** A request carries at most so many statements and characters, or one statement. */
+const requestMax = { statements: 500, length: 256 * 1024 };
+
+/** Runs statements as one SQLite connection would, with transactions and PRAGMAs. */
+export class ShellConnection {
+  readonly #cluster: ShellCluster;
+  #state: ShellState = { counters: initialCounters, flags: defaultFlags, transaction: null };
+
+  constructor(cluster: ShellCluster) {
+    this.#cluster = cluster;
+  }
+
+  /** Whether a transaction is open. */
+  get isTransaction(): boolean {
+    return this.#state.transaction !== null;
+  }
+
+  /**
+   * Runs single statements in order, and yields their results.
+   * @throws ClusterError for the first that fails. The later ones have not run.
+   */
+  async *run(statements: readonly string[]): AsyncGenerator<ShellResult> {
+    for (let at = 0; at < statements.length;) {
+      const sql = statements[at] as string;
+      if (!this.#needsConnection(sql)) {
+        yield await this.#query(sql);
+        at++;
+        continue;
+      }
+      const request = packRequest({ state: this.#state, statements: this.#batchAt(statements, at) });
+      const bytes = await this.#cluster.connection(request, this.isTransaction).catch(inDoubt);
+      const { state, results, failure } =
+        bytes === null
+          ? { state: this.#state, results: [await this.#withoutConnection(sql)], failure: null }
+          : readResponse(bytes);
+      this.#state = state;
+      at += results.length;
+      yield* results;
+      if (failure !== null) throw new ClusterError(failure);
+    }
+  }
+
+  /** Rolls back an open transaction. If that fails, the node does so at the transaction's time limit. */
+  async close(): Promise<void> {
+    if (this.isTransaction)
+      await this.run(['ROLLBACK'])
+        .next()
+        .catch(() => undefined);
+  }
+
+  #needsConnection(sql: string): boolean {
+    const {
+      foreign_keys: checksKeys,
+      defer_foreign_keys: defersKeys,
+      legacy_alter_table: isLegacy,
+    } = this.#state.flags;
+    if (this.isTransaction || !checksKeys || defersKeys || isLegacy) return true;
+    return (
+      (beginsWithControl(sql) && !isVacuum(sql)) || /\b(?:last_insert_rowid|changes)\s*\(\s*\)/i.test(sql)
+    );
+  }
+
+  #batchAt(statements: readonly string[], from: number): string[] {
+    const next = statements.slice(from, from + (this.isTransaction ? requestMax.statements : 1));
+    let length = 0;
+    return next.filter((sql, at) => (length += sql.length) <= requestMax.length || at === 0);
+  }
+
+  async #query(sql: string): Promise<ShellResult> {
+    const { columns, rows, rowsAffected, lastInsertRowid } = await this.#cluster.query(sql);
+    const before = this.#state.counters;
+    if (rowsAffected > 0 || /^(?:INSERT|UPDATE|DELETE|REPLACE)\b/i.test(sql)) {
+      const counters = {
+        changes: BigInt(rowsAffected),
+        lastInsertRowid: BigInt(lastInsertRowid ?? before.lastInsertRowid),
+      };
+      this.#state = { ...this.#state, counters };
+    }
+    return { columns, rows, rowsAffected };
+  }
+
+  /** A PRAGMA that only reads is also a table-valued function. */
+  #withoutConnection(sql: string): Promise<ShellResult> {
+    const [, name, argument] = /^PRAGMA\s+(?:main\.)?(\w+)\s*(?:\(([^()]*)\))?$/i.exec(sql) ?? [];
+    if (name === undefined)
+      throw new ClusterError({
+        code: 'SQL_NODES_OUTDATED',
+        fault: 'caller',
+        message: 'The statement needs a connection, and the node offers none to this client.',
+        advice:
+          'Upgrade the node. A shard, a custom database and a custom Query handler have no connections.',
+      });
+    if (argument === undefined) return this.#cluster.query(`SELECT * FROM pragma_${name}`);
+    const value = argument.trim().replace(/^["'`[](.*)["'`\]]$/, '$1');
+    return this.#cluster.query(`SELECT * FROM pragma_${name}(?)`, { params: [value] });
+  }
+}
+
+/** A request that may have reached its node must not look like one that can be retried. */
+function inDoubt(cause: unknown): never {
+  if (!ClusterError.is(cause) || cause.fault === 'caller') throw cause;
+  throw transactionsError(
+    'MANAGER_TRANSACTION_UNKNOWN',
+    `The connection to the node failed. ${cause.message}`,
+    { cause },
+  );
+}
