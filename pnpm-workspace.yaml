@@ -5,6 +5,7 @@ catalog:
   '@arethetypeswrong/cli': 0.18.5
   '@chainsafe/libp2p-yamux': ^8.0.1
   '@grpc/grpc-js': ^1.14.7
+  '@jest/globals': ^30.5.2
   '@libsql/client': ^0.18.0
   '@libsql/kysely-libsql': ^0.4.1
   '@peculiar/x509': ^2.2.0
@@ -18,11 +19,13 @@ catalog:
   '@types/pg': ^8.23.1
   commander: 14.0.3
   csv-parse: ^7.0.3
+  croner: ^11.2.0
   drizzle-orm: ^0.45.4
   elkjs: ^0.13.0
   esbuild: ^0.28.2
   esbuild-wasm: ^0.28.2
   fast-check: ^4.10.2
+  jest: ^30.5.2
   kysely: ^0.28.21
   msgpackr: ^2.1.3
   nats: ^2.29.3
@@ -32,6 +35,7 @@ catalog:
   oxlint-tsgolint: 7.0.2007
   pg: ^8.23.1
   picocolors: ^1.1.1
+  pino: ^10.4.0
   playwright-core: ^1.66.1
   preact: ^11.3.0
   publint: 0.3.25
@@ -51,10 +55,12 @@ catalog:
 overrides:
   '@libsql/client': 'catalog:'
 allowBuilds:
+  '@parcel/watcher': false
   '@photostructure/sqlite': false
   esbuild: false
   msgpackr-extract: false
   protobufjs: false
+  unrs-resolver: false
 strictPeerDependencies: true
 engineStrict: true
 minimumReleaseAge: 0
