@@ -16,6 +16,7 @@ import {
   type DiskFile,
   type Done,
   type Metrics,
+  type NextWrite,
   parseConfig,
   runTask,
   type Task,
@@ -309,9 +310,7 @@ export class WriteAheadLog implements LogStorage {
     const markFile = this.#mark as HighWaterMark;
     const { mark, mustFlush } = this.#markAfter(group, chain.sequence, isFirst);
     const next = mustFlush ? undefined : markFile.asNextWrite(mark);
-    yield* this.#retry.flush(() =>
-      writeDurably(segment.file, segment.end, bytes, () => this.#flush('commit', segment.path), next),
-    );
+    yield* this.#writeFrame(segment, bytes, next);
     if (isFirst) {
       this.#flush('segmentName', this.#config.directory);
       yield* this.#syncNames();
@@ -323,6 +322,16 @@ export class WriteAheadLog implements LogStorage {
     for (const written of group) this.#obsolete.note(written, segment.highest);
     this.#bytesWritten?.add(bytes.length);
     if (writer.capacity > keptBufferBytes) this.#writer = new ByteWriter(64 * 1024);
+  }
+
+  *#writeFrame({ file, end, path }: OpenSegment, bytes: Uint8Array, next: NextWrite | undefined): Task<void> {
+    const note = (): void => this.#flush('commit', path);
+    if (file.writeDurably !== undefined)
+      return yield* this.#retry.flush(() => writeDurably(file, end, bytes, note, next));
+    // A copy-on-write file system needs space for allocated blocks, too.
+    yield* this.#retry.run(() => wait<void>((done) => file.write(end, bytes, done)));
+    note();
+    yield* wait<void>((done) => file.sync(done));
   }
 
   /** The high-water mark once this frame is durable. */
