@@ -1,26 +1,57 @@
 /** Backups on Node: writes them to a file, and sends them from the process of the node to the `backup` command. */
 import { randomBytes } from 'node:crypto';
-import { open, rm } from 'node:fs/promises';
+import { open, rm, stat } from 'node:fs/promises';
 import { createConnection, createServer, type Socket } from 'node:net';
+import { dirname } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { ClusterError, describeError, throwIfAborted } from '@cluster/core';
-import { renameDurably } from '@cluster/core/node';
+import { ClusterError, describeError, throwIfAborted, toPromise } from '@cluster/core';
+import { fileDisk, renameDurably } from '@cluster/core/node';
 import { type BackupLog, verifyBackup } from '@cluster/raft/node';
 import { asClusterError, managerError } from '../errors.ts';
 import type { BackupOptions } from '../replication/backup.ts';
 import { listenInFolder, socketOfRunning, whyUnreachable } from './data-socket.ts';
 
-/** Writes to a temporary file first. The backup gets its name only when it is complete and on the disk. */
-export async function writeBackupFile(path: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
+const mebibyte = 1024 * 1024;
+/** What a backup leaves free on the disk of a node, whose database rejects writes below half of it. */
+const reservedBytes = 32 * mebibyte;
+
+/**
+ * Writes to a temporary file first. The backup gets its name only when it is complete and on the disk.
+ * @param dataDir of a running node. If the file is on the same disk, it must leave that node space for writes.
+ */
+export async function writeBackupFile(
+  path: string,
+  bytes: AsyncIterable<Uint8Array>,
+  dataDir?: string,
+): Promise<void> {
   // A unique name, because two backups to the same path would write into the same temporary file.
   const part = `${path}.${randomBytes(4).toString('hex')}.part`;
   const file = await open(part, 'w', 0o600).catch((cause: unknown) => {
     throw managerError('MANAGER_BACKUP_FAILED', `Cannot write ${path}: ${describeError(cause)}.`, { cause });
   });
   try {
-    for await (const piece of bytes) await file.appendFile(piece);
+    const device =
+      dataDir === undefined
+        ? null
+        : await stat(dataDir).then(
+            ({ dev }) => dev,
+            () => null,
+          );
+    const isShared = device === (await file.stat()).dev;
+    let uncheckedBytes = 0;
+    for await (const piece of bytes) {
+      if (isShared && (uncheckedBytes += piece.length) >= mebibyte) {
+        uncheckedBytes = 0;
+        const free = await toPromise<number>((done) => fileDisk(dirname(part)).freeBytes?.(done));
+        if (free - piece.length < reservedBytes)
+          throw new Error(
+            `it would leave less than ${reservedBytes / mebibyte} MiB of disk space for the node's writes`,
+          );
+      }
+      await file.appendFile(piece);
+    }
     await file.sync();
     await file.close();
     await renameDurably(part, path);

@@ -214,7 +214,7 @@ export class ClusterNetworkManager extends PortableManager {
       markShared,
       knownSessions: knownSessionsFile(config, logger),
       seedsOf,
-      writeBackup: writeBackupFile,
+      writeBackup: (path, bytes) => writeBackupFile(path, bytes, config.dataDir),
     });
     manager.#renewal = renewal;
     manager.#admin = admin;

@@ -54,7 +54,7 @@ async function backUp(
   const bytes =
     file === '-'
       ? await writeToStandardOutput(backup())
-      : await interruptible((signal) => writeBackupFile(file, backup(signal))).then(
+      : await interruptible((signal) => writeBackupFile(file, backup(signal), dataDir)).then(
           () => statSync(file).size,
         );
   (file === '-' ? err : out)(

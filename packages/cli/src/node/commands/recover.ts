@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
+import { withElapsedTime } from '../transfer.ts';
 import { integers, usageError, words } from '../usage.ts';
 import { line } from '../safe-output.ts';
 import { openSurvivingDatabase } from '../surviving-database.ts';
@@ -14,7 +15,7 @@ interface Options {
 }
 
 /** Disaster recovery after the permanent loss of a quorum. */
-export const recoverCommand: MakeCommand = ({ out }, done) =>
+export const recoverCommand: MakeCommand = ({ out, err }, done) =>
   new Command('recover')
     .description(
       'recover from permanent quorum loss: create a new cluster from the most complete surviving data directory',
@@ -38,7 +39,7 @@ export const recoverCommand: MakeCommand = ({ out }, done) =>
         const { recoverLogs } = await import('@cluster/raft/node');
         const { dataFolderAt } = await import('@cluster/manager/node');
         const groups = shards.map((groupId) => ({ groupId, folder: 'shards' }));
-        const logs = await recoverLogs(await Promise.all(dataDirs.map(dataFolderAt)), {
+        const recovery = recoverLogs(await Promise.all(dataDirs.map(dataFolderAt)), {
           dataDir,
           nodeId,
           voters,
@@ -54,6 +55,7 @@ export const recoverCommand: MakeCommand = ({ out }, done) =>
             return openSurvivingDatabase(source, given ?? null, scratch);
           },
         });
+        const logs = await withElapsedTime('recovering', err, recovery);
         if (json) out(`${JSON.stringify({ dataDir, nodeId, voters, logs })}\n`);
         else {
           for (const { groupId, best, found } of logs) {

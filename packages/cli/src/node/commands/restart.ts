@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { line } from '../safe-output.ts';
+import { withElapsedTime } from '../transfer.ts';
 import { integer } from '../usage.ts';
 import { onNode } from './operate.ts';
 
@@ -32,7 +33,8 @@ export const restartCommand: MakeCommand = ({ out, err }, done) =>
       const { restartRunning } = await import('@cluster/manager/node');
       await restartRunning(data, {
         ...(soak === undefined ? {} : { soakMs: 1000 * soak }),
-        restart: (nodeId, epoch) => restartOne(run, nodeId, epoch),
+        restart: (nodeId, epoch) =>
+          withElapsedTime(`restarting ${nodeId}`, err, restartOne(run, nodeId, epoch)),
         onProgress: (progress) => {
           if (json) out(`${JSON.stringify(progress)}\n`);
           else err(line`${progress.step}${progress.nodeId === null ? '' : ` ${progress.nodeId}`}`);

@@ -1,0 +1,25 @@
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Done } from '@cluster/core';
+import { afterAll, expect, it, vi } from 'vitest';
+import { writeBackupFile } from '../../src/node/backup-file.ts';
+
+vi.mock('@cluster/core/node', async (original) => ({
+  ...(await original<object>()),
+  fileDisk: () => ({ freeBytes: (done: Done<number>) => done({ ok: true, value: 30 * 2 ** 20 }) }),
+}));
+const folder = mkdtempSync(join(tmpdir(), 'backup-space-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+async function* twoMebibytes(): AsyncGenerator<Uint8Array> {
+  yield* [new Uint8Array(2 ** 20), new Uint8Array(2 ** 20)];
+}
+
+it("leaves a node's disk the space for its writes, and may fill any other", async () => {
+  await expect(writeBackupFile(join(folder, 'a'), twoMebibytes(), folder)).rejects.toThrow(
+    'less than 32 MiB',
+  );
+  await writeBackupFile(join(folder, 'b'), twoMebibytes());
+  expect(readdirSync(folder)).toEqual(['b']);
+});
