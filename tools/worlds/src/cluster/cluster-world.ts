@@ -13,7 +13,7 @@ const mustHappen = [
   ['restartNode', 'restartAll', 'replaceDisk', 'scaleOut', 'scaleIn', 'moveNode', 'rollingRestart'],
   ['nemesis', 'killTolerated', 'breakLink', 'cutOffMinority', 'outage', 'loseDisk', 'loseQuorum'],
   ['fillDisks', 'failDisks', 'corruptLog', 'corruptDatabase', 'backup', 'restore', 'restoreWrongBackup'],
-  ['restoreStaging', 'startEmptyCluster'],
+  ['restoreStaging', 'startEmptyCluster', 'wipeQuorum'],
 ].flat();
 
 export const clusterWorld: BundledKind = {

@@ -10,7 +10,7 @@ import { type Machine, namesOf } from './machine.ts';
 import { pick, sample } from './mix.ts';
 import { copyDatabases } from './node-process.ts';
 import type { Backup, Operator } from './operator.ts';
-import { type Procedure, whenTolerant } from './procedures.ts';
+import { isRedundant, type Procedure, whenTolerant } from './procedures.ts';
 import { scan } from './sql-workload.ts';
 
 /** Replaces the disk of a machine by the data directory that a command writes. */
@@ -92,11 +92,11 @@ async function resumeClients(operator: Operator, voters: readonly Machine[]): Pr
   return lists;
 }
 
-/** Sometimes the operator restores one voter from the wrong backup. */
-export const restore: Procedure = async (operator) => {
+/** @param mayErr the operator restores one voter from the wrong backup. */
+async function restore(operator: Operator, mayErr: boolean): Promise<void> {
   const { backups, deployment, prng } = operator;
   if (backups.length === 0 || prng.chance(0.7)) await takeBackup(operator);
-  const errs = deployment.mix.voters >= 3 && prng.chance(0.4);
+  const errs = mayErr && isRedundant(operator);
   if (errs && backups.length < 2) await takeBackup(operator);
   const [chosen, other] = sample(prng, backups.slice(-2), 2);
   if (chosen === undefined) return;
@@ -126,7 +126,7 @@ export const restore: Procedure = async (operator) => {
   const anomaly = chosen.history.anomaly();
   if (anomaly !== null) await deployment.fail(invariants.backupConsistent, anomaly);
   chosen.read.steps.length = 0;
-};
+}
 
 function recoverFrom(deployment: Deployment, survivor: Machine): Promise<void> {
   const { databases, world } = deployment;
@@ -152,8 +152,8 @@ function recoverFrom(deployment: Deployment, survivor: Machine): Promise<void> {
   );
 }
 
-/** All voters but one are lost for good. Its status must name `cluster recover`. */
-export const loseQuorum: Procedure = async (operator) => {
+/** All voters but one are lost for good, or return with empty disks. The status of the survivor must name `cluster recover`. */
+async function loseQuorum(operator: Operator, returnWiped: boolean): Promise<void> {
   const { deployment, prng } = operator;
   const status = await whenTolerant(operator);
   if (status === null) return;
@@ -162,10 +162,12 @@ export const loseQuorum: Procedure = async (operator) => {
     Promise.all(deployment.databases.map((one) => scan(manager, one))),
   );
   if (!hasShards.ok) return;
-  operator.did('loseQuorum', `${survivor.name} survives`);
+  operator.did(returnWiped ? 'wipeQuorum' : 'loseQuorum', `${survivor.name} survives`);
   deployment.disturb();
-  for (const machine of lost) machine.kill(true);
-  await operator.expect(invariants.recovers, 90_000, async () => {
+  deployment.expectsErrors = true;
+  for (const machine of lost) machine.wipe();
+  if (returnWiped) for (const machine of lost) operator.start(machine);
+  await operator.expect(invariants.recovers, 60_000, async () => {
     const seen = await operator.status(survivor);
     const text = [
       seen?.survives?.advice,
@@ -175,7 +177,10 @@ export const loseQuorum: Procedure = async (operator) => {
       ? null
       : `the quorum is lost for good, and ${survivor.name} says: ${text}`;
   });
-  const machines = [...(await endCluster(operator)), ...lost.map(() => deployment.add({}))];
+  const machines = [
+    ...(await endCluster(operator)),
+    ...(returnWiped ? [] : lost.map(() => deployment.add({}))),
+  ];
   await recoverFrom(deployment, survivor);
   operator.hasLostDecisions = true;
   deployment.form = 'expect';
@@ -188,4 +193,11 @@ export const loseQuorum: Procedure = async (operator) => {
   }
   await resumeClients(operator, [survivor]);
   operator.hasLostDecisions = false;
-};
+}
+
+export const disasters = {
+  restore: (operator) => restore(operator, false),
+  restoreWrongBackup: (operator) => restore(operator, true),
+  loseQuorum: (operator) => loseQuorum(operator, false),
+  wipeQuorum: (operator) => loseQuorum(operator, true),
+} satisfies Record<string, Procedure>;

@@ -5,8 +5,9 @@ import { DatabaseSync } from '@photostructure/sqlite';
 import type { Prng } from '@cluster/core';
 import { restoreTo, takeBackup } from './disaster-recovery.ts';
 import { invariants } from './invariants.ts';
-import { namesOf } from './machine.ts';
+import { type Machine, namesOf } from './machine.ts';
 import { pick, sample } from './mix.ts';
+import type { Operator } from './operator.ts';
 import { type Procedure, reconfigure, victimIn, whenTolerant } from './procedures.ts';
 import { elementPrefix } from './sql-workload.ts';
 
@@ -54,8 +55,8 @@ function corruptRow(path: string, prng: Prng, isInspected: boolean): void {
   if (at !== undefined) writeFileSync(path, bytes.fill('X', at, at + 1));
 }
 
-/** A file of a crashed node is corrupt: a page of a database, or a file of a Raft log. */
-const corruptDisk: Procedure = async (operator) => {
+/** Kills a node, and corrupts its files before it starts again. */
+async function corruptWhileDown(operator: Operator, corrupt: (machine: Machine) => void): Promise<void> {
   const { deployment, prng } = operator;
   const status = await whenTolerant(operator);
   if (status === null) return;
@@ -63,23 +64,32 @@ const corruptDisk: Procedure = async (operator) => {
   deployment.disturb();
   deployment.expectsErrors = true;
   machine.kill();
-  const disk = deployment.world.diskOf(machine.name);
-  const file = prng.pick(disk.names.files().filter((path) => /(?:^|\/)(?:wal|snapshots)\b/.test(path)));
-  if (file !== undefined && prng.chance(0.5)) {
+  corrupt(machine);
+  await operator.wait(prng.exponential(1000));
+  operator.start(machine);
+}
+
+const corruptLog: Procedure = (operator) =>
+  corruptWhileDown(operator, ({ name }) => {
+    const { deployment, prng } = operator;
+    const disk = deployment.world.diskOf(name);
+    const file = prng.pick(disk.names.files().filter((path) => /(?:^|\/)(?:wal|snapshots)\b/.test(path)));
+    if (file === undefined) return;
     const how = pick(prng, ['flip', 'zero', 'truncate', 'delete'] as const);
-    operator.did('corruptLog', `${machine.name}: ${how} ${file}`);
+    operator.did('corruptLog', `${name}: ${how} ${file}`);
     disk.damage(file, how);
-  } else {
-    const [{ name }, isInspected] = [pick(prng, deployment.databases), prng.chance(0.5)];
+  });
+
+const corruptDatabase: Procedure = (operator) =>
+  corruptWhileDown(operator, (machine) => {
+    const { deployment, prng } = operator;
+    const [{ name }, isInspected] = [pick(prng, deployment.databases), prng.chance(0.6)];
     operator.did(
       'corruptDatabase',
       `${machine.name}: ${name}${isInspected ? ', after sqlite3 has read it' : ''}`,
     );
     machine.beforeStart = (directory) => corruptRow(join(directory, name, 'data.db'), prng, isInspected);
-  }
-  await operator.wait(prng.exponential(1000));
-  operator.start(machine);
-};
+  });
 
 /** A machine is down for long. It may be replaced meanwhile, and it may never return. */
 const loseMachine: Procedure = async (operator) => {
@@ -147,10 +157,10 @@ const cutOffMinority: Procedure = async (operator) => {
 };
 
 /** A second cluster finds this one: staging, restored from a backup with the old `join` list, or new nodes that have met each other first. */
-const meetStranger: Procedure = async (operator) => {
+async function meetStranger(operator: Operator, isRestored: boolean): Promise<void> {
   const { deployment, prng } = operator;
   if (deployment.members.length > 8 || (await operator.whenReady()) === null) return;
-  const backup = prng.chance(0.5) ? await takeBackup(operator) : undefined;
+  const backup = isRestored ? await takeBackup(operator) : undefined;
   const voters = { expect: 3, replaceAfterMs: deployment.mix.replaceAfterMs };
   const strangers = [1, 2, 3].map(() => deployment.add({ voters }, true));
   const production = deployment.seedsAmong(deployment.members);
@@ -172,14 +182,16 @@ const meetStranger: Procedure = async (operator) => {
     if (!backup) await reconfigure(operator, 'remove', machine);
     await machine.shutDown();
   }
-};
+}
 
 export const incidents = {
   failDisks,
   loseDisk,
-  corruptDisk,
+  corruptLog,
+  corruptDatabase,
   loseMachine,
   breakLink,
   cutOffMinority,
-  meetStranger,
-};
+  restoreStaging: (operator) => meetStranger(operator, true),
+  startEmptyCluster: (operator) => meetStranger(operator, false),
+} satisfies Record<string, Procedure>;

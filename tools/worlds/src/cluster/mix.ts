@@ -51,6 +51,8 @@ export interface Mix {
   readonly isAged: boolean;
   /** The default of 50 ms costs more. */
   readonly heartbeatMs: number;
+  /** A node is killed as soon as a growing cluster reports that it tolerates that. */
+  readonly killsEarly: boolean;
   readonly workloads: readonly Workload[];
   /** The mean pause of a client between two operations. */
   readonly thinkMs: number;
@@ -97,6 +99,7 @@ export function drawMix(prng: Prng): Mix {
     hasQuorum: form === 'listed' && voters >= 3 && prng.chance(0.3),
     isAged: prng.chance(0.5),
     heartbeatMs: prng.chance(0.2) ? 50 : 100,
+    killsEarly: prng.chance(0.4),
     workloads: [...new Set<Workload>(['statements', ...drawn])],
     thinkMs: pick(prng, [1000, 3000]) * Math.max(1, nodes / 3),
     faultWeights: Object.fromEntries(faults.map((name) => [name, enabled.includes(name) ? 1 : 0])),

@@ -1,9 +1,132 @@
 /** Bugs that the product has had. Each is planted again by undoing its fix in the bundle. */
 import type { Patch } from './build.ts';
+import { invariants } from './invariants.ts';
+import type { Action, Plan } from './plan.ts';
 
 export interface ClusterMutant {
   readonly name: string;
   readonly patches: readonly Patch[];
+  /** It shows as a violation of one of these. */
+  readonly breaks: readonly string[];
+  /** Whether a seed draws what the bug needs. A search skips the others. */
+  readonly needs: (plan: Plan) => boolean;
 }
 
-export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {};
+/** Makes the function or method whose declaration starts with `head` begin with this statement. */
+const prepend = (file: string, head: string, statement: string): Patch => ({
+  file,
+  find: new RegExp(String.raw`^\s*(?:export )?(?:async )?${head}\([\s\S]*?\)(?::.*)? \{$`, 'm'),
+  replace: `$& ${statement};`,
+});
+
+const startsWith = ({ rounds }: Plan, action: Action, times = 1): boolean =>
+  (rounds[0]?.actions.filter((one) => one === action).length ?? 0) >= times;
+
+const isQuiet = ({ rounds }: Plan): boolean => rounds[0]?.test !== 'nemesis';
+
+export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
+  failedLogForgotten: {
+    name: 'a failed Raft log is announced as no log, so the other nodes bootstrap an empty cluster',
+    patches: [
+      prepend(
+        'bootstrap/node-bootstrap.ts',
+        '#localLog',
+        'if (this.#options.replicas.failure !== null) return null',
+      ),
+      prepend('bootstrap/survey.ts', 'function lostVoters', 'return []'),
+    ],
+    breaks: [invariants.dataKept],
+    needs: (plan) => startsWith(plan, 'failDisks') && plan.form === 'unset' && !plan.sealsBootstrap,
+  },
+  emptyClusterWins: {
+    name: 'three empty nodes fence a smaller cluster with data',
+    patches: [
+      prepend('bootstrap/node-bootstrap.ts', '#usage', "if (arguments[0].voters.length > 1) return 'some'"),
+    ],
+    breaks: [invariants.strangerHarmless],
+    needs: (plan) => startsWith(plan, 'startEmptyCluster') && plan.voters === 1,
+  },
+  stagingWins: {
+    name: 'a restored cluster can fence its source',
+    patches: [prepend('bootstrap/precedence.ts', 'function isRestoreOf', 'return false')],
+    breaks: [invariants.strangerHarmless, invariants.recovers],
+    needs: (plan) => startsWith(plan, 'restoreStaging') && plan.voters === 1,
+  },
+  backupsMixed: {
+    name: 'voters that were restored from different backups accept each other',
+    patches: [prepend('core/storage-identity.ts', 'get origin', 'return 0')],
+    breaks: [invariants.serializable, invariants.backupConsistent],
+    needs: (plan) => startsWith(plan, 'restoreWrongBackup') && plan.voters === 3,
+  },
+  readyWithoutVote: {
+    name: 'a voter on a new disk is ready and counts for survives() before it has its data and its vote',
+    patches: [
+      prepend('health/health-check.ts', 'function voteChecks', 'return []'),
+      {
+        file: 'replication/fault-tolerance.ts',
+        find: "replicaIn(reports.get(id), group)?.state === 'voting'",
+        replace: 'reports.has(id)',
+      },
+    ],
+    breaks: [invariants.available, invariants.recovers, invariants.tolerant],
+    needs: (plan) => startsWith(plan, 'replaceDisk', 2) && plan.voters === 3 && plan.isAged,
+  },
+  controlStoreIgnored: {
+    name: 'survives() counts only the voters of the data group',
+    patches: [
+      {
+        file: 'replication/fault-tolerance.ts',
+        find: '[...groups].flatMap',
+        replace: '[dataGroupName].flatMap',
+      },
+    ],
+    breaks: [invariants.tolerant],
+    needs: (plan) => plan.killsEarly && plan.form === 'alone' && plan.workloads.includes('locks'),
+  },
+  recoveryNotAdvised: {
+    name: 'the status advises waiting where only `cluster recover` helps',
+    patches: [prepend('health/survival.ts', 'function recoveryAdvice', 'return null')],
+    breaks: [invariants.recovers],
+    needs: (plan) => startsWith(plan, 'wipeQuorum') && plan.voters === 3,
+  },
+  corruptPageAdopted: {
+    name: 'a database whose checksums are outdated is trusted although healthy replicas exist',
+    patches: [prepend('replication/unverified-replica.ts', 'function verdictOn', "return 'accept'")],
+    breaks: [invariants.serializable],
+    needs: (plan) => startsWith(plan, 'corruptDatabase') && plan.voters === 3 && plan.shards === 0,
+  },
+  leaversNotReplaced: {
+    name: 'a voter that has left is not replaced while the next one waits to leave',
+    patches: [prepend('leave/leave-permits.ts', 'get isBlocking', 'return false')],
+    breaks: [invariants.available],
+    needs: (plan) =>
+      startsWith(plan, 'scaleIn', 2) &&
+      isQuiet(plan) &&
+      plan.form === 'expect' &&
+      plan.voters === 3 &&
+      plan.spareMs > 0 &&
+      plan.replaceAfterMs > plan.spareMs,
+  },
+  removedBeforePromotion: {
+    name: 'adding one node and removing another passes through two voters',
+    patches: [
+      prepend('voters/autopilot.ts', 'function successorOf', 'return null'),
+      { file: 'voters/autopilot-engine.ts', find: /surplus: \d+/, replace: 'surplus: 0' },
+    ],
+    breaks: [invariants.votersKept],
+    needs: (plan) =>
+      startsWith(plan, 'moveNode') && isQuiet(plan) && plan.form === 'expect' && plan.voters === 3,
+  },
+  searchEnded: {
+    name: 'after all voters have left and restarted, nodes do not find each other again',
+    patches: [prepend('bootstrap/rejoin.ts', 'refresh', 'return')],
+    breaks: [invariants.recovers],
+    needs: (plan) => startsWith(plan, 'restartAll') && isQuiet(plan) && plan.nodes > plan.voters,
+  },
+  cutOffSpareReady: {
+    name: 'a spare on the minority side stays ready',
+    patches: [{ file: 'health/health-check.ts', find: 'check(hasLeader,', replace: 'check(true,' }],
+    breaks: [invariants.unreadyWhenCutOff],
+    needs: (plan) => startsWith(plan, 'cutOffMinority') && plan.voters === 3 && plan.nodes > 3,
+  },
+};

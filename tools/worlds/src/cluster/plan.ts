@@ -1,12 +1,12 @@
 /** What a seed has drawn before it runs. It does not depend on the code under test, so a sweep can skip the seeds that cannot matter to it. */
 import { Prng } from '@cluster/core';
-import { backup, loseQuorum, restore } from './disaster-recovery.ts';
+import { backup, disasters } from './disaster-recovery.ts';
 import { incidents } from './incidents.ts';
 import { drawMix, type Mix, pick, sample } from './mix.ts';
 import { procedures } from './procedures.ts';
 
 const planned = { ...procedures, backup };
-const unplanned = { ...incidents, restore, loseQuorum };
+const unplanned = { ...incidents, ...disasters };
 export const actions = { ...planned, ...unplanned };
 export type Action = keyof typeof actions;
 

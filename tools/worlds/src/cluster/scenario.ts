@@ -85,7 +85,7 @@ async function form(operator: Operator): Promise<void> {
   await storm;
   if (mix.form === 'grown')
     for (const machine of machines.slice(1, mix.voters)) await reconfigure(operator, 'add', machine);
-  if (clients.isActive && prng.chance(0.5)) await killIfTolerated(operator);
+  if (clients.isActive && mix.killsEarly) await killIfTolerated(operator);
   await operator.settle();
   if (!clients.isActive) await createTables(operator, first);
   deployment.isFormed = true;
