@@ -56,7 +56,7 @@ export class SeedSearch {
     const { join, joinCluster, knowsOthers, onAttempt, onRefused, resolve } = this.#options;
     try {
       if (!knowsOthers()) await joinCluster(await resolve(join));
-      this.#problem = null;
+      this.#problem = knowsOthers() ? null : `only this node answers at ${join.join(', ')}`;
       onAttempt(!knowsOthers());
       return knowsOthers();
     } catch (error) {

@@ -96,7 +96,9 @@ function repairAdvice(
     // Only a majority can remove a voter.
     if (marginOf(weakest) >= 0)
       return `Restart ${down.join(', ')}, or remove the nodes that will not return.`;
-    const cause = gossipProblem ?? 'Check the network, and restart them if they are down.';
+    const cause =
+      gossipProblem ??
+      'Check the network, and restart them if they are down. If they are lost for good, run `cluster recover`.';
     return `This node cannot reach ${down.join(', ')}. ${cause}`;
   }
   const unable = [...new Set([...voters.map(({ id }) => id), ...weakest.voters])].filter(

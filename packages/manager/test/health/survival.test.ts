@@ -34,7 +34,10 @@ describe('the voters survive', () => {
     ['-', 'Add voters: three tolerate the failure of one.'],
     ['- - -', null],
     ['- -! -', 'Restart n2, or remove the nodes that will not return.'],
-    ['-! -! -', 'This node cannot reach n1, n2. Check the network, and restart them if they are down.'],
+    [
+      '-! -! -',
+      'This node cannot reach n1, n2. Check the network, and restart them if they are down. If they are lost for good, run `cluster recover`.',
+    ],
     ['east east west', 'Writes stop if east fails. Add 2 more voters in a third datacenter.'],
     ['east east west west', 'Writes stop if east or west fails. Add a fifth voter in a third datacenter.'],
     ['east east west west north', null],
