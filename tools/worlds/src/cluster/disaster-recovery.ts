@@ -173,9 +173,8 @@ async function loseQuorum(operator: Operator, returnWiped: boolean): Promise<voi
       seen?.survives?.advice,
       ...(seen?.nodes ?? []).flatMap(({ health }) => health?.reasons ?? []),
     ].join('; ');
-    return /\brecover\b/.test(text)
-      ? null
-      : `the quorum is lost for good, and ${survivor.name} says: ${text}`;
+    const advice = returnWiped ? /waiting does not help.*cluster recover/ : /cluster recover/;
+    return advice.test(text) ? null : `the quorum is lost for good, and ${survivor.name} says: ${text}`;
   });
   const machines = [
     ...(await endCluster(operator)),
