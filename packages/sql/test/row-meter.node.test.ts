@@ -124,6 +124,34 @@ it('a join sees the writes of its transaction, its changed view, and its tempora
   expect(inWriteTransaction(pairs, 'CREATE TEMP TABLE users (id)', pairs)).toBe(mayBeLong);
 });
 
+it.each([
+  ['UPDATE orders SET total = (SELECT count(*) FROM items WHERE of_order = id) + 100 WHERE user = 1', 10],
+  ['UPDATE orders SET total = total + 100 FROM items WHERE of_order = id AND n = 2 AND user IN (1, 2)', 6],
+  ['INSERT INTO orders (total) SELECT 100 FROM orders JOIN items ON of_order = id WHERE user = 1', 13],
+  ['WITH own AS (SELECT what FROM lines WHERE who = 1) INSERT INTO orders (total) SELECT 100 FROM own', 13],
+])('%s runs once, without a dry run', (sql, rows) => {
+  expect(inWriteTransaction(sql)).toMatchObject({ rowsAffected: rows });
+  const changed = inWriteTransaction(sql, 'SELECT count(*) FROM orders WHERE total BETWEEN 100 AND 199');
+  expect(changed).toMatchObject({ rows: [[BigInt(rows)]] });
+});
+
+it.each([
+  'INSERT INTO users (name) SELECT a.id FROM orders a, orders b, orders c, orders d',
+  'UPDATE orders SET total = (SELECT count(*) FROM orders a, orders b, orders c WHERE a.id <> orders.id)',
+  'WITH x AS (SELECT 1) UPDATE orders SET total = (SELECT count(*) FROM main.orders a, main.orders b WHERE a.id <> orders.id)',
+  'WITH RECURSIVE n (x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n) INSERT INTO users (name) SELECT x FROM n, orders WHERE id = -x',
+])('%s is stopped, and leaves nothing', (sql) => {
+  expect(inWriteTransaction(sql)).toBe(mayBeLong);
+  const state = 'SELECT (SELECT count(*) FROM users), max(total), changes() FROM orders';
+  expect(inWriteTransaction(sql, state)).toMatchObject({ rows: [[100n, 6, 0n]] });
+});
+
+it('a trial that rolls its transaction back reports the error of the write', () => {
+  const sql =
+    'INSERT OR ROLLBACK INTO users (id) SELECT user FROM orders JOIN items ON of_order = id WHERE user = 1';
+  expect(inWriteTransaction(sql)).toMatchObject({ error: 'UNIQUE constraint failed: users.id' });
+});
+
 it('a join in a two-phase commit needs no dry run', () => {
   const { results } = replica.engine.rehearse(
     [{ sql: cheap[6] ?? '', params: [] }],

@@ -43,6 +43,8 @@ const linearFunctions =
 const dataListSize = 1000;
 
 const isFunction = ({ opcode }: Operation): boolean => /^(Pure)?Func(tion)?$/.test(opcode);
+const isMeter = (operation: Operation): boolean =>
+  isFunction(operation) && operation.p4 === `${rowMeter}(-1)`;
 const isStep = ({ opcode }: Operation): boolean => opcode === 'Next' || opcode === 'Prev';
 
 /**
@@ -66,7 +68,7 @@ export function isBoundedProgram(
     if (isListStep && !sorted.has(p1)) iterations *= sizeOfList(program, p1);
     if (opcode === 'EndCoroutine') iterations *= yieldsOf(program, p1);
     let next: readonly number[] | null;
-    if (isFunction(operation) && p4 === `${rowMeter}(-1)`) next = [];
+    if (isMeter(operation)) next = [];
     else if (isFunction(operation))
       next = limits.allowsAnyFunction || linearFunctions.test(p4 ?? '') ? [addr + 1] : null;
     else if (opcode === 'ResultRow' && until === 'row') next = [];
@@ -79,6 +81,20 @@ export function isBoundedProgram(
     edges.push(next);
   }
   return isAcyclic(edges);
+}
+
+/**
+ * Whether the loop is over a short list of values, or each iteration begins with a call of the meter.
+ * @param loop the operation that ends it.
+ */
+export function isLimitedLoop(program: readonly Operation[], loop: Operation): boolean {
+  const isList =
+    isStep(loop) && program.some(({ opcode, p1 }) => opcode === 'OpenEphemeral' && p1 === loop.p1);
+  if (isList) return sizeOfList(program, loop.p1) < dataListSize;
+  const first = program
+    .slice(loop.p2, loop.addr)
+    .find(({ opcode }) => !quick.has(opcode) && !/^Idx[GL][ET]$/.test(opcode));
+  return first !== undefined && isMeter(first);
 }
 
 /** Null: the operation may take long. */

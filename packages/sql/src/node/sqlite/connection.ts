@@ -182,12 +182,15 @@ export class Connection {
   }
 
   /** Compiles a user's query. Do not run it after a schema change, because SQLite then recompiles it without the authorizer. */
-  prepareQuery(sql: string): {
+  prepareQuery(
+    sql: string,
+    purpose: Purpose = 'query',
+  ): {
     readonly statement: PreparedStatement;
     readonly sources: ReadonlySet<string>;
   } {
     this.#effects = noEffects();
-    const statement = this.#compiling('query', () => this.database.prepare(sql));
+    const statement = this.#compiling(purpose, () => this.database.prepare(sql));
     return { statement, sources: this.#effects.readsFrom };
   }
 

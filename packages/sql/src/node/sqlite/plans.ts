@@ -32,12 +32,7 @@ export interface Operation {
 /** @param operations of the statement, and then of the programs that it runs for a row: triggers, and actions of foreign keys. */
 export function isProportional(plan: readonly PlanStep[], operations: readonly Operation[]): boolean {
   if (plan.some(({ detail }) => detail === 'RECURSIVE STEP')) return false;
-  const programs: Operation[][] = [];
-  for (const operation of operations) {
-    if (operation.addr === 0) programs.push([]);
-    programs.at(-1)?.push(operation);
-  }
-  const [main = [], ...perRow] = programs;
+  const [main = [], ...perRow] = programsOf(operations);
   // The plan does not tell whether an index is unique, and the program has loops that cost nothing. So both have to show the nesting.
   if (depthOf(plan, 0, mayRepeat(plan, 1)) > 1 && nestingOf(main, loopsIn(main)) > 1) return false;
   // SQLite tells no plans of these programs.
@@ -45,6 +40,43 @@ export function isProportional(plan: readonly PlanStep[], operations: readonly O
   const scanning = perRow.filter((program) => scansIn(program).length > 0);
   const isChain = scanning.length > 1 && scanning.some(firesInScan);
   return depthOf(plan, 0) + Math.max(0, ...perRow.map(scanDepthOf)) + Number(isChain) <= 1;
+}
+
+function programsOf(operations: readonly Operation[]): readonly (readonly Operation[])[] {
+  const programs: Operation[][] = [];
+  for (const operation of operations) {
+    if (operation.addr === 0) programs.push([]);
+    programs.at(-1)?.push(operation);
+  }
+  return programs;
+}
+
+/**
+ * Whether the work of a write is proportional to the data, apart from loops that are limited in another way.
+ * @param isLimited takes the program, and the operation that ends a loop.
+ */
+export function isProportionalApartFrom(
+  operations: readonly Operation[],
+  isLimited: (program: readonly Operation[], loop: Operation) => boolean,
+): boolean {
+  const [main = [], ...perRow] = programsOf(operations);
+  if (scanDepthOf(main) === Infinity) return false;
+  if (perRow.some((program) => scanDepthOf(program) > 0 || nestingOf(program, loopsIn(program)) > 2))
+    return false;
+  const loops = loopsIn(main).filter((loop) => !isLimited(main, loop));
+  const hasOne = loops.filter(({ opcode }) => opcode !== 'Goto').length <= 1;
+  // A loop in a subroutine does not stand inside the loop that calls it.
+  return nestingOf(main, loops) <= 1 && (hasOne || main.every(({ opcode }) => opcode !== 'Gosub'));
+}
+
+/** Whether two programs open the same tables and indexes, and move through them in the same way. */
+export function haveSameAccess(one: readonly Operation[], other: readonly Operation[]): boolean {
+  const accessOf = (program: readonly Operation[]): string =>
+    program
+      .filter(({ opcode }) => /^(Open|Reopen|Seek|Idx[GL]|Rewind|Last|V?Next|Prev)/.test(opcode))
+      .map(({ opcode, p2 }) => (/^(OpenRead|OpenWrite|ReopenIdx)$/.test(opcode) ? p2 : opcode))
+      .join();
+  return accessOf(one) === accessOf(other);
 }
 
 /** Finds rows by an index, of which there may be many. */

@@ -4,14 +4,17 @@
  * Whether a join or an aggregate is cheap depends on the data, and only running it shows that. So each of its tables is shadowed by a common table
  * expression that calls a function for each visited row, and that function throws at the limit. The query runs in this form only if its bytecode shows
  * that no loop escapes the function: see `bounded-programs.ts`. Recursive and window queries and virtual tables fail that check.
+ *
+ * The Raft log gets a write as its client sent it. So a write runs under the meter only as a trial, which takes the place of a dry run.
  */
 import type { SqlValue } from '@cluster/transactions';
 import { sqlTokens } from '@cluster/transactions/thread';
 import { mayBeLong, type SqlColumn, type SqlResult } from '../../results.ts';
 import type { Statement } from '../../statements.ts';
-import { isBoundedProgram, type ProgramLimits, rowMeter } from './bounded-programs.ts';
+import { isBoundedProgram, isLimitedLoop, type ProgramLimits, rowMeter } from './bounded-programs.ts';
 import type { Connection } from './connection.ts';
 import { withCommonTables } from './internal-tables.ts';
+import { haveSameAccess, isProportionalApartFrom } from './plans.ts';
 import { quotedName, rowIdOf } from './row-ids.ts';
 
 const threadLimits: ProgramLimits = { operationsMax: 20_000, iterationsMax: 20_000, allowsAnyFunction: true };
@@ -58,7 +61,7 @@ export class RowMeter {
   }
 
   /**
-   * Runs a query in a worker thread, inside an open SQLite transaction.
+   * Runs a statement in a worker thread, inside an open SQLite transaction. The caller has to undo a write.
    * @param schema a number that changes with the schema.
    * @returns `mayBeLong` if it cannot be metered, or was stopped.
    */
@@ -68,9 +71,11 @@ export class RowMeter {
     { resultBytesMax, visitsMax, schema }: Record<'resultBytesMax' | 'visitsMax' | 'schema', number>,
   ): SqlResult {
     this.start(visitsMax, threadTimeMaxMs);
-    const metered = this.#find(query.sql, schema);
+    const metered = this.#find(query, schema);
     if (metered === null) return mayBeLong;
-    const result = this.#connection.execute({ ...query, sql: metered.sql }, values, resultBytesMax, 'query');
+    // A real write may not call the meter.
+    const purpose = query.readOnly ? 'query' : 'describe';
+    const result = this.#connection.execute({ ...query, sql: metered.sql }, values, resultBytesMax, purpose);
     if (!result.ok) return this.hasStopped ? mayBeLong : result;
     if (result.columns.length === 0) return result;
     const { columns } = metered;
@@ -92,13 +97,7 @@ export class RowMeter {
     limits: ProgramLimits,
   ): string | null {
     try {
-      const names = new Set(
-        Array.from(sources, (name) => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase())),
-      );
-      const metered = withCommonTables(
-        unqualified(sql),
-        [...names].flatMap((name) => this.#shadowOf(name)),
-      );
+      const metered = withCommonTables(unqualified(sql), this.#shadowsOf(sources));
       return isBoundedProgram(this.#connection.programOf(metered), until, limits) ? metered : null;
     } catch {
       // For example, the query has a common table expression with the name of a table.
@@ -106,12 +105,12 @@ export class RowMeter {
     }
   }
 
-  #find(sql: string, schema: number): Metered | null {
+  #find({ sql, readOnly }: Statement, schema: number): Metered | null {
     if (this.#known.schema !== schema || this.#known.queries.size >= knownMax)
       this.#known = { schema, queries: new Map() };
     let metered = this.#known.queries.get(sql);
     if (metered === undefined) {
-      metered = this.#compile(sql);
+      metered = readOnly ? this.#compile(sql) : this.#compileWrite(sql);
       if (sql.length <= keptTextLength) this.#known.queries.set(sql, metered);
     }
     return metered;
@@ -125,6 +124,31 @@ export class RowMeter {
     } catch {
       return null;
     }
+  }
+
+  #compileWrite(original: string): Metered | null {
+    const connection = this.#connection;
+    try {
+      const shadows = this.#shadowsOf(connection.prepareQuery(original, 'write').sources);
+      const text = unqualified(original);
+      const sql = /^with\b/i.test(text)
+        ? withCommonTables(text, shadows)
+        : `WITH ${shadows.join(', ')} ${text}`;
+      const program = connection.programOf(sql);
+      // The table that it changes cannot be shadowed.
+      const isLimited = isProportionalApartFrom(program, isLimitedLoop);
+      return isLimited && haveSameAccess(program, connection.programOf(original))
+        ? { sql, columns: [] }
+        : null;
+    } catch {
+      return null;
+    }
+  }
+
+  #shadowsOf(sources: ReadonlySet<string>): readonly string[] {
+    // SQLite ignores the case of ASCII letters only.
+    const names = Array.from(sources, (name) => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase()));
+    return [...new Set(names)].flatMap((name) => this.#shadowOf(name));
   }
 
   /** None for what is no table or view of the database. @throws Error if a shadow could change the result. */

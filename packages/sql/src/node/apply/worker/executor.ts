@@ -189,19 +189,39 @@ export class Executor {
     return isProportional !== false;
   }
 
-  /** Runs a query of a transaction that is not {@link isBounded}. @returns `mayBeLong` for a write, and for a query that visits many rows. */
-  readMetered(
-    statement: StatementWithValues & Inputs,
+  /**
+   * Runs a statement of a transaction that is not {@link isBounded}, if it visits few rows. Otherwise nothing happens, and the result is `mayBeLong`.
+   * @param write executes it, if it is a write.
+   */
+  runIfCheap(
+    given: StatementWithValues & Inputs,
     { output, resultBytesMax }: Pick<StepOptions, 'output' | 'resultBytesMax'>,
+    write: () => SqlResult,
   ): SqlResult {
     const { connection } = this;
-    const [query, ...others] = this.parse(statement.sql);
-    if (query?.readOnly !== true || others.length > 0 || query.paramCount !== statement.params.length)
+    const [statement, ...others] = this.parse(given.sql);
+    if (statement === undefined || others.length > 0 || statement.paramCount !== given.params.length)
       return mayBeLong;
-    connection.output = output;
-    this.#functions.set(statement);
     const limits = { resultBytesMax, visitsMax, schema: connection.schemaEpoch };
-    return this.#meter.execute({ ...query, sql: withoutInternalTables(query.sql) }, statement.params, limits);
+    this.#functions.set(given);
+    connection.output = statement.readOnly ? output : 'none';
+    if (statement.readOnly)
+      return this.#meter.execute(
+        { ...statement, sql: withoutInternalTables(statement.sql) },
+        given.params,
+        limits,
+      );
+    if (!statement.changesRows) return mayBeLong;
+    const { counters } = connection;
+    let trial: SqlResult = mayBeLong;
+    this.#atomically(() => {
+      trial = this.#meter.execute(statement, given.params, limits);
+      // A failure undoes the trial.
+      return mayBeLong;
+    });
+    connection.counters = counters;
+    // After `OR ROLLBACK`, the transaction has ended as the write itself would end it.
+    return trial === mayBeLong || !this.isOpen ? trial : write();
   }
 
   /** Whether COMMIT would succeed now. */

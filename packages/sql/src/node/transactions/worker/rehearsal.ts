@@ -52,11 +52,12 @@ export class Rehearsal {
   #run(statement: Write, isAdmitted: boolean): SqlResult {
     const executor = this.#executor;
     const isQuery = executor.parse(statement.sql).every(({ readOnly }) => readOnly);
-    if ((isAdmitted && !isQuery) || executor.isBounded(statement.sql)) return executor.write(statement, true);
+    const run = (): SqlResult => executor.write(statement, true);
+    // An admitted query also tries the meter: its first run may have used it, with another plan and so another order of rows.
+    if ((isAdmitted && !isQuery) || executor.isBounded(statement.sql)) return run();
     executor.connection.counters = {};
-    // Also when it is admitted: an earlier run under the meter may have had another plan, and so another order of rows.
-    const result = executor.readMetered(statement, writeOptions);
-    return result === mayBeLong && isAdmitted ? executor.write(statement, true) : result;
+    const result = executor.runIfCheap(statement, writeOptions, run);
+    return result === mayBeLong && isAdmitted ? run() : result;
   }
 
   end(): void {

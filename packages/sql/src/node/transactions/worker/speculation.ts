@@ -225,9 +225,10 @@ export class Speculation {
   #runIfShort(transaction: Transaction, step: Step): SqlResult {
     const executor = this.#executor;
     const options = optionsOf(transaction);
+    const run = (): SqlResult => executor.step(step, options);
     return step.kind !== 'sql' || executor.isBounded(step.sql)
-      ? executor.step(step, options)
-      : executor.readMetered(step, options);
+      ? run()
+      : executor.runIfCheap(step, options, run);
   }
 
   #withdraw(transaction: Transaction): void {
