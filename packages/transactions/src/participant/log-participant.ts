@@ -52,6 +52,7 @@ export interface LogParticipantOptions {
 /** A transaction that has not voted yet. */
 interface OpenWork {
   statements: readonly Statement[];
+  results: readonly StatementResult[];
   digests: readonly string[];
   /** Number of entries that were applied when the statements last ran. */
   ranAfter: number;
@@ -151,9 +152,12 @@ export class LogParticipant implements Participant {
         done(outcome);
       }),
     );
-    const digests = results.map(digestOf);
+    // A database that has not run the earlier statements again returns their result objects.
+    const digests = results.map(
+      (result, i) => (result === work.results[i] && work.digests[i]) || digestOf(result),
+    );
     const isOutdated = work.digests.some((digest, i) => digest !== digests[i]);
-    Object.assign(work, { statements, digests, ranAfter, isOutdated });
+    Object.assign(work, { statements, results, digests, ranAfter, isOutdated });
     if (isOutdated) throw outdated(id);
     return results.at(-1) as StatementResult;
   }
@@ -163,6 +167,7 @@ export class LogParticipant implements Participant {
     if (work === undefined) {
       work = {
         statements: [],
+        results: [],
         digests: [],
         ranAfter: 0,
         isOutdated: false,
