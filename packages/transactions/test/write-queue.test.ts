@@ -5,7 +5,7 @@ import { transactionsError } from '../src/errors.ts';
 import { type WriteGrant, WriteQueue } from '../src/write-queue/write-queue.ts';
 
 /** A queue whose lock requests the test answers. Locks are numbered from 1. */
-function queueOf(waitMaxMs = 30_000) {
+function queueOf(waitMaxMs = 30_000, mayKeep = false) {
   const clock = new ManualClock();
   const requests: Done<number>[] = [];
   const events: string[] = [];
@@ -15,12 +15,14 @@ function queueOf(waitMaxMs = 30_000) {
     nodeId: 'n1',
     clock,
     waitMaxMs,
+    mayKeep: () => mayKeep,
     acquire: (done) => void requests.push(done),
     release: (lock) => void events.push(`release ${lock}`),
   });
   return {
     clock,
     requests,
+    queue,
     /** What has happened since the last call. */
     events: () => events.splice(0),
     grant: (name: string) => grants.get(name) as WriteGrant<number>,
@@ -103,6 +105,48 @@ it('takes the lock from a transaction that idles for two seconds, and ignores it
   expect(events()).toEqual(['release 1', 'b runs under 2']);
   grant('b').end();
   expect(events()).toEqual(['c runs under 2']);
+});
+
+it('keeps an uncontended lock for half a second after each commit, and gives the next transaction two seconds', async () => {
+  const { clock, enter, events, grant, lock } = queueOf(30_000, true);
+  enter('a');
+  lock();
+  grant('a').end('committed');
+  await clock.advance(499);
+  enter('b');
+  await clock.advance(1999);
+  grant('b').end('committed');
+  await clock.advance(499);
+  expect(events()).toEqual(['a runs under 1', 'b runs under 1']);
+  await clock.advance(1);
+  expect(events()).toEqual(['release 1']);
+});
+
+it('releases a kept lock for another writer, and then keeps none for a pause that doubles', async () => {
+  const { clock, enter, events, grant, lock, queue } = queueOf(30_000, true);
+  const isKeptAfter = async (waitMs: number): Promise<boolean> => {
+    await clock.advance(waitMs);
+    enter('a');
+    lock();
+    grant('a').end('committed');
+    const isKept = events().length === 1;
+    queue.contended();
+    expect(events()).toHaveLength(Number(isKept));
+    return isKept;
+  };
+  const kept = [];
+  for (const waitMs of [0, 249, 1, 499, 1]) kept.push(await isKeptAfter(waitMs));
+  expect(kept).toEqual([true, false, true, false, true]);
+});
+
+it.each(['a rollback', 'a waiting writer', 'its loss'])('does not keep the lock after %s', (reason) => {
+  const { enter, events, grant, lock, queue } = queueOf(30_000, true);
+  enter('a');
+  lock();
+  if (reason === 'a waiting writer') queue.contended();
+  if (reason === 'its loss') queue.lost(1);
+  grant('a').end(reason === 'a rollback' ? undefined : 'committed');
+  expect(events()).toEqual(['a runs under 1', 'release 1']);
 });
 
 it('serves clients round-robin, and starts another kind only when no commit is in flight', () => {
