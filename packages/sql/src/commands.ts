@@ -26,7 +26,8 @@ export type { CopyMark, Write } from './write.ts';
  * - 2: writes are packed (see packed.ts), and several can share an entry. The settings can leave foreign keys unchecked.
  * - 3: scripts (see script.ts), deferred foreign keys, `last_insert_rowid()`, `changes()`, idempotency keys and more forms of `ALTER TABLE`. The authorizer also covers
  *   the `temp` schema, column defaults and planner statistics.
- * - 4: 128-bit seeds (see seed.ts). The date functions accept `'utc'` after `'now'`.
+ * - 4: 128-bit seeds (see seed.ts). The date functions accept `'utc'` after `'now'`. Every writer that waits for the database lock says so in the Raft log, so
+ *   a node may keep an idle lock.
  */
 export const newestRules = 4;
 
