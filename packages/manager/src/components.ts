@@ -7,7 +7,10 @@ import type { MembershipComponent } from './membership/ports.ts';
 import type { MessengerComponent } from './messaging/ports.ts';
 import type { BalancerComponent } from './queries/ports.ts';
 import type { QuorumComponent } from './quorum/ports.ts';
+import type { BackupOptions } from './replication/backup.ts';
 import type { LogComponent } from './replication/ports.ts';
+
+export type TakeBackup = (options: BackupOptions) => AsyncIterable<Uint8Array>;
 
 /** All parts of a running manager. */
 export interface Components {
@@ -29,6 +32,8 @@ export interface Components {
   readonly revocations?: RevocationsComponent | null;
   /** The datacenter of a node, by gossip. `''`: not known. */
   readonly datacenterOf?: (nodeId: string) => string;
+  /** Sets the source of the backups that `cluster backup` requests. */
+  serveBackups?(take: TakeBackup): void;
   /** Releases further resources, such as the data directory, after all other components have closed. */
   release?(): Promise<void>;
 }

@@ -42,7 +42,7 @@ import type { SqlStreams } from './queries/sql-streams.ts';
 import { endingPromptly } from './queries/row-iterator.ts';
 import type { RowsOptions } from './queries/row-streams.ts';
 import type { QuorumView } from './quorum/ports.ts';
-import { type BackupOptions, backupOf } from './replication/backup.ts';
+import type { BackupOptions } from './replication/backup.ts';
 import type { Leadership } from './replication/leadership.ts';
 import { checkRestartOptions, type RollingRestartOptions } from './restart/service.ts';
 import { Runtime } from './runtime.ts';
@@ -194,8 +194,8 @@ export class PortableManager implements AsyncDisposable {
    * Chooses a node for a query that you send yourself. Report the outcome with `route.done(…)`, or close the route
    * with `using`.
    * @param options or only the priority, such as `'High'`.
-   * @throws ClusterError `MANAGER_NO_ENDPOINT`, `MANAGER_NOT_RUNNING`; `MANAGER_NOT_VOTER` for a shard of which this
-   * node has no replica
+   * @throws ClusterError `MANAGER_NO_ENDPOINT`, `MANAGER_NOT_RUNNING`; `MANAGER_NOT_VOTER` for a group that is not in
+   * `shards`
    */
   async routeQuery(sql: string, options: RouteOptions | (Priority & RouteOptions) = {}): Promise<Route> {
     if (typeof options === 'string') return this.routeQuery(sql, { priority: options });
@@ -377,8 +377,9 @@ export class PortableManager implements AsyncDisposable {
   /**
    * Appends a command to the Raft log, and resolves to its result. The command is applied exactly once, also across
    * leader changes. The next `query` sees it, as does this node's `stateMachine` if you passed one instead of a
-   * database. Default timeout: `queryTimeoutMs`.
-   * @throws ClusterError `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`, `MANAGER_QUERY_TIMEOUT` (it may have been applied),
+   * database. A node without a replica forwards it. Default timeout: `queryTimeoutMs`.
+   * @throws ClusterError `MANAGER_NOT_VOTER` until a node with `voters: []` has been added,
+   * `MANAGER_LOG_FAILED`, `MANAGER_QUERY_TIMEOUT` (it may have been applied),
    * `MANAGER_SESSION_EXPIRED`.
    */
   propose(command: Uint8Array, options: ProposeOptions = noOptions): Promise<ProposeResult> {
@@ -417,7 +418,8 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Reads from the local replica, linearizably by default. With `consistency: 'lease'`, a leader that holds a lease
+   * Reads from the local replica, or from that of a voter if there is none; linearizably by default.
+   * With `consistency: 'lease'`, a leader that holds a lease
    * (`raft.leaseReads`) skips the quorum round trip, which assumes bounded clock drift. `'stale'` reads the local state,
    * at most `maxStalenessMs` old, and may miss your own recent writes.
    * @throws ClusterError `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`, `MANAGER_DATABASE_REQUIRED`,
@@ -544,28 +546,22 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Writes a consistent online backup of this node's replicas to a file, replacing an existing file atomically. `cluster
-   * restore` bootstraps a new cluster from it. It contains every write acknowledged before the call, unless `stale` is set.
-   * The read barrier for that has the timeout `queryTimeoutMs`; the rest has none, so use `signal` to cancel it.
+   * Writes an online backup of the cluster to a file, replacing an existing file atomically. `cluster restore` bootstraps a
+   * new cluster from it. Unless `stale` is set, it contains every write acknowledged before the call, and each transaction
+   * in all its shards or in none. A node without replicas streams it from a voter. The read barrier has the timeout
+   * `queryTimeoutMs`; the rest has none, so use `signal` to cancel it.
    * @throws ClusterError `MANAGER_BACKUP_FAILED`, `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`
    */
   async backup(path: string, options: BackupOptions = {}): Promise<void> {
     calls.check('backup', { path }, options);
-    const { components, replicas } = this.#runtime.running('backup');
-    const { log } = replicas.requireData('backup');
-    const { writeBackup, wallClock, config } = this.#environment;
+    const { backups } = this.#runtime.running('backup');
+    const { writeBackup } = this.#environment;
     if (writeBackup === undefined)
       throw managerError(
         'MANAGER_BACKUP_FAILED',
         'Backups need a file system, which the environment of this manager does not provide.',
       );
-    const source = {
-      log,
-      shards: components.shards,
-      timeMs: wallClock.nowMs(),
-      timeoutMs: config.queryTimeoutMs,
-    };
-    await writeBackup(path, backupOf(source, options));
+    await writeBackup(path, backups.take(options));
   }
 
   /** Abandons an unfinished rolling restart. */

@@ -20,10 +20,10 @@ import { sessionCodecHash } from '@cluster/sessions';
 import type { SwimConfigInput } from '@cluster/swim';
 import { type Database, type StateMachine, volatileStateMachine } from '@cluster/transactions';
 import type { Transport } from '@cluster/transport';
-import type { Components, OnComponentFailed } from './components.ts';
+import type { Components, OnComponentFailed, TakeBackup } from './components.ts';
 import type { MembershipComponent } from './membership/ports.ts';
 import type { MessengerComponent } from './messaging/ports.ts';
-import { backupOf } from './replication/backup.ts';
+import { managerError } from './errors.ts';
 import type { Environment } from './environment.ts';
 import type { Shard } from './replication/shard.ts';
 import { isWildcard, type ManagerConfig } from './config.ts';
@@ -227,12 +227,12 @@ async function openNode(
         onError,
       }));
 
-    const endBackups = await ports.serveBackups?.((aborted, stale) =>
-      backupOf(
-        { log, shards, timeMs: wallClock.nowMs(), timeoutMs: config.queryTimeoutMs },
-        { signal: aborted, stale },
-      ),
-    );
+    let takeBackup: TakeBackup = () => {
+      throw managerError('MANAGER_BACKUP_FAILED', 'This node is still starting.');
+    };
+    const endBackups = await ports.serveBackups?.(async function* (aborted, stale) {
+      yield* takeBackup({ signal: aborted, stale });
+    });
     if (endBackups !== undefined) closers.push(endBackups);
 
     const { datacenter, rack, strategy } = config;
@@ -260,6 +260,7 @@ async function openNode(
       balancer: balancerComponent(balancer, paths, clock),
       paths,
       datacenterOf,
+      serveBackups: (take) => void (takeBackup = take),
       release: async () => {
         await endBackups?.();
         await folder.release();

@@ -29,6 +29,7 @@ import { NodeQueries } from './queries/node-queries.ts';
 import { OwnWrites } from './queries/own-writes.ts';
 import { GatewayChannel, SqlStreamChannel } from './queries/sql-streams.ts';
 import { Reconfiguration } from './reconfiguration/reconfiguration.ts';
+import { Backups } from './replication/backup.ts';
 import { CommandVersions } from './replication/command-version.ts';
 import { Divergence } from './replication/divergence.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from './replication/leadership.ts';
@@ -60,6 +61,7 @@ export interface RunningNode {
   readonly transactions: NodeTransactions | null;
   /** Null if `coordination` is false. */
   readonly sessions: NodeSessions | null;
+  readonly backups: Backups;
   readonly departure: Departure;
 }
 
@@ -328,6 +330,10 @@ export class Runtime {
             this.events.transactionSettled(id, participant, outcome),
         }),
       );
+    const backups = this.#own(
+      new Backups({ context, messenger, replicas, transactions: transactions?.forBackups ?? null }),
+    );
+    components.serveBackups?.((options) => backups.take(options));
     const controlStore = components.coordination ?? null;
     const sessions = this.#own(
       openSessions({ ...shared, controlStore, members, replicas, transactions, onBug }),
@@ -358,6 +364,7 @@ export class Runtime {
       queries,
       transactions,
       sessions,
+      backups,
       departure,
     };
   }

@@ -13,6 +13,8 @@ export class SimulatedCluster {
   readonly world = new World({ seed: 7 });
   /** Log lines at `warn` and above, as `node: message`. */
   readonly warnings: string[] = [];
+  /** The contents of the files that `backup()` has written, by path. */
+  readonly backups = new Map<string, Uint8Array>();
   readonly #managers = new Map<string, Manager>();
   readonly #configs = new Map<string, ManagerConfigInput>();
 
@@ -30,6 +32,11 @@ export class SimulatedCluster {
             config: { raft, ...this.#configs.get(name) },
             database: new KvDatabase(),
             shards,
+            writeBackup: async (path: string, chunks: AsyncIterable<Uint8Array>) => {
+              const parts: Uint8Array[] = [];
+              for await (const chunk of chunks) parts.push(chunk);
+              this.backups.set(path, Buffer.concat(parts));
+            },
           };
           this.#managers.set(name, simulatedManager({ ...ports, logger: { log } }, options));
           return {};

@@ -1,54 +1,98 @@
-/** A consistent online backup of the replicas of a node. */
+/** Online backups at any node: from its own replicas, or streamed from another member. */
 import { ClusterError, throwIfAborted } from '@cluster/core';
-import type { LogComponent } from './ports.ts';
+import type { NodeContext } from '../context.ts';
 import { managerError } from '../errors.ts';
-
-/** The subdirectory of the data directory that the Raft logs of all shards share. */
-const shardsFolder = 'shards';
-
-export interface BackupSource {
-  /** Null on a gateway. */
-  readonly log: LogComponent | null;
-  readonly shards?: ReadonlyMap<number, LogComponent> | undefined;
-  /** The current wall-clock time. */
-  readonly timeMs: number;
-  /** Of the read barrier. */
-  readonly timeoutMs: number;
-}
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { type BackupTransactions, type Cut, discard, tryCut } from './backup-cut.ts';
+import { BackupStreams } from './backup-streams.ts';
+import type { LogComponent } from './ports.ts';
+import type { Replica } from './replica.ts';
+import type { Replicas } from './replicas.ts';
 
 /** Options of a backup. */
 export interface BackupOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Skips the read barrier: the backup needs no quorum, and may lack acknowledged writes. */
+  /**
+   * Skips the read barrier and the write locks: the backup needs no quorum, but may lack acknowledged writes, and
+   * contain a transaction in only some of its shards.
+   */
   readonly stale?: boolean | undefined;
 }
 
-/**
- * The bytes of a backup file: the data's log, then that of each shard. Each log is as it was at one moment, but the moments differ: a
- * transaction that was being committed may be in one shard as decided and in another as in doubt.
- *
- * @throws ClusterError `MANAGER_BACKUP_FAILED`, `MANAGER_ABORTED`, or raft's.
- */
-export async function* backupOf(
-  { log, shards = new Map<number, LogComponent>(), timeMs, timeoutMs }: BackupSource,
-  { signal, stale = false }: BackupOptions,
-): AsyncGenerator<Uint8Array> {
-  if (log === null)
-    throw managerError('MANAGER_BACKUP_FAILED', 'This node is a gateway, and has no replica.', {
-      advice: 'Take the backup on a voter or a learner.',
-    });
-  const logs = [
-    { log, folder: '.' },
-    ...[...shards.values()].map((one) => ({ log: one, folder: shardsFolder })),
-  ];
-  if (!stale) await Promise.all(logs.map((one) => catchUp(one.log, timeoutMs, signal)));
-  for (const { log: one, folder } of logs) {
-    if (one.backup === undefined)
-      throw managerError('MANAGER_BACKUP_FAILED', 'This Raft log does not support backups.');
-    for await (const piece of await one.backup({ folder, signal, timeMs, logs: logs.length })) {
-      throwIfAborted(signal);
-      yield piece;
+export interface BackupsOptions {
+  readonly context: NodeContext;
+  readonly messenger: MessengerComponent;
+  readonly replicas: Replicas;
+  readonly transactions: BackupTransactions | null;
+}
+
+const attemptsMax = 8;
+const staleAdvice =
+  'To accept outdated data, pass --stale or `stale: true`. An existing backup is unchanged.';
+
+export class Backups {
+  readonly #options: BackupsOptions;
+  readonly #streams: BackupStreams;
+
+  constructor(options: BackupsOptions) {
+    this.#options = options;
+    const { replicas } = options;
+    this.#streams = new BackupStreams(options, (call) =>
+      this.#local(
+        replicas.ids.map((group) => replicas.requireServing(group)),
+        call,
+      ),
+    );
+  }
+
+  /**
+   * The bytes of a backup file: the log of the data group, then that of each shard.
+   * @throws ClusterError `MANAGER_BACKUP_FAILED`, `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`, `MANAGER_ABORTED`, or raft's.
+   */
+  take(options: BackupOptions): AsyncGenerator<Uint8Array> {
+    const { replicas } = this.#options;
+    const own = replicas.ids.map((group) =>
+      options.stale === true ? replicas.of(group) : replicas.serving(group),
+    );
+    if (own.every((replica) => replica !== null)) return this.#local(own, options);
+    const missing = replicas.ids[own.indexOf(null)] ?? 0;
+    return this.#streams.fromMember(replicas.requireRemote(missing, 'backup').failover, options);
+  }
+
+  stop(): void {
+    this.#streams.stop();
+  }
+
+  async *#local(replicas: readonly Replica[], options: BackupOptions): AsyncGenerator<Uint8Array> {
+    const unread = [...(await this.#cut(replicas, options))];
+    try {
+      for (let backup = unread.shift(); backup !== undefined; backup = unread.shift())
+        for await (const chunk of backup) {
+          throwIfAborted(options.signal);
+          yield chunk;
+        }
+    } finally {
+      await Promise.allSettled(unread.map(discard));
     }
+  }
+
+  async #cut(replicas: readonly Replica[], { signal, stale: isStale = false }: BackupOptions): Promise<Cut> {
+    const { context, transactions } = this.#options;
+    const { clock, config, wallClock } = context;
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      if (!isStale) await Promise.all(replicas.map(({ log }) => catchUp(log, config.queryTimeoutMs, signal)));
+      const cut = await tryCut(
+        { clock, isStale, replicas, signal, timeMs: wallClock.nowMs(), transactions },
+        attempt,
+      );
+      if (cut !== null) return cut;
+      throwIfAborted(signal);
+    }
+    throw managerError(
+      'MANAGER_BACKUP_FAILED',
+      `Could not hold the write locks of all shards at the same time in ${attemptsMax} attempts.`,
+      { advice: `Check that every shard accepts writes, then retry. ${staleAdvice}` },
+    );
   }
 }
 
@@ -64,11 +108,7 @@ async function catchUp(log: LogComponent, timeoutMs: number, signal: AbortSignal
     throw managerError(
       'MANAGER_BACKUP_FAILED',
       `This node cannot confirm that its replica is current (${leader}, applied index ${appliedIndex}): ${cause.message}`,
-      {
-        cause,
-        advice:
-          'Take the backup on a node that is ready. To accept outdated data, pass --stale or `stale: true`. An existing backup is unchanged.',
-      },
+      { cause, advice: `Take the backup on a node that is ready. ${staleAdvice}` },
     );
   }
 }

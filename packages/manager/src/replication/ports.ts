@@ -155,12 +155,15 @@ export interface LogComponent {
   applied?(fromIndex: number): { readonly commands: readonly AppliedEntry[]; readonly nextIndex: number };
   /**
    * A consistent snapshot of the applied state and the client sessions at the time of the call.
-   * @param options `folder`: the path of this Raft log within the data directory.
+   * @param options `folder`: the path of this Raft log within the data directory. The others as for `Raft.backup`.
    */
   backup?(options: {
     readonly folder: string;
     readonly timeMs?: number;
     readonly logs?: number;
+    readonly isOneCut?: boolean;
+    readonly closingCommands?: readonly Uint8Array[] | undefined;
+    readonly onPinned?: () => void;
     readonly signal?: AbortSignal | undefined;
   }): Promise<AsyncIterable<Uint8Array>>;
   /** Works only where this node leads. Resolves when the change is agreed on. One change at a time. */

@@ -145,10 +145,19 @@ export class Proposer {
     const again = (error: unknown): Promise<Committed> =>
       this.#proposeAgain(command, session, deadline, isOfCaller, error);
     try {
-      return this.#options.log.propose(command, { session, timeoutMs, signal }).catch(again);
+      return this.#attempt(command, session, deadline).catch(again);
     } catch (error) {
       return again(error);
     }
+  }
+
+  #attempt(command: Uint8Array, session: SessionMark, deadline: Deadline): Promise<Committed> {
+    const { detour, log } = this.#options;
+    const { leftMs: timeoutMs, signal } = deadline;
+    return (
+      detour?.()?.proposeAs(command, session, deadline) ??
+      log.propose(command, { session, timeoutMs, signal })
+    );
   }
 
   async #proposeAgain(
@@ -171,9 +180,7 @@ export class Proposer {
       if (timeoutMs <= 0 || signal?.aborted === true)
         throw (mayBeInLog ? deadline : deadline.with(notProposed)).error('MANAGER_QUERY_TIMEOUT', last);
       try {
-        const detour = this.#options.detour?.();
-        return await (detour?.proposeAs(command, session, deadline) ??
-          this.#options.log.propose(command, { session, timeoutMs, signal }));
+        return await this.#attempt(command, session, deadline);
       } catch (error) {
         last = sessionFailure(error, false);
       }

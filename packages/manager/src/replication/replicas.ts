@@ -132,6 +132,11 @@ export class Replicas {
     );
   }
 
+  /** The Raft groups of data that this node is configured with, the data group first. */
+  get ids(): readonly number[] {
+    return [...this.#groups.keys()];
+  }
+
   /** The replicas that this node hosts now, that of the data group first. */
   get all(): readonly Replica[] {
     return [...this.#groups.values()].flatMap(({ replica }) => replica ?? []);

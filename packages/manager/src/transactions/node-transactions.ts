@@ -2,7 +2,14 @@
  * Distributed transactions on one node: those that it coordinates, its local participants, and the messages to remote
  * ones.
  */
-import { type Clock, type ClusterError, type Outcome, toPromise, type Tracer } from '@cluster/core';
+import {
+  type Clock,
+  type ClusterError,
+  type Outcome,
+  toPromise,
+  type Tracer,
+  type WallClock,
+} from '@cluster/core';
 import {
   type Cancellable,
   type ControlStore,
@@ -37,6 +44,8 @@ import { MessageCodec } from '../messaging/codec.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import type { BackupTransactions } from '../replication/backup-cut.ts';
+import { backupLeaseOf, backupTransactions } from './backup-transactions.ts';
 import { TransportParticipants } from './remote-participants.ts';
 import type { Shard, ShardLog } from '../replication/shard.ts';
 import { decodeWork, encodeWorkAnswer, parsePartName } from './wire.ts';
@@ -44,6 +53,7 @@ import { decodeWork, encodeWorkAnswer, parsePartName } from './wire.ts';
 export interface NodeTransactionsOptions {
   readonly nodeId: string;
   readonly clock: Clock;
+  readonly wallClock: WallClock;
   readonly tracer: Tracer | undefined;
   readonly coordination: {
     readonly controlStore: ControlStore;
@@ -80,6 +90,7 @@ const declaredMs = 3000;
 
 export class NodeTransactions {
   readonly parts: TransactionParts;
+  readonly forBackups: BackupTransactions;
   readonly #options: NodeTransactionsOptions;
   readonly #engine: TransactionEngine;
   readonly #participations: ParticipationEngine;
@@ -184,6 +195,7 @@ export class NodeTransactions {
         this.#hosts(name).length === 0,
       mainIsReady: () => (coordination.records.get(formatRecord)?.value.version ?? 0) >= 1,
     };
+    this.forBackups = backupTransactions(nodeId, options.wallClock, records, this.parts.mainIsReady);
     coordination.addReconciler(new TransactionReconciler({ clock, records, calls: router }));
     this.#serve();
   }
@@ -283,8 +295,10 @@ export class NodeTransactions {
 
   #isCoordinated(id: string): boolean {
     const { nodeId, messenger } = this.#options;
-    const node = parseTransactionId(id)?.node ?? '';
-    return node === nodeId ? this.#engine.has(id) : messenger.isConnected(node);
+    const { node = '', lease } = parseTransactionId(id) ?? {};
+    return node === nodeId
+      ? this.#engine.has(id) || lease === backupLeaseOf(nodeId)
+      : messenger.isConnected(node);
   }
 
   #serve(): void {

@@ -22,11 +22,12 @@ export function openTransactions({
   replicas,
   ...options
 }: OpenTransactionsOptions): NodeTransactions {
-  const { nodeId, clock, tracer, config, participants = {} } = context;
+  const { nodeId, clock, wallClock, tracer, config, participants = {} } = context;
   const transactions = new NodeTransactions({
     ...options,
     nodeId,
     clock,
+    wallClock,
     tracer,
     participants,
     shards: replicas.databases,

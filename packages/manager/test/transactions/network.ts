@@ -55,6 +55,7 @@ export class Network {
     const node = new NodeTransactions({
       nodeId: name,
       clock,
+      wallClock: clock,
       tracer: undefined,
       coordination: {
         controlStore,

@@ -1,0 +1,145 @@
+/** Streams a backup from a member to a node without replicas. The reader requests one chunk at a time, which gives backpressure. */
+import { ClusterError, throwIfAborted, type TimerHandle } from '@cluster/core';
+import type { NodeContext } from '../context.ts';
+import { Deadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
+import { handleControl, requestControl, settled, unwrap } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { Silence } from '../messaging/silence.ts';
+
+import type { Failover } from './failover.ts';
+
+interface StreamOptions {
+  readonly signal?: AbortSignal | undefined;
+  readonly stale?: boolean | undefined;
+}
+
+const chunkBytesMax = 1024 * 1024;
+/** How long a reader may take from one chunk to the next. */
+const idleMs = 60_000;
+/** The first chunk follows the snapshots, whose time depends on their size. Pings tell whether the member is alive. */
+const chunkTimeoutMs = 24 * 3_600_000;
+
+interface Stream {
+  readonly reader: string;
+  readonly chunks: AsyncGenerator<Uint8Array>;
+  readonly idle: TimerHandle;
+}
+
+interface Chunk {
+  /** Names the stream in the next request; null after the last chunk. */
+  readonly stream: number | null;
+  readonly payload: Uint8Array;
+}
+
+export interface BackupStreamsOptions {
+  readonly context: NodeContext;
+  readonly messenger: MessengerComponent;
+}
+
+export class BackupStreams {
+  readonly #options: BackupStreamsOptions;
+  readonly #silence: Silence;
+  /** The streams that wait for their next request. */
+  readonly #waiting = new Map<number, Stream>();
+  #last = 0;
+
+  /** @param take starts a backup of the local replicas. */
+  constructor(options: BackupStreamsOptions, take: (options: StreamOptions) => AsyncGenerator<Uint8Array>) {
+    this.#options = options;
+    const { context, messenger } = options;
+    this.#silence = new Silence(context.clock, messenger, context.config.attemptTimeoutMs);
+    handleControl(messenger, controlMessages.backupChunk, (request, { from, signal }) =>
+      settled(context.nodeId, async () => {
+        if (request.step === 'open') return this.#next(from, sliced(take({ stale: request.stale })), signal);
+        const chunks = this.#take(from, request.stream);
+        if (request.step === 'close') await chunks.return(undefined);
+        return this.#next(from, chunks, signal);
+      }),
+    );
+  }
+
+  /** Reads a backup at the first member that can take one. If that member fails later, so does the backup. */
+  async *fromMember(
+    failover: Failover,
+    { signal, stale = false }: StreamOptions,
+  ): AsyncGenerator<Uint8Array> {
+    const { context, messenger } = this.#options;
+    const ask = async (
+      to: string,
+      body: Parameters<typeof controlMessages.backupChunk.request.encode>[0],
+      abort = signal,
+    ): Promise<Chunk> =>
+      unwrap(
+        await this.#silence.unlessSilent(to, abort, (both) =>
+          requestControl(messenger, to, controlMessages.backupChunk, body, {
+            timeoutMs: chunkTimeoutMs,
+            signal: both,
+            failFast: true,
+            priority: 'Low',
+          }),
+        ),
+      );
+    let member = 'any voter';
+    let stream: number | null = null;
+    try {
+      const deadline = new Deadline(context.clock, context.config.queryTimeoutMs, signal);
+      let chunk = await failover.call(deadline, false, (to) => ask((member = to), { step: 'open', stale }));
+      while ((stream = chunk.stream) !== null) {
+        yield chunk.payload;
+        chunk = await ask(member, { step: 'next', stream });
+      }
+    } catch (cause) {
+      throwIfAborted(signal);
+      if (!ClusterError.is(cause) || cause.code === 'MANAGER_NOT_VOTER') throw cause;
+      throw managerError(
+        'MANAGER_BACKUP_FAILED',
+        `Cannot stream the backup from ${member}: ${cause.message}`,
+        { cause },
+      );
+    } finally {
+      if (stream !== null)
+        ask(member, { step: 'close', stream }, new AbortController().signal).catch(() => undefined);
+    }
+  }
+
+  stop(): void {
+    for (const [id, { reader }] of this.#waiting) this.#close(reader, id);
+  }
+
+  async #next(reader: string, chunks: AsyncGenerator<Uint8Array>, signal: AbortSignal): Promise<Chunk> {
+    const next = await chunks.next();
+    if (next.done === true) return { stream: null, payload: new Uint8Array(0) };
+    const id = ++this.#last;
+    const idle = this.#options.context.clock.setTimer(signal.aborted ? 0 : idleMs, () =>
+      this.#close(reader, id),
+    );
+    this.#waiting.set(id, { reader, chunks, idle });
+    return { stream: id, payload: next.value };
+  }
+
+  #take(reader: string, id: number): AsyncGenerator<Uint8Array> {
+    const stream = this.#waiting.get(id);
+    if (stream?.reader !== reader)
+      throw managerError(
+        'MANAGER_BACKUP_FAILED',
+        `The backup stream was closed after ${idleMs / 1000} s without a read.`,
+      );
+    stream.idle.cancel();
+    this.#waiting.delete(id);
+    return stream.chunks;
+  }
+
+  #close(reader: string, id: number): void {
+    this.#take(reader, id)
+      .return(undefined)
+      .catch(() => undefined);
+  }
+}
+
+/** A chunk of a backup may be as large as the largest command, which exceeds a message. */
+async function* sliced(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks)
+    for (let at = 0; at < chunk.length; at += chunkBytesMax) yield chunk.subarray(at, at + chunkBytesMax);
+}
