@@ -148,10 +148,13 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
     await expectOneLeader(page);
     await lab.screenshot(page, 'merged');
 
-    await page.fill('#search', `${killed} no data since raft`);
-    await page.getByRole('listbox').getByRole('option').last().click();
-    await page.fill('#search', '');
-    await page.getByRole('button', { name: 'Step back' }).click();
-    expect((await shown(page)).table.find((row) => row.startsWith(killed))).not.toContain('no data');
+    await page.click('.breakpoints .hit');
+    await page.fill('#breakpoint', `node=${killed} state=leader`);
+    await page.press('#breakpoint', 'Enter');
+    await page.press('body', '<');
+    await page.locator('.breakpoints .hit').waitFor();
+    expect((await shown(page)).table.find((row) => row.startsWith(killed))).toMatch(
+      new RegExp(`^${killed}\\t\\d+\\t${killed}\\t`),
+    );
   });
 });
