@@ -134,6 +134,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
       group,
       consistency: rules.oneOf(['linearizable', 'lease', 'stale']),
       params: rules.any,
+      local: rules.flag,
     },
     addNode: { ...waitRules, voter: rules.flag },
     removeNode: { ...waitRules, bar: rules.flag, mustExist: rules.flag },

@@ -133,3 +133,17 @@ it('when its replica stops, a transaction is rolled back, and the next one runs 
   await next.commit();
   expect(await values()).toEqual([3]);
 });
+
+it('a removed voter does not serve transactions from the replica that it has kept', async () => {
+  const removed = nodes[2] as ClusterNetworkManager;
+  await gateway.removeNode(removed.nodeId);
+  await vi.waitFor(
+    () =>
+      expect(removed.read('SELECT 1', { local: true })).rejects.toMatchObject({ code: 'MANAGER_NOT_VOTER' }),
+    { timeout: 50_000 },
+  );
+  await client.execute('INSERT INTO t (a) VALUES (1)');
+  const reading = await libsqlClient(removed, patient).transaction('read');
+  expect((await reading.execute('SELECT a FROM t')).rows).toEqual([{ a: 1 }]);
+  await reading.commit();
+});

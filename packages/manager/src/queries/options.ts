@@ -48,4 +48,6 @@ export interface ReadOptions extends CallOptions {
    */
   readonly consistency?: 'linearizable' | 'lease' | 'stale';
   readonly params?: SqlParams;
+  /** Fails with `MANAGER_NOT_VOTER` instead of reading at another node. Use it before you read this node's database directly. */
+  readonly local?: boolean;
 }

@@ -3,7 +3,7 @@ import { throwIfAborted } from '@cluster/core';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
 import { type NodeContext, queryDeadline } from '../context.ts';
 import { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
+import { logMissing, managerError } from '../errors.ts';
 import { MessageCodec } from '../messaging/codec.ts';
 import { handleControl, requestControl, settled, unwrap } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
@@ -66,12 +66,16 @@ export class ReplicaReads {
     }
     const read = { sql, params, consistency };
     const replica = replicas.serving(group);
-    if (replica === null) return this.#readElsewhere(group, read, deadline);
+    const readElsewhere = (): Promise<QueryRows> =>
+      options.local === true
+        ? Promise.reject(logMissing('read', null))
+        : this.#readElsewhere(group, read, deadline);
+    if (replica === null) return readElsewhere();
     try {
       return await this.#readHere(replica, read, deadline);
     } catch (error) {
       if (!replica.isBypassed) throw error;
-      return this.#readElsewhere(group, read, deadline);
+      return readElsewhere();
     }
   }
 

@@ -14,7 +14,7 @@ export interface DatabaseManager {
     },
   ): Promise<QueryResult>;
   /** A linearizable read on this node's replica. Without it, transactions run at another node, or use two-phase commit. */
-  read?(sql: string): Promise<QueryRows>;
+  read?(sql: string, options?: { readonly local?: boolean }): Promise<QueryRows>;
   /** Without it, cursors have the size limit of a query. */
   rows?(sql: string, options?: { readonly params?: SqlParams }): AsyncIterable<readonly SqlValue[]>;
   readonly transactions: Pick<TransactionManager, 'begin'>;

@@ -108,7 +108,7 @@ export class ClusterAccess {
 
   /** Resolves when this node's replica has applied every write that was acknowledged before. */
   async barrier(): Promise<void> {
-    await this.cluster.read?.('SELECT 1');
+    await this.cluster.read?.('SELECT 1', { local: true });
     this.#replicaSeenMs = this.clock.nowMs();
   }
 
