@@ -4,15 +4,31 @@ import { ambient } from './ambient.ts';
 
 export { backup, constants } from '@photostructure/sqlite';
 
+type SqlFunction = (...args: never[]) => never;
+
+/** The driver keeps a function for as long as any statement exists. Through this cell, it does not keep the statements or the process. */
+const callThrough =
+  (cell: { call: SqlFunction | null }): SqlFunction =>
+  (...args) =>
+    (cell.call as SqlFunction)(...args);
+
 export function DatabaseSync(...args: ConstructorParameters<typeof Driver>): object {
   const connection = new Driver(...args);
+  const define = connection.function.bind(connection);
+  const cells: { call: SqlFunction | null }[] = [];
   ambient.host().connections.add({
     dispose: () => {
+      for (const cell of cells) cell.call = null;
       if (!connection.isOpen) return;
-      // The driver would keep the authorizer, and with it the whole process, in memory.
       connection.setAuthorizer(null);
       connection.close();
     },
   });
-  return connection;
+  return Object.defineProperty(connection, 'function', {
+    value: (name: string, options: object, call: SqlFunction) => {
+      const cell = { call };
+      cells.push(cell);
+      define(name, options, callThrough(cell));
+    },
+  });
 }

@@ -1,0 +1,30 @@
+import { describe, expect, test } from 'vitest';
+import { buildCluster } from '../src/cluster/build.ts';
+import { type ClusterMutant, clusterMutants } from '../src/cluster/mutants.ts';
+
+/** A seed that has found each bug. When the nodes' timing changes, the search continues from there. */
+const recordedSeeds: Readonly<Record<string, number>> = {};
+const runsMax = 40;
+
+async function findSeed(mutant: ClusterMutant, first: number): Promise<number | null> {
+  const [planted, fixed] = [await buildCluster(mutant), await buildCluster()];
+  for (let [seed, runs] = [first, 0]; runs < runsMax; seed++) {
+    if (!mutant.needs(planted.drawPlan(seed))) continue;
+    runs++;
+    const { broke } = (await planted.runCluster(seed)).world;
+    if (broke === null || !mutant.breaks.includes(broke.invariant)) continue;
+    // Otherwise the seed has found something else.
+    if ((await fixed.runCluster(seed)).world.broke === null) return seed;
+  }
+  return null;
+}
+
+describe('the whole-node simulation finds each planted bug, in a seed that passes without it', () => {
+  test.each(Object.entries(clusterMutants))(
+    '%s',
+    async (name, mutant) => {
+      expect(await findSeed(mutant, recordedSeeds[name] ?? 1)).not.toBeNull();
+    },
+    900_000,
+  );
+});
