@@ -122,18 +122,6 @@ it.each([
   expect(await values()).toEqual(stored);
 });
 
-it('when its replica stops, a transaction is rolled back, and the next one runs on another', async () => {
-  const calls = vi.spyOn(channel, 'forward');
-  const lost = await client.transaction();
-  await lost.execute('INSERT INTO t (a) VALUES (1)');
-  await nodes.find(({ nodeId }) => nodeId === calls.mock.lastCall?.[0])?.stop();
-  await expect(lost.execute('INSERT INTO t (a) VALUES (2)')).rejects.toMatchObject({ code: 'SQLITE_BUSY' });
-  const next = await vi.waitFor(() => client.transaction(), { timeout: 50_000 });
-  await next.execute('INSERT INTO t (a) VALUES (3)');
-  await next.commit();
-  expect(await values()).toEqual([3]);
-});
-
 it('a removed voter does not serve transactions from the replica that it has kept', async () => {
   const removed = nodes[2] as ClusterNetworkManager;
   await gateway.removeNode(removed.nodeId);
@@ -146,4 +134,17 @@ it('a removed voter does not serve transactions from the replica that it has kep
   const reading = await libsqlClient(removed, patient).transaction('read');
   expect((await reading.execute('SELECT a FROM t')).rows).toEqual([{ a: 1 }]);
   await reading.commit();
+  await gateway.addNode({ id: removed.nodeId });
+});
+
+it('when its replica stops, a transaction is rolled back, and the next one runs on another', async () => {
+  const calls = vi.spyOn(channel, 'forward');
+  const lost = await client.transaction();
+  await lost.execute('INSERT INTO t (a) VALUES (1)');
+  await nodes.find(({ nodeId }) => nodeId === calls.mock.lastCall?.[0])?.stop();
+  await expect(lost.execute('INSERT INTO t (a) VALUES (2)')).rejects.toMatchObject({ code: 'SQLITE_BUSY' });
+  const next = await vi.waitFor(() => client.transaction(), { timeout: 50_000 });
+  await next.execute('INSERT INTO t (a) VALUES (3)');
+  await next.commit();
+  expect(await values()).toEqual([3]);
 });
