@@ -28,8 +28,14 @@ it.each(
   for (const size of [1, 3, 1000]) expect(await decoded(bytes, size)).toBe(text);
 });
 
+it('keeps a character in one piece, even if the pieces of a string divide it', async () => {
+  const pieces: string[] = [];
+  for await (const piece of decodeText(Readable.from(['a\uD83D', '\uDE00b']), 'script')) pieces.push(piece);
+  expect(pieces).toEqual(['a', '😀b']);
+});
+
 it.each([
-  [/^Line 2 .*not valid UTF-8.*Windows-1252/, Buffer.from("SELECT 1;\nSELECT 'José';", 'latin1')],
+  [/Line 2 .*not valid UTF-8.*Windows-1252/, Buffer.from("SELECT 1;\nSELECT 'José';", 'latin1')],
   [/not valid UTF-16LE.*truncated/, utf16.subarray(0, -1)],
   [/UTF-16 that has no byte order mark/, utf16.subarray(2)],
   [/UTF-32/, Buffer.from('\xFF\xFE\0\0S\0\0\0', 'latin1')],
@@ -40,6 +46,6 @@ it.each([
   for (const size of [1, 1000])
     await expect(decoded(bytes, size)).rejects.toMatchObject({
       code: 'SQL_ARGUMENT_INVALID',
-      line: expect.stringMatching(new RegExp(cause.source.replace('^', ''))) as string,
+      line: expect.stringMatching(cause) as string,
     });
 });

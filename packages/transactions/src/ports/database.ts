@@ -152,7 +152,7 @@ export interface DataSample {
  * `encodeWrite`, `decodeResult` and `stateMachine`. The others add capabilities. `databaseConformance` tests an implementation.
  *
  * An error that these methods throw reaches the caller with its `code`. It is retried on another replica only if it has `retryable: true`,
- * or is a `ClusterError` whose `fault` is not `caller`.
+ * or is a `ClusterError` whose `fault` is not `caller`, unless the database sets `retriesReads`.
  */
 export interface Database extends DatabaseReading, DatabaseWriting, DatabaseMonitoring, DatabaseStorage {
   /** Whether the statement is read-only. @throws if the statement cannot be parsed. */

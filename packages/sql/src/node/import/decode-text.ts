@@ -40,13 +40,18 @@ export async function* decodeText(input: TextInput, kind: InputKind): AsyncGener
   if (start.startsWith('\x1F\x8B')) return yield* decodeText(gunzip(pieces), kind);
   const decoder = new StrictDecoder(encodingOf(start), kind);
   let isFirst = true;
+  let carried = '';
   for await (const piece of pieces) {
-    const text = typeof piece === 'string' ? piece : decoder.decode(piece);
+    const whole = carried + (typeof piece === 'string' ? piece : decoder.decode(piece));
+    // Half a surrogate pair would not survive being encoded again.
+    carried = /[\uD800-\uDBFF]/.test(whole.slice(-1)) ? whole.slice(-1) : '';
+    const text = whole.slice(0, whole.length - carried.length);
     if (text === '') continue;
     yield isFirst ? text.replace(/^\uFEFF/, '') : text;
     isFirst = false;
   }
   decoder.decode();
+  if (carried !== '') yield carried;
 }
 
 /** Reads the first bytes, as Latin-1, but not beyond a line break: the writer of a pipe may be waiting for a result. */
