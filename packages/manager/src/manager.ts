@@ -482,7 +482,7 @@ export class PortableManager implements AsyncDisposable {
     return this.#runtime.health.status(node, options);
   }
 
-  /** The fault tolerance of the current voters, for node and datacenter failures, with advice on improving it. */
+  /** The fault tolerance over all Raft groups, for node and datacenter failures, with advice on improving it. */
   survives(): Survival {
     return this.#runtime.health.survives(this.#readable('survives'));
   }
@@ -600,7 +600,8 @@ export class PortableManager implements AsyncDisposable {
   /**
    * Removes a node, which may be the leader, from the Raft groups. The other members then have all its data, and
    * `leave()` migrates its sessions. Until then it serves as a gateway, and may be added again. A node that is dead or
-   * has left is also removed from every member list. Call it on any node. Idempotent. Default timeout:
+   * has left is also removed from every member list. With `voters.expect`, a spare is promoted first, if there is one.
+   * A removal that would cost the quorum is refused immediately. Call it on any node. Idempotent. Default timeout:
    * `rosterTimeoutMs`.
    * @param options `bar` also revokes the node's certificates. `mustExist` rejects a name that the cluster does not
    * know, instead of logging a warning.

@@ -336,7 +336,7 @@ export class Runtime {
     components.serveBackups?.((options) => backups.take(options));
     const controlStore = components.coordination ?? null;
     const sessions = this.#own(
-      openSessions({ ...shared, controlStore, members, replicas, transactions, onBug }),
+      openSessions({ ...shared, controlStore, members, replicas, reports, transactions, onBug }),
     );
     const departure = this.#own(
       new Departure({

@@ -167,6 +167,14 @@ export class NodeBootstrap {
     return stored.fencedBy.includes(nodeId) || isForeign(ours, claimOf(nodeId));
   }
 
+  /** Whether the node itself confirms that it is foreign. Gossip takes seconds to notice that it has stopped, or returned empty. */
+  async isRunningForeign(nodeId: string): Promise<boolean> {
+    const engine = this.#engine;
+    if (engine === null || !this.isForeign(nodeId)) return false;
+    const report = await new Promise<LogReport | null>((resolve) => engine.probe(nodeId, resolve));
+    return report !== null && isForeign(engine.situation.claim, report.claim);
+  }
+
   /**
    * Whether removing the node only takes forgetting it. That is so for a voter of a different cluster that has stopped, and for a holder that
    * nodes without a log wait for. Neither needs a leader.
@@ -175,10 +183,9 @@ export class NodeBootstrap {
   async mayForget(nodeId: string): Promise<boolean> {
     const engine = this.#engine;
     if (engine === null) return false;
-    if (this.isForeign(nodeId) && !this.#options.replicas.voters().includes(nodeId)) {
-      // Gossip takes seconds to notice that it has stopped.
-      const report = await new Promise<LogReport | null>((resolve) => engine.probe(nodeId, resolve));
-      if (report === null || logIdOf(report.claim) === null) return true;
+    const { standing = 'none', voters = [], learners = [] } = engine.situation.log ?? {};
+    if (standing !== 'none' && this.isForeign(nodeId) && ![...voters, ...learners].includes(nodeId)) {
+      if (!(await this.isRunningForeign(nodeId))) return true;
       if (engine.situation.stored.fencedBy.includes(nodeId)) throw stillRunning(nodeId);
       return false;
     }

@@ -12,7 +12,7 @@ import { handleControl, orFailure } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
-import { marginOf, type VoterSet } from '../replication/fault-tolerance.ts';
+import { dataGroupName, marginOf, replicaIn, type VoterSet } from '../replication/fault-tolerance.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeChange, RosterRequest } from '../messaging/control-schemas.ts';
@@ -23,7 +23,7 @@ import { whileProgressing } from './while-progressing.ts';
 export interface ReconfigurationOptions {
   readonly context: NodeContext;
   readonly messenger: MessengerComponent;
-  readonly bootstrap: Pick<NodeBootstrap, 'isFenced' | 'isForeign' | 'mayForget'>;
+  readonly bootstrap: Pick<NodeBootstrap, 'isFenced' | 'isRunningForeign' | 'mayForget'>;
   readonly members: NodeMembership;
   readonly membership: MembershipComponent;
   readonly replicas: Replicas;
@@ -95,9 +95,22 @@ export class Reconfiguration {
     if (bar && !this.#options.revocations) controlStoreMissing('removeNode');
     const mustExist = options.mustExist === true && !this.#removed.has(nodeId);
     const change = { call: 'removeNode', nodeId, bar, mustExist } as const;
-    if (!(await this.#forgotLostNode(change))) await this.#change(change, this.#deadline(options));
+    const attempt = (): Promise<void> => this.#change(change, this.#deadline(options));
+    if (!(await this.#forgotLostNode(change)))
+      await (options.timeoutMs === undefined
+        ? whileProgressing(attempt, () => this.#successorProgress())
+        : attempt());
     if (this.#removed.size === removedMax) this.#removed.clear();
     this.#removed.add(nodeId);
+  }
+
+  /** The snapshots that a spare is being sent in order to take a vote; null if none is being promoted. */
+  async #successorProgress(): Promise<string | null> {
+    const { context, reports, snapshotsTo } = this.#options;
+    const [staged] = [...reports.all.values()].flatMap(
+      (report) => replicaIn(report, dataGroupName)?.staging ?? [],
+    );
+    return staged === undefined || context.config.autopilot === undefined ? null : snapshotsTo(staged);
   }
 
   /** Completes a removal that needs no leader. @returns false if the change needs one. */
@@ -125,7 +138,7 @@ export class Reconfiguration {
     if (bootstrap.isFenced) throw splitBrain();
     if (change.call === 'removeNode') return this.#remove(change, deadline);
     const { roster } = replicas.requireData('addNode');
-    if (bootstrap.isForeign(change.nodeId)) throw twoClusters([change.nodeId]);
+    if (await bootstrap.isRunningForeign(change.nodeId)) throw twoClusters([change.nodeId]);
     const report = reports.all.get(change.nodeId);
     if (typeof report === 'object' && report.replicas.length === 0) throw configuredAsGateway(change.nodeId);
     await roster.add(change.nodeId, change.voter, deadline);

@@ -1,4 +1,4 @@
-/** Keeps `addNode()` waiting while the new node receives a snapshot, which takes as long as the database is large. */
+/** Keeps `addNode()` and `removeNode()` waiting while a new voter receives a snapshot, which takes as long as the database is large. */
 import { ClusterError } from '@cluster/core';
 
 /** Preparing and installing a snapshot report no bytes, so the progress may stay the same for this many timeouts. */

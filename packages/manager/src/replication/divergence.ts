@@ -98,7 +98,10 @@ export class Divergence {
       checksums: {
         of: (block) => samples.of(block),
         onMismatch: (listener) => checksums.onMismatch(listener),
-        markCorrupt: (reason) => checksums.markCorrupt(reason),
+        markCorrupt: (reason) => {
+          samples.clear();
+          checksums.markCorrupt(reason);
+        },
       },
       members: () => {
         const log = logOf();

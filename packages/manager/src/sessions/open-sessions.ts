@@ -10,8 +10,10 @@ import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipComponent } from '../membership/ports.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
 import type { BalancerComponent } from '../queries/ports.ts';
+import { groupName, replicaIn } from '../replication/fault-tolerance.ts';
 import type { LogComponent } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
+import type { VoterReports } from '../replication/voter-reports.ts';
 import type { RestartGroup } from '../restart/agent.ts';
 import type { Tracing } from '../tracing/tracing.ts';
 import type { NodeTransactions } from '../transactions/node-transactions.ts';
@@ -27,6 +29,7 @@ export interface OpenSessionsOptions extends Pick<
   readonly membership: MembershipComponent;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
+  readonly reports: Pick<VoterReports, 'own'>;
   readonly balancer: BalancerComponent;
   readonly transactions: NodeTransactions | null;
   readonly inFlight: InFlightCalls;
@@ -80,13 +83,17 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
     groups: () => {
       const shards = replicas.databases
         .filter(({ group }) => group !== 0)
-        .map(({ group }, at) => [`shard ${at + 1}`, replicas.logOf(group)] as const);
+        .map(({ group }, at) => [`shard ${at + 1}`, groupName(group), replicas.logOf(group)] as const);
       const logs = [
-        ['data', replicas.logOf(0)] as const,
-        ['records', controlStore.log?.() ?? null] as const,
+        ['data', 'data', replicas.logOf(0)] as const,
+        ['records', 'records', controlStore.log?.() ?? null] as const,
         ...shards,
       ];
-      return logs.flatMap(([name, log]) => (log === null ? [] : [groupOf(name, log, isDurable)]));
+      const { own } = options.reports;
+      return logs.flatMap(([name, group, log]) => {
+        const isSound = ['voting', 'none'].includes(replicaIn(own, group)?.state ?? 'none');
+        return log === null ? [] : [groupOf(name, log, isDurable, isSound)];
+      });
     },
     transactions: () => {
       const { transactions_open: count = 0, oldest_transaction_in_doubt_ms: oldestMs = 0 } =
@@ -108,7 +115,8 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
   });
 }
 
-function groupOf(name: string, log: LogComponent, isDurable: boolean): RestartGroup {
+/** @param isSound false for a voter that lacks its data or its vote. It reports no progress, so that no coordinator counts it. */
+function groupOf(name: string, log: LogComponent, isDurable: boolean, isSound: boolean): RestartGroup {
   return {
     report: () => {
       const { role, commitIndex, appliedIndex, voters, membersIndex } = log.status();
@@ -118,7 +126,7 @@ function groupOf(name: string, log: LogComponent, isDurable: boolean): RestartGr
         isLeader: role === 'leader',
         isDurable,
         commitIndex,
-        appliedIndex,
+        appliedIndex: isSound ? appliedIndex : 0,
         voters: [...voters],
         isChanging,
       };

@@ -82,3 +82,14 @@ it('changes that cannot work are refused immediately, and change nothing', async
   await cluster.world.pass(2000);
   expect(changes).toEqual([]);
 });
+
+it('restarting each voter as soon as the last one is ready keeps the quorum, and copies nothing', async () => {
+  const cluster = await formed(['s1'], { spareMs: 20_000 });
+  for (const name of names) {
+    await cluster.leave(name);
+    expect(await cluster.query('s1', `SET ${name} 1`)).toBe('ok');
+    await cluster.start(name);
+    await cluster.untilReady(name);
+  }
+  expect(names.map((name) => cluster.voters(name))).toEqual(names.map(() => 'n1,n2,n3'));
+});

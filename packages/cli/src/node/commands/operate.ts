@@ -27,13 +27,16 @@ interface Options {
 /** How long a node may take to respond, beyond the timeout of the request itself. */
 const responseMs = 30_000;
 
+/** A running node responds within two seconds, so a frozen one is reported well within half a minute. */
+const statusSeconds = 20;
+
 /** Shows the nodes of a cluster. */
 export const statusCommand: MakeCommand = ({ out }, done) =>
   onNode(new Command('status'))
     .description(
       'show the state, role and readiness of every node; exits with 1 if the local node is not ready',
     )
-    .option('--timeout <seconds>', 'timeout', integer(1, 86_400), responseMs / 1000)
+    .option('--timeout <seconds>', 'timeout', integer(1, 86_400), statusSeconds)
     .action(async ({ data, json, timeout }: Options) => {
       const { askRunning } = await import('@cluster/manager/node');
       const answer = await askRunning(data, '/status', undefined, { timeoutMs: 1000 * timeout });
@@ -157,7 +160,7 @@ export const addCommand = nodeChange(
 /** Removes a voter. */
 export const removeCommand = nodeChange(
   'remove',
-  'remove a node from the voters; a dead node is also dropped from the member list',
+  'remove a node from the voters, after promoting a spare if there is one; a dead node is also dropped from the member list',
   'is no longer a voter',
 );
 
