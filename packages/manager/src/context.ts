@@ -12,6 +12,7 @@ import type { AsyncContext, KnownSessionStore } from '@cluster/sessions';
 import type { Database, Participant } from '@cluster/transactions';
 import type { ManagerConfig } from './config.ts';
 import { Deadline } from './deadline.ts';
+import type { DiskProblem } from './base/disk-problem.ts';
 
 export interface NodeContext {
   readonly nodeId: string;
@@ -29,6 +30,10 @@ export interface NodeContext {
   readonly tracer: Tracer | undefined;
   /** Recent event loop utilization, 0 … 1. */
   readonly utilization: () => number;
+  /** What waits for disk space or file descriptors. */
+  readonly diskProblems?: { readonly current: readonly DiskProblem[] } | undefined;
+  /** Why the application holds readiness back. */
+  readonly readinessHolds?: (() => readonly string[]) | undefined;
   /** Whether other code can block the event loop. False in virtual time. */
   readonly canStall?: boolean | undefined;
   /** Defers a function to the end of this event loop iteration. Absent: it runs immediately. */

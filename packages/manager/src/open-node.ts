@@ -25,6 +25,7 @@ import type { MembershipComponent } from './membership/ports.ts';
 import type { MessengerComponent } from './messaging/ports.ts';
 import { managerError } from './errors.ts';
 import type { Environment } from './environment.ts';
+import type { LogComponent } from './replication/ports.ts';
 import type { Shard } from './replication/shard.ts';
 import { isWildcard, type ManagerConfig } from './config.ts';
 import { FairScheduler, withFairScheduling } from './messaging/fair-scheduler.ts';
@@ -44,6 +45,8 @@ import { openLocalLogs } from './bootstrap/open-local-logs.ts';
 import { replaceableQuorum } from './bootstrap/replaceable-quorum.ts';
 import { acknowledgedBytes, MeasuredPaths, pathProber, trainOver } from './health/paths.ts';
 import { openQuorum } from './quorum/open-quorum.ts';
+import { DiskProblems } from './replication/disk-problems.ts';
+import { PausedLeader } from './replication/paused-leader.ts';
 import { raftChannel } from './replication/raft-channel.ts';
 import { openRevocations } from './coordination/revocations.ts';
 import { Relays } from './health/relays.ts';
@@ -77,7 +80,9 @@ export interface NodeParts extends Pick<Environment, 'participants' | 'tracing'>
 export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environment, 'utilization'> {
   const { nodeId, config, database = null, shards, participants, logger, metrics, tracer, tracing } = parts;
   const { clock, wallClock } = ports;
+  const diskProblems = new DiskProblems(clock, logger, metrics);
   return {
+    diskProblems,
     nodeId,
     config,
     database,
@@ -90,7 +95,7 @@ export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environmen
     tracer,
     tracing,
     hasStateMachine: parts.stateMachine !== undefined,
-    open: (signal, onFailed) => openNode(parts, ports, signal, onFailed),
+    open: (signal, onFailed) => openNode({ ...parts, diskProblems }, ports, signal, onFailed),
   };
 }
 
@@ -107,7 +112,7 @@ export const codecHashes = {
 const scopes = { gossip: { part: 'gossip' }, transport: { part: 'transport' } };
 
 async function openNode(
-  parts: NodeParts,
+  parts: NodeParts & { readonly diskProblems: DiskProblems },
   ports: NodePorts,
   signal: AbortSignal,
   onFailed: OnComponentFailed,
@@ -181,6 +186,8 @@ async function openNode(
     throwIfAborted(signal);
 
     const { disk } = folder;
+    parts.diskProblems.watch(databases);
+    closers.push(() => parts.diskProblems.stop());
     const { logs, opened, localLogs, isolation } = await openLocalLogs(disk, {
       ...parts,
       machines,
@@ -248,6 +255,14 @@ async function openNode(
     );
     closers.push(() => balancer.stop());
     const paths = openPaths(parts, ports, { transport, messenger, membership, directory });
+    const ownLogs = (): (LogComponent | null)[] => [...opened.values(), coordination?.log?.() ?? null];
+    const paused = new PausedLeader({
+      nodeId,
+      clock,
+      messenger,
+      problems: parts.diskProblems,
+      logs: ownLogs,
+    });
     return {
       membership,
       messenger,
@@ -262,6 +277,8 @@ async function openNode(
       datacenterOf,
       serveBackups: (take) => void (takeBackup = take),
       release: async () => {
+        paused.stop();
+        parts.diskProblems.stop();
         await endBackups?.();
         await folder.release();
       },

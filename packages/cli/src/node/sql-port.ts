@@ -11,6 +11,7 @@ export const sqlSettings = {
   'sql.tls.cert': 'string',
   'sql.tls.key': 'string',
   'sql.transactionMaxMs': 'number',
+  'sql.connectionsMax': 'number',
   'sql.consistency': 'string',
   'sql.integralFloatsAsIntegers': 'boolean',
 } as const;

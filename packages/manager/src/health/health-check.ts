@@ -3,6 +3,7 @@ import type { ClusterError } from '@cluster/core';
 import type { VoterReport } from '../messaging/control-schemas.ts';
 import { dataGroupName, type PeerReport, replicaIn } from '../replication/fault-tolerance.ts';
 import { leaderlessMsMax } from '../replication/voter-reports.ts';
+import { describeDiskProblem, type DiskProblem } from '../base/disk-problem.ts';
 import type { LogStatus } from '../replication/ports.ts';
 import type { PathView } from './ports.ts';
 import type { QuorumView } from '../quorum/ports.ts';
@@ -19,6 +20,7 @@ export const healthCheckNames = [
   'records',
   'copies',
   'storage',
+  'disk',
   'integrity',
   'strangers',
   'followers',
@@ -32,13 +34,14 @@ export const healthCheckNames = [
 /**
  * The name of a health check.
  *
- * - `lifecycle`: the node is running. `components`: no component has stopped after an error.
+ * - `lifecycle`: the node is running, and `holdReadiness()` is not in effect. `components`: no component has stopped after an error.
  * - `log`: this node's Raft role: voter, learner, gateway or none.
  * - `leader`, `quorum`: writes can commit. `replica`: a voter has its data and its vote, in every Raft group.
  * - `database`: queries make progress.
  * - `records`: the control store in etcd is reachable.
  * - `copies`: the data has enough replicas.
  * - `storage`: this node's data directory was not wiped or replaced.
+ * - `disk`: nothing on this node waits for disk space or file descriptors.
  * - `integrity`: no replica on this node is corrupt or has diverged from the majority.
  * - `strangers`: no member belongs to a different cluster (split brain).
  * - `followers`: on the leader, no follower has high replication lag or a wiped data directory.
@@ -96,6 +99,11 @@ export interface HealthInput {
   readonly lifecycle: LifecycleState;
   /** What a node waits for that was told to leave; null otherwise. */
   readonly leavingAfter: string | null;
+  /** The reasons that the application has given to `holdReadiness()`. */
+  readonly holds?: readonly string[];
+  readonly diskProblems?: readonly DiskProblem[];
+  /** Why the database rejects writes. */
+  readonly writeObstacle?: ClusterError | null | undefined;
   /** Why the manager has failed; null otherwise. */
   readonly failure: ClusterError | null;
   /** Parts that have stopped by themselves. */
@@ -142,15 +150,16 @@ const entriesBehindMax = 10_000;
 const stuckMsMax = 5000;
 
 export function assessHealth(input: HealthInput): HealthReport {
-  const { nodeId, lifecycle, leavingAfter, failure } = input;
+  const { nodeId, lifecycle, leavingAfter, failure, holds = [] } = input;
   const isRunning = lifecycle.startsWith('running');
   const checks: HealthCheck[] = [
     {
       name: 'lifecycle',
-      ok: isRunning && leavingAfter === null,
+      ok: isRunning && leavingAfter === null && holds.length === 0,
       detail: [
         lifecycle,
         failure?.line ?? (leavingAfter === null ? [] : `preparing to leave: ${leavingAfter}`),
+        holds,
       ]
         .flat()
         .join(': '),
@@ -173,6 +182,7 @@ function ownChecks(input: HealthInput): HealthCheck[] {
     logCheck(input),
     ...(log === null ? [] : [...replicaChecks(log), ...identityChecks(log.status)]),
     ...voteChecks(input),
+    ...diskChecks(input),
     ...choiceChecks(input),
     ...quorumChecks(input),
   ];
@@ -224,6 +234,13 @@ function ownChecks(input: HealthInput): HealthCheck[] {
     });
   }
   return checks;
+}
+
+/** A paused database still serves reads, and `replica` fails once it lags. */
+function diskChecks({ diskProblems = [], writeObstacle }: HealthInput): HealthCheck[] {
+  const details = [...diskProblems.map(describeDiskProblem), writeObstacle?.message ?? []].flat();
+  const isRequired = diskProblems.some(({ task }) => task === 'log');
+  return details.length === 0 ? [] : [{ name: 'disk', ok: false, detail: details.join(' '), isRequired }];
 }
 
 /** The role of this node in the replicated log. */

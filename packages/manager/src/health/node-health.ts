@@ -1,5 +1,5 @@
 /** Health reporting: collects the state of a node's features for `healthCheck()`, and that of all nodes for `status()` and `paths()`. */
-import { type CallOptions, encodeJson } from '@cluster/core';
+import { askUser, type CallOptions, encodeJson } from '@cluster/core';
 import { coordinationSettings } from '@cluster/leases';
 import { loadOf } from '../base/database-load.ts';
 import type { NodeBootstrap } from '../bootstrap/node-bootstrap.ts';
@@ -120,6 +120,9 @@ export class HealthReporter {
       nodeId,
       lifecycle: lifecycle.state,
       leavingAfter: started?.departure.obstacle ?? null,
+      holds: context.readinessHolds?.() ?? [],
+      diskProblems: context.diskProblems?.current ?? [],
+      writeObstacle: node && askUser(context.logger, 'database.obstacle()', () => database?.obstacle?.()),
       failure: lifecycle.failure,
       stopped: stopped.flatMap(({ name, error }) => (error === null ? [] : [{ name, error }])),
       members: node?.members.nodes() ?? [],

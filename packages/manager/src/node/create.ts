@@ -202,6 +202,7 @@ export class ClusterNetworkManager extends PortableManager {
     const ports = nodePorts({ nodeId, config, tls, renewal, gossipKeys, logger, metrics, admin });
     const parts = { nodeId, config, database, shards, participants, stateMachine, replicas, tracing };
     const manager: ClusterNetworkManager = new ClusterNetworkManager({
+      readinessHolds: () => [...manager.#holds].map(({ reason }) => reason),
       ...composeNode({ ...parts, logger, metrics, tracer }, ports),
       recording,
       admin,
@@ -223,6 +224,17 @@ export class ClusterNetworkManager extends PortableManager {
 
   #renewal: CertificateRenewal<LoadedTls> | null = null;
   #admin: AdminServer | null = null;
+  readonly #holds = new Set<{ readonly reason: string }>();
+
+  /**
+   * Fails this node's readiness until the returned function is called, for example while your server is not listening
+   * yet, or is draining. It also works before `start()`.
+   */
+  holdReadiness(reason: string): () => void {
+    const hold = { reason };
+    this.#holds.add(hold);
+    return () => void this.#holds.delete(hold);
+  }
 
   /** The address of the health probes and metrics; null unless `admin.bind` is set and the node is running. */
   get adminAddress(): Address | null {

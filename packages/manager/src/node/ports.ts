@@ -69,7 +69,8 @@ export function nodePorts({
     });
     return {
       disk: fileDisk(dataDir),
-      openLogs: (name, wal = {}) => openLogFolder({ dataDir: join(dataDir, name), nodeId, wal, metrics }),
+      openLogs: (name, wal = {}, onDiskProblem) =>
+        openLogFolder({ dataDir: join(dataDir, name), nodeId, wal, metrics, onDiskProblem }),
       release: () => lock.release(),
     };
   };

@@ -1,6 +1,7 @@
 /** Opens the Raft groups of a node. All of them share its connections. */
 import type { Clock, Disk, Logger, MetricsRegistry, Tracer } from '@cluster/core';
 import {
+  type DiskWatch,
   groupChannels,
   Raft,
   type RaftChannel,
@@ -11,6 +12,7 @@ import {
 import type { StateMachine } from '@cluster/transactions';
 import type { LogComponent } from './ports.ts';
 import { dataLogSettings, type ManagerConfig } from '../config.ts';
+import type { DiskProblems } from './disk-problems.ts';
 import { followMembers } from './follow-members.ts';
 import { logComponent } from './raft-adapter.ts';
 
@@ -26,7 +28,11 @@ export interface LogFolder {
 /** The data directory of a node, or its in-memory substitute. */
 export interface NodeFolder {
   readonly disk: Disk;
-  openLogs(name: string, wal: WalConfigInput | undefined): Promise<LogFolder>;
+  openLogs(
+    name: string,
+    wal: WalConfigInput | undefined,
+    onDiskProblem?: DiskWatch['onProblem'],
+  ): Promise<LogFolder>;
   release(): Promise<void>;
 }
 
@@ -46,6 +52,7 @@ export interface LogsOptions {
   readonly machines: readonly ReplicatedMachine[];
   readonly ports: { readonly clock: Clock; readonly seed: () => number };
   readonly folder: Pick<NodeFolder, 'openLogs'>;
+  readonly diskProblems?: DiskProblems | undefined;
   /** The initial voters of a group that has no log yet. Empty: it waits to be added. Null: the node hosts no groups. */
   readonly voters: readonly string[] | null;
   readonly channel: RaftChannel;
@@ -148,10 +155,10 @@ export class Logs {
     shards: readonly ReplicatedMachine[],
     data: LogComponent,
   ): Promise<ReadonlyMap<number, OpenLog>> {
-    const { folder, onError, ports } = this.#options;
+    const { onError, ports } = this.#options;
     const logs = new Map<number, OpenLog>();
     if (shards.length === 0) return logs;
-    const opened = await folder.openLogs('shards', this.#wal);
+    const opened = await this.#openFolder('shards', this.#wal);
     const open = new Set(shards.map(({ group }) => group));
     const closed = async (group: number): Promise<void> => {
       if (open.delete(group) && open.size === 0) await opened.close();
@@ -206,6 +213,12 @@ export class Logs {
     return this.#options.config.raft['wal'] as WalConfigInput | undefined;
   }
 
+  async #openFolder(name: string, wal: WalConfigInput | undefined): Promise<LogFolder> {
+    const { diskProblems, folder } = this.#options;
+    const { ports, close } = await folder.openLogs(name, wal, diskProblems?.ofDirectory(name));
+    return { ports: { ...ports, storage: diskProblems?.throttled(ports.storage) ?? ports.storage }, close };
+  }
+
   /** Starts a replica in its own subdirectory. */
   async #start(
     name: string,
@@ -214,7 +227,7 @@ export class Logs {
     wal = this.#wal,
     voters = this.#voters ?? [],
   ): Promise<Raft> {
-    const folder = await this.#options.folder.openLogs(name, wal);
+    const folder = await this.#openFolder(name, wal);
     try {
       return await this.#startIn(folder, settings, ports, folder.close, voters);
     } catch (error) {

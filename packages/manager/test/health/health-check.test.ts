@@ -160,3 +160,18 @@ describe('a node is not ready, and says why', () => {
     expect(reasons.map((reason) => reason.split(':')[0])).toEqual(['replica', 'quorum']);
   });
 });
+
+it('names what waits for the disk, and is not ready only while that is the Raft log', () => {
+  const error = failure('DISK_FULL', 'safe');
+  const reports = (['snapshot', 'database', 'log'] as const).map((task) =>
+    assess({ diskProblems: [{ task, error }] }),
+  );
+  expect(reports.map(({ status: one }) => one)).toEqual(['degraded', 'degraded', 'unhealthy']);
+  expect(reports[2]?.reasons).toEqual([expect.stringContaining('disk: the Raft log waits for disk space')]);
+});
+
+it('is not ready while the application holds readiness', () => {
+  expect(assess({ holds: ['the SQL port is draining'] }).reasons).toEqual([
+    expect.stringMatching(/^lifecycle: .*: the SQL port is draining$/),
+  ]);
+});

@@ -35,7 +35,11 @@ export const exportCommand: MakeCommand = ({ out, err }, done) =>
           const backup = isDirectory(source)
             ? backupOfRunning(source, { stale, signal, timeoutMs: 1000 * timeout })
             : source;
-          return writeBackupFile(temporary, withProgress(snapshotInBackup(backup), err));
+          return writeBackupFile(
+            temporary,
+            withProgress(snapshotInBackup(backup), err),
+            isDirectory(source) ? source : undefined,
+          );
         });
         if ((await stat(temporary)).size === 0) throw noDatabase(source);
         stripInternalTables(temporary);

@@ -135,7 +135,8 @@ interface Run {
 const nameLostCode = 3;
 
 /**
- * Runs until the first SIGINT or SIGTERM, then leaves; the second one ends what leave() waits for. Ends by itself when the node has failed.
+ * Runs until the first SIGINT or SIGTERM, then drains the SQL port and leaves; a second signal ends these waits. Ends by itself when the node or its
+ * Raft log has failed, so that a supervisor restarts it.
  * @returns the exit code.
  */
 async function run(
@@ -152,7 +153,8 @@ async function run(
   const failed = new Promise<void>((resolve) => {
     manager.onEvent((event) => {
       if (event.type === 'NameLost') failure = { line: event.error.line, exitCode: nameLostCode };
-      if (event.type !== 'LifecycleChanged' || event.state !== 'failed') return;
+      if (event.type === 'LogFailed') failure ??= { line: event.error.line, exitCode: 1 };
+      else if (event.type !== 'LifecycleChanged' || event.state !== 'failed') return;
       failure ??= { line: 'the node has failed; see the log output for the cause', exitCode: 1 };
       resolve();
     });
@@ -180,6 +182,7 @@ async function run(
   const feed = print(manager, json, out);
   let isTraced = false;
   let server: SqlServer | null = null;
+  const listening = sql && manager.holdReadiness('the SQL port is not listening yet');
   try {
     // A start that reads a long log can be ended, too: stop() does it.
     const started = manager.start();
@@ -195,10 +198,11 @@ async function run(
     const { inspectUrl } = manager;
     if (inspectUrl !== null) say('info', `watch its steps: pnpm lab --live '${inspectUrl}'`);
     server = sql && (await openSqlPort(manager, sql));
+    listening?.();
     if (server !== null) say('info', `serving SQL at ${server.url}`);
     if (seeds.length > 0) await manager.joinCluster(seeds);
-    await Promise.race([told, failed]);
-    if (manager.state !== 'failed') await leave(manager);
+    const cause = await Promise.race([told, failed]);
+    if (cause === 'to end' && manager.state !== 'failed') await leave(manager, server);
   } finally {
     await server?.close();
     isTraced = await dump();
@@ -212,11 +216,16 @@ async function run(
   return problem?.exitCode ?? (isTraced ? 0 : 1);
 }
 
-async function leave(manager: ClusterNetworkManager): Promise<void> {
+async function leave(manager: ClusterNetworkManager, server: SqlServer | null): Promise<void> {
   const again = new AbortController();
-  const hurry = (): void => again.abort();
+  const hurry = (): void => {
+    again.abort();
+    void server?.close();
+  };
   process.once('SIGINT', hurry).once('SIGTERM', hurry);
-  await manager.leave({ signal: again.signal });
+  if (server !== null) manager.holdReadiness('the SQL port is draining');
+  await server?.drain();
+  if (manager.state !== 'failed') await manager.leave({ signal: again.signal });
   process.off('SIGINT', hurry).off('SIGTERM', hurry);
 }
 
