@@ -11,7 +11,7 @@
  * then frozen at the same moment, at which the decision was valid. The backup carries one command per lock, which the
  * restore appends to the log: it commits or aborts the holder.
  */
-import { type Clock, toPromise } from '@cluster/core';
+import { type Clock, describeError, toPromise } from '@cluster/core';
 import type { DatabaseTransactions, TransactionOutcome } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
@@ -255,9 +255,22 @@ function pin(
 /** Null leaves the transaction in doubt after a restore, where `inDoubt()` lists it. */
 async function decisionOf(
   id: string,
-  { isStale, transactions }: CutOptions,
+  { isStale, replicas, transactions }: CutOptions,
 ): Promise<TransactionOutcome | null> {
-  return isStale || transactions === null ? null : transactions.outcomeOf(id).catch(() => null);
+  if (isStale || transactions === null) return null;
+  try {
+    return await transactions.outcomeOf(id);
+  } catch (cause) {
+    if (replicas.length === 1) return null;
+    throw managerError(
+      'MANAGER_BACKUP_FAILED',
+      `Cannot read the decision of transaction ${id}: ${describeError(cause)}`,
+      {
+        cause,
+        advice: 'Retry when the control store is available, or pass --stale or `stale: true`.',
+      },
+    );
+  }
 }
 
 /** Closes the files of a backup that is not read. */

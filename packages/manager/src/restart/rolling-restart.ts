@@ -152,16 +152,27 @@ export class RollingRestart {
   }
 
   #begin(giveUpMs: number): void {
-    const { lease, records, clock } = this.#parts;
+    const { controlStore, lease, records, clock } = this.#parts;
     if (this.#isOver) return;
-    const held = records.get(restartRecord);
-    const { id } = lease;
-    if (id === null || !lease.isHeld() || !records.isKnown) {
+    const retry = (): void => {
       this.#reason = 'this node has no lease: the control store is unreachable';
       if (clock.nowMs() >= giveUpMs) return this.#fail(this.#reason);
       this.#timer = clock.setTimer(pollMs, () => this.#begin(giveUpMs));
-      return;
-    }
+    };
+    const { id } = lease;
+    if (id === null || !lease.isHeld() || !records.isKnown) return retry();
+    // The watch may not have seen yet that another node has just halted or abandoned a restart.
+    controlStore.read([restartRecord.key()], (outcome) => {
+      if (this.#isOver) return;
+      if (!outcome.ok) return retry();
+      const [entry] = outcome.value.entries;
+      const value = restartRecord.tryDecode(entry);
+      this.#createOrResume(id, entry && value && { value, revision: entry.revision });
+    });
+  }
+
+  #createOrResume(id: string, held: Held<RestartRecord> | undefined): void {
+    const { records } = this.#parts;
     if (held === undefined) return this.#askNodes((situation) => this.#create(id, situation));
     const { by, halted, life: oldLease, step } = held.value;
     if (halted === null && records.stands(by)) {

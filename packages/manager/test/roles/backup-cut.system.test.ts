@@ -1,0 +1,118 @@
+/** Backups that are taken in virtual time under cross-shard transactions, and restored into a real node. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { restoreBackup } from '@cluster/raft/node';
+import { encode } from '@cluster/sim/testing';
+import { KvDatabase } from '@cluster/transactions/testing';
+import { expect, it } from 'vitest';
+import { ClusterNetworkManager } from '../../src/node.ts';
+import type { SimulatedCluster } from '../simulated-cluster.ts';
+import { addToBoth, clusterWithEveryRole, roles, voters } from './every-role.ts';
+
+/** The value of `both` in each database after a restore, and the warnings. The node has no control store to resolve a lock. */
+async function restore(
+  cluster: SimulatedCluster,
+  name: string,
+): Promise<{ values: unknown[]; warnings: string[] }> {
+  const dataDir = await mkdtemp(join(tmpdir(), 'backup-cut-'));
+  const warnings: string[] = [];
+  try {
+    const owner = { dataDir, nodeId: 'r1', voters: ['r1'] };
+    await restoreBackup(Readable.from([cluster.backups.get(name)]), owner, {
+      onWarning: (text) => warnings.push(text),
+    });
+    await using manager = await ClusterNetworkManager.create({
+      ...owner,
+      coordination: false,
+      log: { level: 'error' },
+      database: new KvDatabase(),
+      shards: [{ group: 3, name: 'stock', database: new KvDatabase() }],
+    });
+    await manager.start();
+    const values: unknown[] = [];
+    for (const group of [0, 3]) {
+      await manager.propose(encode('SET unlocked 1'), { group });
+      values.push((await manager.read('GET both', { group })).rows[0]?.[0]);
+    }
+    return { values, warnings };
+  } finally {
+    await rm(dataDir, { recursive: true, force: true });
+  }
+}
+
+it('restores every transaction in both databases or in neither, from a backup at each role', async () => {
+  const cluster = await clusterWithEveryRole();
+  const { world } = cluster;
+  const state = { isOver: false, acknowledged: 0, longestMs: 0 };
+  const atLeast = new Map<string, number>();
+  const transfer = async (): Promise<void> => {
+    while (!state.isOver) {
+      const startMs = world.nowMs;
+      await addToBoth(cluster.at('n1'), 'both');
+      state.acknowledged++;
+      state.longestMs = Math.max(state.longestMs, world.nowMs - startMs);
+    }
+  };
+  const backUp = async (): Promise<void> => {
+    for (let round = 0; round < 3; round++)
+      for (const id of Object.values(roles)) {
+        await world.wait(50 + round);
+        atLeast.set(`${id}-${round}`, state.acknowledged);
+        await cluster.at(id).backup(`${id}-${round}`);
+      }
+    state.isOver = true;
+  };
+  await world.settle(Promise.all([transfer(), backUp()]));
+  expect(state.longestMs).toBeLessThan(1000);
+  for (const [name, acknowledged] of atLeast) {
+    const { values, warnings } = await restore(cluster, name);
+    expect([values[1], warnings]).toEqual([values[0], []]);
+    expect(values[0]).toBeGreaterThanOrEqual(acknowledged);
+  }
+});
+
+/** A transaction at the spare that has written to both databases, and the `transactions` of each voter's main database. */
+async function openTransaction(cluster: SimulatedCluster) {
+  const transaction = await cluster.world.settle(cluster.at('spare').transactions.begin());
+  for (const participant of ['main', 'stock'])
+    await cluster.world.settle(transaction.query('ADD both 1', { participant }));
+  return { transaction, mains: voters.map((id) => (cluster.at(id).database as KvDatabase).transactions) };
+}
+
+it('commits a transaction that is applied in one database, and still prepared in the other', async () => {
+  const cluster = await clusterWithEveryRole();
+  const { transaction, mains } = await openTransaction(cluster);
+  for (const main of mains) {
+    const encodeEntry = main.encode.bind(main);
+    main.encode = (entry) => {
+      if (entry.kind === 'finish') throw new Error('the outcome is held back');
+      return encodeEntry(entry);
+    };
+  }
+  await cluster.world.settle(transaction.commit());
+  await cluster.world.settle(cluster.at('learner').backup('decided'));
+  expect(await cluster.at('learner').transactions.inDoubt()).toEqual([transaction.id]);
+  expect(await restore(cluster, 'decided')).toEqual({ values: [1, 1], warnings: [] });
+});
+
+it('aborts a transaction that is prepared, and not decided yet', async () => {
+  const cluster = await clusterWithEveryRole();
+  const { transaction, mains } = await openTransaction(cluster);
+  // After another write, the vote of the main database needs a dry run, which never ends.
+  await cluster.world.settle(cluster.at('n1').query('SET other 1'));
+  await cluster.world.pass(100);
+  for (const main of mains) main.rehearse = () => undefined;
+  transaction.commit().catch(() => undefined);
+  await cluster.world.pass(100);
+  await cluster.world.settle(cluster.at('learner').backup('undecided'));
+  expect(await cluster.at('learner').transactions.inDoubt()).toEqual([transaction.id]);
+  expect(await restore(cluster, 'undecided')).toEqual({ values: [null, null], warnings: [] });
+});
+
+it('warns when a stale backup has several shards', async () => {
+  const cluster = await clusterWithEveryRole();
+  await cluster.world.settle(cluster.at('gateway').backup('stale', { stale: true }));
+  expect((await restore(cluster, 'stale')).warnings).toEqual([expect.stringContaining('different moments')]);
+});
