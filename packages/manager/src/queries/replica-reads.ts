@@ -65,7 +65,8 @@ export class ReplicaReads {
       throw managerError('MANAGER_MESSAGE_INVALID', 'read() accepts read-only statements only.', { advice });
     }
     const read = { sql, params, consistency };
-    const replica = replicas.serving(group);
+    // Programs use a read as a barrier for their local state, so a member never reads elsewhere, even if it is detached.
+    const replica = options.local === true ? replicas.serving(group) : replicas.of(group);
     const readElsewhere = (): Promise<QueryRows> =>
       options.local === true
         ? Promise.reject(logMissing('read', null))
@@ -74,7 +75,7 @@ export class ReplicaReads {
     try {
       return await this.#readHere(replica, read, deadline);
     } catch (error) {
-      if (!replica.isBypassed) throw error;
+      if (!replica.isBypassed || (options.local !== true && replicas.of(group) === replica)) throw error;
       return readElsewhere();
     }
   }

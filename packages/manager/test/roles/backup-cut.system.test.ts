@@ -100,10 +100,14 @@ it('commits a transaction that is applied in one database, and still prepared in
 it('aborts a transaction that is prepared, and not decided yet', async () => {
   const cluster = await clusterWithEveryRole();
   const { transaction, mains } = await openTransaction(cluster);
-  // After another write, the vote of the main database needs a dry run, which never ends.
-  await cluster.world.settle(cluster.at('n1').query('SET other 1'));
-  await cluster.world.pass(100);
-  for (const main of mains) main.rehearse = () => undefined;
+  // The coordinator is paused before it gets the votes.
+  for (const main of mains) {
+    const encodeEntry = main.encode.bind(main);
+    main.encode = (entry) => {
+      if (entry.id === transaction.id) cluster.world.after(0, () => cluster.world.pause('spare'));
+      return encodeEntry(entry);
+    };
+  }
   transaction.commit().catch(() => undefined);
   await cluster.world.pass(100);
   await cluster.world.settle(cluster.at('learner').backup('undecided'));

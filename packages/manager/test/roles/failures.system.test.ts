@@ -54,7 +54,7 @@ describe('with a broken link between a follower and its leader', () => {
         }),
       ),
     );
-    for (const name of everyone)
+    for (const name of ['learner', 'spare', 'gateway'])
       for (const group of [0, 3])
         expect([
           await valueAt(cluster, name, 'write', group),

@@ -166,7 +166,12 @@ const table: Readonly<Record<string, Check>> = {
       expect(await codeOf(foreign)).toBe('MANAGER_SESSION_FORBIDDEN');
     }
   },
-  read: async ({ manager, key }) => {
+  read: async ({ manager, key, role }) => {
+    const local = manager.read(`GET ${key}`, { local: true }).then(
+      () => 'read',
+      ({ code }: ClusterError) => code,
+    );
+    expect(await local).toBe(hasReplica(role) ? 'read' : 'MANAGER_NOT_VOTER');
     await addToBoth(cluster.at('n1'), key);
     for (const group of [0, 3])
       for (const consistency of ['linearizable', 'lease'] as const)

@@ -1,6 +1,8 @@
 /**
  * How a cluster of managers grows: all of a size start at the same moment, in a few processes, as after a power cut. Reported for each
  * size are the time until all see all, what an idle node costs, how a broadcast goes, and how soon a death is known to all.
+ * A second start, with `voters: { expect: 3 }`, measures the time until every manager has completed a write, a lock, a session call and a
+ * transaction.
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,7 +14,13 @@ import type { Remote } from '../process/remote.ts';
 import { Workplace } from '../process/workplace.ts';
 import type { BenchResult, BenchRow, Expectation } from '../result.ts';
 import { usageOf } from '../swim/pool.ts';
-import type { BroadcastFigures, ManagerOrder, ManagersView, StartOrder } from './protocol.ts';
+import type {
+  BroadcastFigures,
+  FirstCallsOrder,
+  ManagerOrder,
+  ManagersView,
+  StartOrder,
+} from './protocol.ts';
 
 export interface ClusterBenchOptions {
   /** Managers of each cluster. */
@@ -41,11 +49,17 @@ export const clusterQuick: ClusterBenchOptions = {
 
 const clusterName = 'bench';
 const host = '127.0.0.1';
+const gossipKey = Buffer.alloc(32, 7).toString('base64');
 const seedCount = 3;
 const giveUpMs = 120_000;
 const settleMs = 5000;
 
-interface Figures {
+interface FirstCalls {
+  readonly firstCallsMs: number;
+  readonly firstCallsFailed: readonly string[];
+}
+
+interface Figures extends FirstCalls {
   readonly size: number;
   readonly startMs: number | null;
   /** What all together used of the cores until then. */
@@ -72,12 +86,19 @@ export function benchCluster(
       outdir: join(place.folder, 'programs'),
     });
     const figures: Figures[] = [];
-    for (const size of options.sizes) figures.push(await measure(place, node, size, options, say));
+    for (const size of options.sizes)
+      figures.push({
+        ...(await measure(place, node, size, options, say)),
+        ...(await measureFirstCalls(place, node, size, options, say)),
+      });
     return {
       name: 'cluster',
       config: { ...options, machine: machine() },
       rows: figures.flatMap(rowsOf),
-      notes: figures.flatMap(({ joinsFailed }) => joinsFailed.slice(0, 3)),
+      notes: figures.flatMap(({ joinsFailed, firstCallsFailed }) => [
+        ...joinsFailed.slice(0, 3),
+        ...firstCallsFailed.slice(0, 3),
+      ]),
       expectations: figures.flatMap(expectationsOf),
     };
   });
@@ -89,7 +110,7 @@ async function measure(
   size: number,
   { processes, idleSeconds, broadcastBytes, profile }: ClusterBenchOptions,
   say: (line: string) => void,
-): Promise<Figures> {
+): Promise<Omit<Figures, keyof FirstCalls>> {
   const orders = await ordersOf(size);
   // The last one dies alone.
   const groups = [...chunks(orders.slice(0, -1), processes), orders.slice(-1)];
@@ -101,7 +122,6 @@ async function measure(
   await Promise.all(remotes.map((remote) => remote.call('cpuUs')));
 
   say(`${size} managers start`);
-  const gossipKey = Buffer.alloc(32, 7).toString('base64');
   const voters = orders.slice(0, seedCount).map(({ nodeId }) => nodeId);
   const everyone = remotes.map(({ pid }) => pid);
   const loaded = await usageOf(everyone, size);
@@ -164,6 +184,37 @@ async function measure(
     deathMs,
     wronged: Math.max(0, deaths - deathsBefore - (size - 1)),
   };
+}
+
+async function measureFirstCalls(
+  place: Workplace,
+  program: string,
+  size: number,
+  { processes }: ClusterBenchOptions,
+  say: (line: string) => void,
+): Promise<FirstCalls> {
+  const orders = await ordersOf(size);
+  const { seeds = [] } = orders.at(-1) ?? {};
+  const groups = chunks(
+    orders.map((order) => ({ ...order, seeds })),
+    processes,
+  );
+  const remotes = groups.map((_, i) => place.start(`automatic managers ${i}`, program, [], { core: null }));
+  await Promise.all(remotes.map((remote) => remote.call('cpuUs')));
+  say(`${size} managers start with automatic voters, and make their first calls`);
+  const startedMs = performance.now();
+  const failed = await Promise.all(
+    remotes.map((remote, i) =>
+      remote.call<readonly string[]>('firstCalls', {
+        clusterName,
+        gossipKey,
+        managers: groups[i] ?? [],
+      } satisfies FirstCallsOrder),
+    ),
+  );
+  const firstCallsMs = performance.now() - startedMs;
+  await Promise.all(remotes.map((remote) => remote.kill()));
+  return { firstCallsMs, firstCallsFailed: failed.flat() };
 }
 
 async function ordersOf(size: number): Promise<readonly ManagerOrder[]> {
@@ -240,6 +291,11 @@ function rowsOf(figures: Figures): BenchRow[] {
       row(`event loop stall at the sender`, 'ms', stoodMs),
     ]),
     row('failure detected by all', 'ms', deathMs),
+    row(
+      'start with `expect: 3` until each has made a write, lock, session call and transaction',
+      'ms',
+      figures.firstCallsMs,
+    ),
   ];
 }
 
@@ -256,6 +312,10 @@ function expectationsOf(figures: Figures): Expectation[] {
     {
       what: `of ${size} managers all detect the killed one, and no other is declared dead`,
       held: deathMs !== null && wronged === 0,
+    },
+    {
+      what: `of ${size} managers with automatic voters all complete their first calls (${figures.firstCallsFailed.length} did not)`,
+      held: figures.firstCallsFailed.length === 0,
     },
   ];
 }

@@ -1,9 +1,17 @@
 /** A process of managers, as an application has them: each joins as soon as it runs. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { ClusterNetworkManager } from '@cluster/manager/node';
+import { openCounter } from '../manager/counter-session.ts';
+import { countersDatabase } from '../manager/counters-database.ts';
 import { settledBytes } from '../process/memory.ts';
 import { serveParent } from '../process/remote.ts';
-import type { BroadcastFigures, BroadcastOrder, ManagersView, StartOrder } from './protocol.ts';
+import type {
+  BroadcastFigures,
+  BroadcastOrder,
+  FirstCallsOrder,
+  ManagersView,
+  StartOrder,
+} from './protocol.ts';
 
 const managers = new Map<string, ClusterNetworkManager>();
 const joinsFailed: string[] = [];
@@ -46,6 +54,43 @@ async function start(order: StartOrder): Promise<void> {
   );
 }
 
+/** Starts managers with automatic voters. Each immediately makes one call of each kind. @returns the errors. */
+async function firstCalls({
+  clusterName,
+  gossipKey,
+  managers: orders,
+}: FirstCallsOrder): Promise<readonly string[]> {
+  const call = { timeoutMs: 100_000 };
+  const outcomes = await Promise.allSettled(
+    orders.map(async ({ nodeId, tls, bind, seeds }) => {
+      const manager = await ClusterNetworkManager.create({
+        clusterName,
+        nodeId,
+        tls,
+        bind,
+        gossipKeys: [gossipKey],
+        voters: { expect: 3 },
+        join: [...seeds],
+        database: countersDatabase(),
+        shards: [{ group: 3, name: 'stock', database: countersDatabase() }],
+      });
+      managers.set(nodeId, manager);
+      await manager.start();
+      manager.sessions.serve(openCounter);
+      await manager.query(`ADD ${nodeId} 1`, call);
+      await (await manager.leases.acquire(`job of ${nodeId}`, call)).release();
+      await manager.sessions.call(`cart of ${nodeId}`, new Uint8Array(1), call);
+      await manager.transactions.run(
+        (transaction) => transaction.query(`ADD ${nodeId} 1`, { participant: 'stock' }),
+        call,
+      );
+    }),
+  );
+  return outcomes.flatMap((outcome, at) =>
+    outcome.status === 'rejected' ? `${orders[at]?.nodeId}: ${String(outcome.reason)}` : [],
+  );
+}
+
 async function broadcast({ from, bytes }: BroadcastOrder): Promise<BroadcastFigures> {
   const delay = monitorEventLoopDelay({ resolution: 1 });
   delay.enable();
@@ -62,6 +107,7 @@ async function broadcast({ from, bytes }: BroadcastOrder): Promise<BroadcastFigu
 
 serveParent({
   start,
+  firstCalls,
   view: (): ManagersView => ({
     alive: Object.fromEntries([...alive].map(([nodeId, seen]) => [nodeId, seen.size])),
     joinsFailed,

@@ -16,6 +16,8 @@ export interface StartOrder {
   readonly managers: readonly ManagerOrder[];
 }
 
+export type FirstCallsOrder = Omit<StartOrder, 'voters'>;
+
 export interface ManagersView {
   /** By manager, how many it holds for alive, itself included. */
   readonly alive: Readonly<Record<string, number>>;
