@@ -31,7 +31,9 @@ export interface NodeContext {
   /** Recent event loop utilization, 0 … 1. */
   readonly utilization: () => number;
   /** What waits for disk space or file descriptors. */
-  readonly diskProblems?: { readonly current: readonly DiskProblem[] } | undefined;
+  readonly diskProblems?:
+    | { readonly current: readonly DiskProblem[]; onChange(listener: () => void): void }
+    | undefined;
   /** Why the application holds readiness back. */
   readonly readinessHolds?: (() => readonly string[]) | undefined;
   /** Whether other code can block the event loop. False in virtual time. */

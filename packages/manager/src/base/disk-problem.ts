@@ -10,3 +10,6 @@ export const nameOf = { log: 'Raft log', snapshot: 'snapshot', database: 'databa
 
 export const describeDiskProblem = ({ task, error }: DiskProblem): string =>
   `the ${nameOf[task]} waits for ${error.code === 'DISK_FULL' ? 'disk space' : 'a file descriptor'}, and resumes by itself: ${error.message}`;
+
+/** Whether it stops a replica. Without a snapshot, only another node lags. */
+export const isPause = ({ task }: DiskProblem): boolean => task !== 'snapshot';

@@ -14,6 +14,7 @@ const index = z.number().int().min(0);
 /** Unknown fields, of a later release, are ignored. */
 const nodeHealthSchema = z.object({
   ready: z.boolean(),
+  /** Why it is not ready, and what waits for its disk. */
   reasons: z.array(z.string()).max(64),
   /** `none` on a node that is not a member of the Raft group. */
   role: z.enum(['follower', 'preCandidate', 'candidate', 'leader', 'learner', 'none']),
@@ -57,12 +58,15 @@ const accepted = { expected: 'node health report', bytesMax: 64 * 1024 };
 export const encodeNodeHealth = (health: NodeHealth): Uint8Array => encodeJson(health);
 
 export const nodeHealth = (
-  { ready, reasons }: HealthReport,
+  { ready, checks }: HealthReport,
   { role, term, commitIndex, appliedIndex }: LeadershipStatus,
   certificateExpiresSeconds: number | null,
 ): NodeHealth => ({
   ready,
-  reasons: reasons.slice(0, 64),
+  reasons: checks
+    .filter(({ name, ok, isRequired }) => !ok && (isRequired || name === 'disk'))
+    .map(({ name, detail }) => `${name}: ${detail}`)
+    .slice(0, 64),
   role,
   term,
   commitIndex,

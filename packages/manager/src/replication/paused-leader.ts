@@ -1,5 +1,6 @@
 /** Transfers leadership away from a node whose Raft log or database waits for its disk. It still sends heartbeats, so no election replaces it. */
 import type { Clock, TimerHandle } from '@cluster/core';
+import { isPause } from '../base/disk-problem.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { DiskProblems } from './disk-problems.ts';
 import type { LogComponent } from './ports.ts';
@@ -34,7 +35,7 @@ export class PausedLeader {
   }
 
   get #isPaused(): boolean {
-    return !this.#isStopped && this.#options.problems.current.some(({ task }) => task !== 'snapshot');
+    return !this.#isStopped && this.#options.problems.current.some(isPause);
   }
 
   #schedule(): void {

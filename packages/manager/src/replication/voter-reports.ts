@@ -3,6 +3,7 @@
  * it changes, so an idle cluster sends none, and `survives()` and `healthCheck()` need no request. A report counts while its node is connected.
  */
 import type { ClusterError, TimerHandle } from '@cluster/core';
+import { isPause } from '../base/disk-problem.ts';
 import type { NodeContext } from '../context.ts';
 import { isUnknownType } from '../errors.ts';
 import { tagNames } from '../membership/node-info.ts';
@@ -87,6 +88,7 @@ export class VoterReports {
       this.#soon();
     });
     membership.onEvent(() => this.#soon());
+    options.context.diskProblems?.onChange(() => this.#soon());
     this.#watchLogs();
     this.#soon();
   }
@@ -158,8 +160,10 @@ export class VoterReports {
     const { context, coordination, log, quorum, replicas, shards } = this.#options;
     if (log === null) return [];
     if (replicas.failure !== null) return [{ group: dataGroupName, state: 'failed', ...noMembers }];
+    // A node that waits for its disk cannot make up a majority.
+    const isPaused = context.diskProblems?.current.some(isPause) === true;
     const of = (group: string, status: LogStatus, isCaughtUp = true): Replica => {
-      const state = stateOf(context.nodeId, status, isCaughtUp);
+      const state = stateOf(context.nodeId, status, isCaughtUp && !isPaused);
       const { voters, outgoing = [], staging = [], membersIndex: index } = status;
       const members = { voters: [...voters], outgoing: [...outgoing], staging: [...staging], index };
       return { group, state, ...(state === 'none' ? noMembers : members) };
