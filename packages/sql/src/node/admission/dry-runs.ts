@@ -21,6 +21,7 @@ import { DiskSpace } from '../apply/disk-space.ts';
 import type { DryRunCalls } from '../threads/messages.ts';
 import { isMigration } from '../import/migration-table.ts';
 import type { ReaderThread } from '../reads/read-pool.ts';
+import { withFewRows } from '../sqlite/plans.ts';
 import { WorkerPool } from '../threads/worker-pool.ts';
 import { startProcess, type Thread } from '../threads/thread.ts';
 
@@ -285,7 +286,8 @@ export class DryRuns {
 /** The dry run continues in another process, on a copy of the database. */
 class NeedsCopy extends Error {}
 
-const withoutValues = (sql: string): string => sql.replace(values, '?').replace(furtherRows, '$1');
+const withoutValues = (sql: string): string =>
+  withFewRows(sql).replace(values, '?').replace(furtherRows, '$1');
 const changesSchema = (sql: string): boolean => parseStatements(sql).some(isSchemaChange);
 const sqlSteps = ({ steps }: Script): readonly SqlStep[] => steps.filter((step) => step.kind === 'sql');
 

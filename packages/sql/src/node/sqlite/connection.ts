@@ -24,7 +24,14 @@ import {
   resultCodeOf,
 } from './driver.ts';
 import { isFull, isNodeFailure } from './node-failures.ts';
-import { insertsAtOnce, isProportional, isShort, type Operation, type PlanStep } from './plans.ts';
+import {
+  insertsAtOnce,
+  isProportional,
+  isShort,
+  type Operation,
+  type PlanStep,
+  withFewRows,
+} from './plans.ts';
 import { largestRowId, quotedName, rowIdOf } from './row-ids.ts';
 import { plainValue, RowCollector } from './rows.ts';
 
@@ -157,9 +164,10 @@ export class Connection {
   /** Whether the plans of all statements show that their work is proportional to the data. Null: the only statement does not compile. */
   isProportional(statements: readonly Statement[]): boolean | null {
     try {
-      return statements.every(
-        ({ sql, verb }) => verb === 'explain' || isProportional(this.#planOf(sql), this.programOf(sql)),
-      );
+      return statements.every(({ sql: whole, verb }) => {
+        const sql = withFewRows(whole);
+        return verb === 'explain' || isProportional(this.#planOf(sql), this.programOf(sql));
+      });
     } catch {
       // One of several may use a table that an earlier one creates.
       return statements.length === 1 ? null : false;

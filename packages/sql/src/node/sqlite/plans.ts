@@ -4,6 +4,7 @@
  * It is when each table is read once, or by a unique key for each row of another. A recursion may never end. Nor does, in practice, a join without a
  * condition: for each row of one table it reads all rows of the next. A join on a column with few distinct values is no better, and only a dry run tells.
  */
+import { sqlTokens } from '@cluster/transactions/thread';
 
 /** A row of EXPLAIN QUERY PLAN. */
 export interface PlanStep {
@@ -157,6 +158,27 @@ function depthOf(plan: readonly PlanStep[], parent: number, counts = scans): num
     joined + Math.max(0, ...depths(isRepeated)),
     ...depths((one) => !isRepeated(one) && !isUnion(one)),
   );
+}
+
+/** The bytecode of a longer statement takes many times its size in memory. */
+const longText = 16 * 1024;
+
+/** A long `INSERT … VALUES` without its rows after the second, unless they have subqueries. It has the same plan. Other SQL is unchanged. */
+export function withFewRows(sql: string): string {
+  if (sql.length <= longText || !/^\s*(?:insert|replace)\b/i.test(sql)) return sql;
+  let [depth, rows, cutAt, endAt, isInList] = [0, 0, 0, 0, false];
+  for (const { kind, start, end } of sqlTokens(sql)) {
+    const word = kind === 'word' || kind === 'sign' ? sql.slice(start, end).toLowerCase() : '';
+    if (word === 'select' || word === 'in' || word === 'with') return sql;
+    if (isInList && depth === 0 && word !== '(' && word !== ',') break;
+    if (word === 'values' && depth > 0) return sql;
+    isInList ||= word === 'values';
+    depth += Number(word === '(') - Number(word === ')');
+    if (!isInList || word !== ')' || depth > 0) continue;
+    endAt = end;
+    if (++rows === 2) cutAt = end;
+  }
+  return rows > 2 ? sql.slice(0, cutAt) + sql.slice(endAt) : sql;
 }
 
 /** Whether compiling a query takes a moment. SQLite expands a subquery at each reference, which is exponential in the depth of their nesting. */

@@ -21,6 +21,7 @@ const threadLimits: ProgramLimits = { operationsMax: 20_000, iterationsMax: 20_0
 /** For a query whose rows are expensive, such as large strings. */
 const threadTimeMaxMs = 1000;
 const knownMax = 512;
+const textLengthMax = 256 * 1024;
 const keptTextLength = 16 * 1024;
 /** The shadows have no rowids, and would ignore `NOT INDEXED`. */
 const needsRealTable = /rowid|\b(?:oid|indexed)\b/i;
@@ -106,6 +107,7 @@ export class RowMeter {
   }
 
   #find({ sql, readOnly }: Statement, schema: number): Metered | null {
+    if (sql.length > textLengthMax) return null;
     if (this.#known.schema !== schema || this.#known.queries.size >= knownMax)
       this.#known = { schema, queries: new Map() };
     let metered = this.#known.queries.get(sql);
