@@ -122,14 +122,14 @@ class Run implements ListRun {
     return this.#isWatched || this.phase === 'faults' || this.phase === 'steady';
   }
 
-  *#drain(): Scenario<void> {
+  *#drain(): Scenario {
     this.phase = 'end';
     if (!(yield* until(() => this.#open() === null, times.endMs)))
       this.world.fail(writeQueueInvariants.ends, this.#open() ?? '');
   }
 
   /** One client commits with pauses. At the end, any node writes while the lock is kept. */
-  *#runAlone(): Scenario<void> {
+  *#runAlone(): Scenario {
     const { truth } = this.log;
     const anyNode = (): ListNode => this.prng.pick([...this.#nodes.values()]) as ListNode;
     const [entries, size] = [this.#entries, truth.state.ids.size];
@@ -143,7 +143,7 @@ class Run implements ListRun {
   }
 
   /** The others release the lock that a node keeps, and write. That node does not learn of it, and runs a further transaction. */
-  *#cutOffHolder(): Scenario<void> {
+  *#cutOffHolder(): Scenario {
     const { world } = this;
     const name = this.#names.find((one) => one !== this.log.leader) ?? '';
     const [holder, leader] = [this.#nodes.get(name), this.#nodes.get(this.log.leader ?? '')];
