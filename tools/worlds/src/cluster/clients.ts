@@ -1,5 +1,5 @@
 /** The application: a client in every process of the cluster, whatever its role. It checks locks, sessions and availability as it goes. */
-import type { Prng } from '@cluster/core';
+import { Prng } from '@cluster/core';
 import type { HeldLease, OpenSession } from '@cluster/manager';
 import type { Deployment } from './deployment.ts';
 import { History, type Lists } from './history.ts';
@@ -37,10 +37,13 @@ export class Clients {
   constructor(deployment: Deployment, prng: Prng) {
     this.#deployment = deployment;
     this.#prng = prng;
+    // That disables quiescence, which most seeds should have.
+    const watchesLeadership = Prng.fromSeed(deployment.world.seed, 'leadership').chance(0.2);
     deployment.onServing = (process) => {
       if (deployment.mix.workloads.includes('sessions')) process.manager.sessions.serve(openSession);
       this.#serving.add(process);
       void this.#run(process);
+      if (watchesLeadership) void this.#watchTerm(process);
     };
   }
 
@@ -104,6 +107,18 @@ export class Clients {
       // A slow operation does not hold back the next one.
       if (this.isActive) this.perform(process, pick(this.#prng, workloads)).catch(() => undefined);
       await process.sleep(this.#prng.exponential(thinkMs));
+    }
+  }
+
+  async #watchTerm(process: NodeProcess): Promise<void> {
+    for (let highest = 0; process.manager.state.startsWith('running'); await process.sleep(200)) {
+      const { term } = process.manager.leadership.status();
+      if (term < highest)
+        void this.#deployment.fail(
+          invariants.risingTerms,
+          `${process.name} reports term ${term} after ${highest}`,
+        );
+      highest = term;
     }
   }
 

@@ -6,6 +6,7 @@ export const invariants = {
   oneHolder: 'a lock has one holder, and its fencing tokens rise',
   sessionsExact: 'a session applies each request once, and a planned change loses none',
   oneLeader: 'a term has one leader',
+  risingTerms: 'the term that a process reports only rises',
   available: 'planned changes keep the cluster available',
   votersKept: 'replacing a node never lowers the number of voters',
   tolerant: 'a cluster that reports fault tolerance survives a kill',

@@ -43,7 +43,7 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     patches: [
       prepend('bootstrap/node-bootstrap.ts', '#usage', "if (arguments[0].voters.length > 1) return 'some'"),
     ],
-    breaks: [invariants.strangerHarmless],
+    breaks: [invariants.strangerHarmless, invariants.dataKept],
     needs: (plan) => startsWith(plan, 'startEmptyCluster') && plan.voters === 1,
   },
   stagingWins: {

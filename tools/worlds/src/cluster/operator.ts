@@ -31,6 +31,7 @@ export class Operator {
   readonly backups: Backup[] = [];
   /** A recovery has lost the control store, and with it the outcomes of prepared transactions. */
   hasLostDecisions = false;
+  lastAction = '';
   readonly #unreadySinceMs = new Map<Machine, number>();
   readonly #leaders = new Map<number, string>();
 
@@ -44,6 +45,7 @@ export class Operator {
   did(action: string, detail = ''): void {
     this.deployment.note(`${action} ${detail}`);
     this.deployment.world.counters.add(action);
+    this.lastAction = action;
   }
 
   wait(durationMs: number): Promise<void> {
@@ -102,7 +104,7 @@ export class Operator {
       const isReady = ({ name }: Machine): boolean =>
         status?.nodes.find(({ id }) => id === name)?.health?.ready === true;
       if (status === null || !this.deployment.members.every(isReady)) return null;
-      return (status.survives?.nodes ?? 0) >= tolerated ? status : null;
+      return tolerated === 0 || (status.survives?.nodes ?? 0) >= tolerated ? status : null;
     });
   }
 

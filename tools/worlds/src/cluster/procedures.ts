@@ -65,7 +65,10 @@ const restartAll: Procedure = async (operator) => {
 };
 
 const replaceDisk: Procedure = async (operator) => {
-  const status = await whenTolerant(operator);
+  // Between two nodes, the guide and a Kubernetes rollout wait only for readiness.
+  const status = await (operator.lastAction === 'replaceDisk'
+    ? operator.whenReady()
+    : whenTolerant(operator));
   if (status === null) return;
   const machine = victimIn(operator, status);
   operator.did('replaceDisk', machine.name);
@@ -112,21 +115,24 @@ const moveNode: Procedure = async (operator) => {
   await operator.wait(prng.exponential(1000));
   const status = await operator.status(pick(prng, deployment.members.slice(0, -1)));
   const voters = status === null ? [] : operator.votersIn(status).filter((voter) => voter !== added);
-  const [old, witness] = prng.shuffle([...voters]);
+  const [old, ...witnesses] = prng.shuffle([...voters]);
   operator.did('moveNode', `${old?.name} to ${added.name}`);
   const [beganMs, fewest] = [deployment.world.nowMs, Math.min(voters.length, deployment.mix.voters)];
-  const watching = await witness?.call((manager) =>
-    manager.onEvent((event) => {
-      if (event.type === 'RosterChanged' && event.voters.length < fewest && deployment.wasCalmSince(beganMs))
-        void deployment.fail(invariants.votersKept, `the voters are ${event.voters.join(', ')}`);
-    }),
-  );
+  let isMoving = true;
+  for (const witness of witnesses)
+    await witness.call((manager) =>
+      manager.onEvent((event) => {
+        if (event.type !== 'RosterChanged' || !isMoving || !deployment.wasCalmSince(beganMs)) return;
+        if (event.voters.length < fewest)
+          void deployment.fail(invariants.votersKept, `the voters are ${event.voters.join(', ')}`);
+      }),
+    );
   await reconfigure(operator, 'add', added);
   if (old !== undefined) {
     await reconfigure(operator, 'remove', old);
     await old.shutDown();
   }
-  if (watching?.ok === true) await witness?.call(watching.value);
+  isMoving = false;
 };
 
 const rollingRestart: Procedure = async (operator) => {

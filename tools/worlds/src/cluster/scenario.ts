@@ -28,6 +28,7 @@ export async function runScenario(operator: Operator, rounds: readonly Round[]):
     if (round.test === 'kill') await killIfTolerated(operator);
     await operator.settle();
     await operator.expectService(invariants.serves, [operator.anyMember()], deployment.mix.workloads);
+    await checkHistory(operator);
   }
   for (const machine of deployment.members)
     await operator.expectService(invariants.serves, [machine], deployment.mix.workloads);
@@ -79,13 +80,13 @@ async function form(operator: Operator): Promise<void> {
   first.start();
   first.settings = settings;
   if (growsLater) await createTables(operator, first);
-  await Promise.all(
-    others.map((machine) => operator.wait(prng.exponential(500)).then(() => machine.start())),
-  );
-  await storm;
+  const started = others.map((machine) => operator.wait(prng.exponential(500)).then(() => machine.start()));
+  const killsEarly = growsLater && mix.killsEarly;
+  if (killsEarly && mix.form === 'alone') await killIfTolerated(operator);
+  await Promise.all([...started, storm]);
   if (mix.form === 'grown')
     for (const machine of machines.slice(1, mix.voters)) await reconfigure(operator, 'add', machine);
-  if (clients.isActive && mix.killsEarly) await killIfTolerated(operator);
+  if (killsEarly && mix.form === 'grown') await killIfTolerated(operator);
   await operator.settle();
   if (!clients.isActive) await createTables(operator, first);
   deployment.isFormed = true;
@@ -132,21 +133,25 @@ async function runNemesis(operator: Operator, machines = operator.deployment.mem
 async function killIfTolerated(operator: Operator): Promise<void> {
   const { deployment, prng } = operator;
   if (!isRedundant(operator)) return;
-  const { members, world } = deployment;
+  const { world } = deployment;
   const beganMs = world.nowMs;
   const says = async (machine: Machine): Promise<boolean> => {
     const result = await machine.call((manager) => manager.survives());
     return result.ok && result.value.nodes >= 1;
   };
-  // A single node is believed only when gossip has had time to tell it of the latest change.
-  const isTolerant = await operator.until(6000, async () => {
-    const witnesses = world.nowMs - beganMs < 3000 ? members : [operator.anyMember()];
-    return (await Promise.all(witnesses.map(says))).every(Boolean) || null;
-  });
-  if (isTolerant === null) return;
-  const status = await operator.status();
-  const victim =
-    deployment.machines.get((prng.chance(0.5) && status?.leaderId) || '') ?? operator.anyMember();
+  for (; world.nowMs - beganMs < 6000; await operator.wait(10)) {
+    // A single node is believed only when gossip has had time to tell it of the latest change.
+    const first = operator.anyMember();
+    if (!(await says(first))) continue;
+    const others = world.nowMs - beganMs < 3000 ? deployment.members : [];
+    if ((await Promise.all(others.map(says))).every(Boolean)) return kill(operator);
+  }
+}
+
+async function kill(operator: Operator): Promise<void> {
+  const { deployment, prng } = operator;
+  // The oldest node is the most likely to be the only replica of something.
+  const victim = prng.chance(0.5) ? (deployment.members[0] as Machine) : operator.anyMember();
   operator.did('killTolerated', victim.name);
   deployment.disturb();
   victim.kill(true);
