@@ -310,7 +310,10 @@ function voteChecks({ log, logFailure, nodeId, reports, voters }: HealthInput): 
     return state !== 'wiped' && [...listed, ...staging].includes(nodeId);
   });
   const isMember = (replicaIn(own, dataGroupName)?.state ?? 'none') !== 'none';
-  if (!isMember && !isListed) return [];
+  // A wiped voter that is removed before it has received an entry does not learn that from its own log.
+  const isRemoved =
+    log === null && voters.some((id) => replicaIn(reports?.get(id), dataGroupName)?.state === 'voting');
+  if (!isListed && (!isMember || isRemoved)) return [];
   // The other checks describe the data group of a voter in more detail.
   const isDescribed = log?.status.standing === 'voter' && log.status.isLogIncomplete !== true;
   const problems = own.replicas.flatMap(({ group, state }) =>

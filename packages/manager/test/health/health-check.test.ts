@@ -47,6 +47,23 @@ it('a corrupt replica makes the node not ready, and the reason says what to do',
   });
 });
 
+it.each([
+  [['n1', 'n2', 'n3'], false],
+  [['n2', 'n3', 'n4'], true],
+])('a wiped voter without entries is ready only as a spare: the voters are %j', (voters, ready) => {
+  const reportOf = (state: 'wiped' | 'voting', listed: string[]) => ({
+    boot: 'b',
+    sequence: 1,
+    hasLeader: state === 'voting',
+    replicas: [{ group: 'data', state, voters: listed, outgoing: [], staging: [], index: listed.length }],
+  });
+  const reports = new Map([
+    ['n1', reportOf('wiped', [])],
+    ['n2', reportOf('voting', voters)],
+  ]);
+  expect(assess({ log: null, voters, reports })).toMatchObject({ ready });
+});
+
 describe('a node is ready', () => {
   it('when nothing keeps it from its work', () => {
     expect(assess()).toMatchObject({ status: 'healthy', ready: true, reasons: [], nodeId: 'n1' });
