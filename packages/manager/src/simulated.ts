@@ -101,9 +101,10 @@ function nodePorts(ports: SimulatedPorts): NodePorts {
     bootId,
     takeFolder: async () => ({
       disk,
-      openLogs: async (folder, wal) => {
-        const storage = new WriteAheadLog({ ...smallWal, ...wal, disk, directory: `${folder}/wal` });
-        const snapshots = new SnapshotFiles({ disk, directory: `${folder}/snapshots` });
+      openLogs: async (folder, wal, onProblem) => {
+        const watch = onProblem && { clock, onProblem };
+        const storage = new WriteAheadLog({ ...smallWal, ...wal, disk, watch, directory: `${folder}/wal` });
+        const snapshots = new SnapshotFiles({ disk, watch, directory: `${folder}/snapshots` });
         const close = async (): Promise<void> => {
           await toPromise<void>((done) => snapshots.close(done));
           await toPromise<void>((done) => storage.close(done));

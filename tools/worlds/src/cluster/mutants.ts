@@ -121,7 +121,8 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     name: 'after all voters have left and restarted, nodes do not find each other again',
     patches: [prepend('bootstrap/rejoin.ts', 'refresh', 'return')],
     breaks: [invariants.recovers],
-    needs: (plan) => startsWith(plan, 'restartAll') && isQuiet(plan) && plan.nodes > plan.voters,
+    needs: (plan) =>
+      startsWith(plan, 'restartAll') && isQuiet(plan) && plan.nodes > plan.voters && plan.spareMs === 0,
   },
   cutOffSpareReady: {
     name: 'a spare on the minority side stays ready',
