@@ -3,7 +3,20 @@ import { buildCluster } from '../src/cluster/build.ts';
 import { type ClusterMutant, clusterMutants } from '../src/cluster/mutants.ts';
 
 /** A seed that has found each bug. When the nodes' timing changes, the search continues from there. */
-const recordedSeeds: Readonly<Record<string, number>> = {};
+const recordedSeeds: Readonly<Record<string, number>> = {
+  failedLogForgotten: 198,
+  emptyClusterWins: 4463,
+  stagingWins: 304,
+  backupsMixed: 378,
+  readyWithoutVote: 6807,
+  controlStoreIgnored: 145,
+  recoveryNotAdvised: 20,
+  corruptPageAdopted: 2625,
+  leaversNotReplaced: 1011,
+  removedBeforePromotion: 1805,
+  searchEnded: 335,
+  cutOffSpareReady: 2013,
+};
 const runsMax = 40;
 
 async function findSeed(mutant: ClusterMutant, first: number): Promise<number | null> {
