@@ -39,6 +39,7 @@ export class Machine {
     this.isStranger = options.isStranger;
     this.settings = options.settings;
     const boot = (ports: NodePorts): object => {
+      if (this.process !== null) this.process.isSuperseded = true;
       if (this.isEnabled) this.#boot(ports);
       return {};
     };

@@ -54,9 +54,10 @@ export class NodeProcess implements Host {
   readonly isNew: boolean;
   /** Its program has called `leave()` or `stop()`. */
   isStopping = false;
+  /** Its machine has booted again. */
+  isSuperseded = false;
   readonly #world: World;
   #manager: Manager | null = null;
-  #isDisposed = false;
 
   constructor(world: World, ports: NodePorts, options: ProcessOptions) {
     this.#world = world;
@@ -70,7 +71,7 @@ export class NodeProcess implements Host {
   }
 
   get isAlive(): boolean {
-    return !this.#isDisposed && this.#world.isUp(this.name);
+    return !this.isSuperseded && this.#world.isUp(this.name);
   }
 
   /** Only for code that runs in this process; other code uses {@link call}. */
@@ -115,7 +116,6 @@ export class NodeProcess implements Host {
 
   /** Releases what the process has left open. */
   dispose(): void {
-    this.#isDisposed = true;
     for (const connection of this.connections) connection.dispose();
     this.connections.clear();
   }
