@@ -183,6 +183,8 @@ test.skipIf(!hasEtcd && !isCi)(
     const [one, two] = [open('one'), open('two')];
     const lease = await one.acquire('a/b', { timeoutMs: 30_000 });
     expect(await two.tryAcquire('a/b')).toBeNull();
+    const runs = await Promise.all([one, two, two].map((leases) => leases.once('a/b', 'key/', () => 1)));
+    expect(runs.filter(({ ran }) => ran)).toEqual([{ ran: true, value: 1 }]);
     const next = two.acquire('a/b', { timeoutMs: 30_000 });
     one.stop();
     expect((await next).fence).toBeGreaterThan(lease.fence);
