@@ -1,4 +1,5 @@
 // A CommonJS test for Jest, whose sandbox has globals of its own. It starts, uses and stops each package.
+const { createHook } = require('node:async_hooks');
 const { mkdtempSync } = require('node:fs');
 const { createServer } = require('node:http');
 const { once } = require('node:events');
@@ -6,26 +7,33 @@ const { setImmediate: nextTurn } = require('node:timers/promises');
 const { afterEach, beforeEach, expect, test } = require('@jest/globals');
 
 const wait = { timeoutMs: 60_000 };
-const directory = () => mkdtempSync(`${__dirname}/data-`);
+const directory = () => mkdtempSync(`${__dirname}/node_modules/.data-`);
 const stateMachine = {
   apply: (command) => command,
   snapshot: () => Buffer.alloc(1),
   restore: () => undefined,
 };
 
-// `--detectOpenHandles` misses handles that are created after an `await`, so this also asks Node. Jest has timers and pipes of its own.
-async function openHandles() {
-  for (let turn = 0; turn < 3; turn++) await nextTurn();
-  return process
-    .getActiveResourcesInfo()
-    .filter((type) => /^(TCP|UDP|MessagePort|Process|FSEvent|Timeout)/.test(type));
-}
-let before;
-beforeEach(async () => void (before = await openHandles()));
+// `--detectOpenHandles` misses handles that are created after an `await`, so this also asks Node. Jest has timers of its own.
+const timers = new Map();
+const hook = createHook({
+  init(id, type, _trigger, timer) {
+    if (type === 'Timeout') timers.set(id, { timer, stack: new Error('open timer').stack });
+  },
+  destroy: (id) => void timers.delete(id),
+});
+beforeEach(() => void hook.enable());
 afterEach(async () => {
-  const left = await openHandles();
-  for (const type of before) if (left.includes(type)) left.splice(left.indexOf(type), 1);
-  expect(left).toEqual([]);
+  for (let turn = 0; turn < 3; turn++) await nextTurn();
+  hook.disable();
+  const ours = [...timers.values()].filter(
+    ({ timer, stack }) => timer.hasRef() && /(@cluster|packages)\/\w+\/(dist|src)\//.test(stack),
+  );
+  timers.clear();
+  const sockets = process
+    .getActiveResourcesInfo()
+    .filter((type) => /^(TCP|UDP|MessagePort|Process|FSEvent)/.test(type));
+  expect([...sockets, ...ours.map(({ stack }) => stack)]).toEqual([]);
 });
 
 test('swim, transport and raft, in one trace', async () => {
