@@ -34,7 +34,7 @@ describe('docs/examples', () => {
     .filter((name) => name.endsWith('.ts'))
     .map((name) => [name, readFileSync(join(examples, name), 'utf8')] as const);
 
-  it.each(programs)('%s', { timeout: 120_000 }, async (name, code) => {
+  it.each(programs)('%s', async (name, code) => {
     expect(expectedLines(code), 'says what it prints').not.toEqual([]);
     expect(readFileSync(join(examples, 'README.md'), 'utf8')).toContain(`(${name})`);
     const project = await installAsTold(code);
