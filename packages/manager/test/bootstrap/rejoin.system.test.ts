@@ -24,11 +24,8 @@ it.each([
   for (const name of names) await cluster.leave(name);
   await cluster.world.pass(3000);
   for (const name of names) await cluster.start(name);
-  await cluster.until(
-    'the spare reads',
-    async () => (await cluster.query('s2', 'GET key', 1000)) === 1,
-    15_000,
-  );
+  await cluster.until('the spare is ready', () => cluster.isReady('s2'), 15_000);
+  expect(await cluster.query('s2', 'GET key')).toBe(1);
 });
 
 it('a voter without `join` rejoins after leave(), and a removed one does not', async () => {

@@ -78,11 +78,11 @@ it('a spare is ready on the majority side of a partition, and not on the minorit
   expect(await cluster.query('spare', 'SET key 2')).toBe('ok');
 });
 
-it('every node names `cluster recover` once a majority has lost its data, and none does for a minority', async () => {
+it('every node says that only `cluster recover` helps once a majority has lost its data, and none does for a minority', async () => {
   const cluster = await formed();
   const advice = async (name: string): Promise<boolean[]> =>
     [(await cluster.at(name).healthCheck()).reasons.join(), cluster.at(name).survives().advice ?? ''].map(
-      (text) => text.includes('cluster recover'),
+      (text) => /waiting does not help.*cluster recover/.test(text),
     );
   const restartEmpty = (name: string): Promise<void> => {
     cluster.wipe(name);
