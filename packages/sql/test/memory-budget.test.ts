@@ -1,6 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { type Lease, MemoryBudget } from '../src/node/clients/memory-budget.ts';
 import { ResponseLimit } from '../src/node/clients/response-limit.ts';
+import { ResultSizes } from '../src/node/clients/result-sizes.ts';
 import { noRows, type SqlSuccess } from '../src/results.ts';
 
 const mebibyte = 1024 * 1024;
@@ -89,4 +90,21 @@ it('closes a connection whose results of writes take twice the pool', () => {
   expect(writer.holder.destroyed).toBe(false);
   writer.forceResize(17 * mebibyte);
   expect(writer.holder.destroyed).toBe(true);
+});
+
+it('computes only a few of many large results while their memory is taken, and lets small ones pass', async () => {
+  const [lease, sizes] = [budgetOf(), new ResultSizes()];
+  const resultOf = (bytes: number): SqlSuccess => ({
+    ...noRows,
+    columns: ['a'],
+    rows: [[new Uint8Array(bytes)]],
+  });
+  const large = vi.fn(async () => resultOf(2 * mebibyte));
+  const limits = Array.from({ length: 100 }, () => new ResponseLimit(lease('a'), sizes));
+  const running = limits.map((limit, id) => limit.run(`SELECT a FROM photos WHERE id = ${id}`, large));
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(large).toHaveBeenCalledTimes(4);
+  await new ResponseLimit(lease('a'), sizes).run('SELECT 1', async () => resultOf(1));
+  await Promise.all(running.map((one, id) => one.then(() => limits[id]?.lease.release())));
+  expect(large.mock.calls.length).toBeLessThan(104);
 });

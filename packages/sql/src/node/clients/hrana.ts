@@ -165,9 +165,8 @@ export class HranaStream {
     limit: ResponseLimit,
   ): Promise<number> {
     const { results, failure } = await limit
-      .admit(
-        () => statements.every(({ sql }) => isQuery(sql)),
-        () => this.connection.batch(statements, mode, limit),
+      .admit(statements.every(({ sql }) => isQuery(sql)) ? `BATCH ${statements.at(-1)?.sql}` : null, () =>
+        this.connection.batch(statements, mode, limit),
       )
       .catch((error: unknown) => ({ results: [], failure: { at: -1, error } }));
     const commit = begin + 1 + statements.length;

@@ -91,7 +91,7 @@ export class HttpRequests {
         const client = tokens.clientOf(request, request.headers.authorization ?? '');
         checkRoute(route);
         limits.authenticate(socket, client);
-        limit = new ResponseLimit(limits.responses.lease(socket, client));
+        limit = new ResponseLimit(limits.responses.lease(socket, client), limits.resultSizes);
         answer = await this.#execute(request, { route, client }, limit, activity);
       }
     } catch (error) {

@@ -2,7 +2,7 @@
  * Limits the results in one Hrana response, and charges them to the server's memory budget. A request may have any number of statements.
  *
  * The size of a result is known only once it is in memory. To reserve the maximum for each statement would let only a few run at a time. So a query
- * whose result does not fit drops it, waits for that much memory, and runs again.
+ * reserves what `ResultSizes` predicts. If its result is larger and does not fit, it drops that, waits for the memory, and runs again.
  */
 import type { SqlSuccess } from '../../results.ts';
 import { parseStatements } from '../../statements.ts';
@@ -10,29 +10,34 @@ import { beginsWithControl } from '../sqlite/control-statements.ts';
 import { bytesOf } from '../sqlite/rows.ts';
 import { HttpError } from './http-error.ts';
 import type { Lease } from './memory-budget.ts';
+import type { ResultSizes } from './result-sizes.ts';
 import { SqliteError } from './sqlite-error.ts';
 
 export const responseBytesMax = 256 * 1024 * 1024;
 /** The memory of a value in a response, in addition to its data. */
 export const valueOverheadBytes = 64;
+/** A query whose results have been smaller runs without waiting. */
+const reservedBytesMin = 128 * 1024;
 const limitText = `the limit of ${responseBytesMax / 2 ** 20} MiB`;
 
 export function isQuery(sql: string): boolean {
   try {
-    return parseStatements(sql).every(({ readOnly }) => readOnly);
+    return !beginsWithControl(sql) && parseStatements(sql).every(({ readOnly }) => readOnly);
   } catch {
-    // A control statement.
+    // It is invalid, or has a control statement among others.
     return false;
   }
 }
 
 export class ResponseLimit {
   readonly lease: Lease;
+  readonly #sizes: ResultSizes | undefined;
   #bytes = 0;
 
   /** @param lease its owner releases it when the response is sent. */
-  constructor(lease: Lease) {
+  constructor(lease: Lease, sizes?: ResultSizes) {
     this.lease = lease;
+    this.#sizes = sizes;
   }
 
   get bytes(): number {
@@ -66,34 +71,48 @@ export class ResponseLimit {
   /** Executes a statement and counts its result. @throws SqliteError instead if the limit is reached, unless the statement may end a transaction */
   async run(sql: string, execute: () => Promise<SqlSuccess>): Promise<SqlSuccess> {
     if (this.isReached && !beginsWithControl(sql)) this.check();
-    return this.admit(
-      () => isQuery(sql),
-      async () => {
-        const result = await execute();
-        this.count(result);
-        return result;
-      },
-    );
+    return this.admit(isQuery(sql) ? sql : null, async () => {
+      const result = await execute();
+      this.count(result);
+      return result;
+    });
   }
 
-  /** Runs work that counts its results, and charges them. @throws SqliteError `SQLITE_BUSY` if repeatable work has waited too long for memory */
-  async admit<T>(isRepeatable: () => boolean, work: () => Promise<T>): Promise<T> {
+  /**
+   * Runs work that counts its results, and charges them.
+   * @param query its SQL, if the work only reads, and so may wait and run again.
+   * @throws SqliteError `SQLITE_BUSY` if it has waited too long for memory
+   */
+  async admit<T>(query: string | null, work: () => Promise<T>): Promise<T> {
     const { lease } = this;
     const before = this.#bytes;
-    // The result must not be reachable from this function while it waits.
-    const first = await work().then((result) =>
-      lease.tryResize(this.#bytes) || !isRepeatable() ? { result } : null,
-    );
+    // Other writers may be waiting for a transaction, which has one result in flight at most.
+    const prediction =
+      query === null || lease.isInTransaction() ? null : await this.#sizes?.predict(lease.client, query);
+    let first: { readonly result: T } | null;
+    try {
+      if (prediction && prediction.bytes >= reservedBytesMin) await this.#reserve(before + prediction.bytes);
+      // The result must not be reachable from this function while it waits.
+      first = await work().then((result) =>
+        lease.tryResize(this.#bytes) || query === null ? { result } : null,
+      );
+    } finally {
+      prediction?.end(this.#bytes - before);
+    }
     if (first === null) {
       const needed = this.#bytes;
       this.#bytes = before;
-      await lease.resize(needed).catch((error: HttpError) => {
-        throw new SqliteError('SQLITE_BUSY', error.message);
-      });
+      await this.#reserve(needed);
     }
     const result = first === null ? await work() : first.result;
     lease.forceResize(this.#bytes);
     return result;
+  }
+
+  async #reserve(bytes: number): Promise<void> {
+    await this.lease.resize(bytes).catch((error: HttpError) => {
+      throw new SqliteError('SQLITE_BUSY', error.message);
+    });
   }
 }
 

@@ -6,6 +6,7 @@ import { Shares } from '@cluster/core';
 import { HttpConnections } from '@cluster/core/node';
 import { HttpError } from './http-error.ts';
 import { MemoryBudget } from './memory-budget.ts';
+import { ResultSizes } from './result-sizes.ts';
 
 const mebibyte = 1024 * 1024;
 export const requestBytesMax = 64 * mebibyte;
@@ -35,6 +36,7 @@ export class ServerLimits {
   readonly requests = new MemoryBudget(32 * mebibyte);
   /** Results, until they are sent. */
   readonly responses = new MemoryBudget(128 * mebibyte);
+  readonly resultSizes = new ResultSizes();
   readonly connections: HttpConnections;
   readonly #given: number | undefined;
   readonly #authenticated = new Set<Socket>();

@@ -202,7 +202,8 @@ class Session {
   }
 
   #newLimit({ client }: Login): ResponseLimit {
-    return new ResponseLimit(this.#options.limits.responses.lease(this.#channel.socket, client));
+    const { responses, resultSizes } = this.#options.limits;
+    return new ResponseLimit(responses.lease(this.#channel.socket, client), resultSizes);
   }
 
   /** Runs the work of a request after the earlier requests of its stream. */
