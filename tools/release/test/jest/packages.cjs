@@ -1,4 +1,5 @@
 // A CommonJS test for Jest, whose sandbox has globals of its own. It starts, uses and stops each package.
+/* oxlint-disable typescript/no-require-imports -- this file tests CommonJS */
 const { createHook } = require('node:async_hooks');
 const { mkdtempSync } = require('node:fs');
 const { createServer } = require('node:http');
