@@ -198,6 +198,13 @@ describe('changes of the schema', () => {
     });
   });
 
+  it('keep a CRLF inside a string', async () => {
+    await migrate(node, [
+      "CREATE TABLE crlf (a);\r\nBEGIN;\r\nINSERT INTO crlf VALUES ('x\r\ny');\r\nCOMMIT;\r\n",
+    ]);
+    expect((await node.query('SELECT a FROM crlf')).rows).toEqual([['x\r\ny']]);
+  });
+
   it('are each made once when several nodes start together', async () => {
     const changes = [first, '-- only a comment', rebuild, 'CREATE TABLE last (a)'];
     const made = await Promise.all([1, 2, 3].map(() => migrate(node, changes)));

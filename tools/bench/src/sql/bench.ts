@@ -247,14 +247,12 @@ async function measured(
   const appliedIndex = (): Promise<number> => (nodes[0] as Remote).call<number>('appliedIndex');
   const [beforeUs, indexBefore] = [await usedUs(), await appliedIndex()];
   const runs = await Promise.all(
-    at
-      .slice(0, order.clients)
-      .map((one, place) =>
-        one.call<SqlRun>('run', {
-          ...order,
-          clients: Math.floor((order.clients + at.length - 1 - place) / at.length),
-        }),
-      ),
+    at.slice(0, order.clients).map((one, place) =>
+      one.call<SqlRun>('run', {
+        ...order,
+        clients: Math.floor((order.clients + at.length - 1 - place) / at.length),
+      }),
+    ),
   );
   const done = sum(runs.map((run) => run.done));
   const seconds = Math.max(...runs.map((run) => run.done / run.perSecond));

@@ -26,7 +26,7 @@ export async function importSql(
   const current = new ScriptParts(new ScriptReader(), foreignKeys);
   // Earlier releases took a CRLF in a string on the first line for a line ending.
   const earlier = [
-    new ScriptParts(new ScriptReader(new LineEndings(false)), foreignKeys),
+    new ScriptParts(new ScriptReader(new LineEndings('legacy')), foreignKeys),
     new LegacyImportParts(),
   ];
   const used = await loader.load(loader.counted(decodeText(script, 'script')), [current, ...earlier]);

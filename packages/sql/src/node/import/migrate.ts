@@ -11,7 +11,7 @@ import { decodeText } from './decode-text.ts';
 import { joined } from './import-parts.ts';
 import { invalidScript } from './import-errors.ts';
 import { createTable, recordVersion, table } from './migration-table.ts';
-import { isIgnoredCommand, ScriptReader, type ScriptStatement } from './script-reader.ts';
+import { isIgnoredCommand, LineEndings, ScriptReader, type ScriptStatement } from './script-reader.ts';
 import { isVacuum, vacuumSql } from '../apply/vacuum.ts';
 
 /** A manager or a client. */
@@ -207,7 +207,8 @@ function statementsOf(script: string): readonly ScriptStatement[] {
       'it contains a NUL character.',
       'If the file is UTF-16, pass its bytes instead of a string.',
     );
-  const reader = new ScriptReader();
+  // A released program's migration must store the same strings on a new cluster as it did on an old one.
+  const reader = new ScriptReader(new LineEndings('keep'));
   return [...reader.add(script), ...reader.end()].filter(
     (one) => !isIgnoredCommand(one) && !isFrame(one.sql),
   );

@@ -18,7 +18,6 @@ export class ScriptReader {
   readonly #lines: number[] = [];
   readonly #splitter = new StatementSplitter((line) => this.#lines.push(line));
 
-  /** @param lineEndings only to recognise an import that an earlier release began. */
   constructor(lineEndings: LineEndings = new LineEndings()) {
     this.#lineEndings = lineEndings;
   }
@@ -76,15 +75,18 @@ function hasCrInLastLine(rest: string): boolean {
 /** Only so much of the first line is examined for an open string. */
 const firstLineMax = 64 * 1024;
 
+/** `legacy` converts as imports before 0.4 did, which also took a CRLF inside a string on the first line for a line ending. */
+type LineEndingMode = 'convert' | 'legacy' | 'keep';
+
 /** If the first line ends with CRLF, outside a string, every CRLF becomes LF, also inside strings, as in `sqlite3`. Otherwise a CRLF is data. */
 export class LineEndings {
-  readonly #checksStrings: boolean;
+  readonly #mode: LineEndingMode;
   #isCrlf: boolean | null = null;
   #firstLine = '';
   #carried = '';
 
-  constructor(checksStrings = true) {
-    this.#checksStrings = checksStrings;
+  constructor(mode: LineEndingMode = 'convert') {
+    this.#mode = mode;
   }
 
   get hasLineFeed(): boolean {
@@ -104,7 +106,8 @@ export class LineEndings {
     const end = text.indexOf('\n');
     if (this.#firstLine.length <= firstLineMax) this.#firstLine += end === -1 ? text : text.slice(0, end + 1);
     if (end === -1) return null;
-    const line = this.#checksStrings && this.#firstLine.length <= firstLineMax ? this.#firstLine : '';
+    if (this.#mode === 'keep') return false;
+    const line = this.#mode === 'convert' && this.#firstLine.length <= firstLineMax ? this.#firstLine : '';
     return text[end - 1] === '\r' && Array.from(sqlTokens(line)).at(-1)?.end !== line.length;
   }
 }
