@@ -27,16 +27,13 @@ interface Options {
 /** How long a node may take to respond, beyond the timeout of the request itself. */
 const responseMs = 30_000;
 
-/** A running node responds within two seconds, so a frozen one is reported well within half a minute. */
-const statusSeconds = 20;
-
 /** Shows the nodes of a cluster. */
 export const statusCommand: MakeCommand = ({ out }, done) =>
   onNode(new Command('status'))
     .description(
       'show the state, role and readiness of every node; exits with 1 if the local node is not ready',
     )
-    .option('--timeout <seconds>', 'timeout', integer(1, 86_400), statusSeconds)
+    .option('--timeout <seconds>', 'timeout', integer(1, 86_400), responseMs / 1000)
     .action(async ({ data, json, timeout }: Options) => {
       const { askRunning } = await import('@cluster/manager/node');
       const answer = await askRunning(data, '/status', undefined, { timeoutMs: 1000 * timeout });
