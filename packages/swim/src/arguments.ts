@@ -1,4 +1,4 @@
-/** Checks the arguments of a member's calls before the calls have any effect. */
+/** Validates the arguments of a member's calls before they have any effect. */
 import { CallChecks, rules, type ValueRule } from '@cluster/core';
 
 const payload: ValueRule = {

@@ -312,7 +312,7 @@ const shape = z.strictObject({
     }),
 });
 
-/** The settings of a member, as a schema of zod. It checks each setting by itself, and then against the others. */
+/** The zod schema of a member's settings. It validates each setting alone, and then in combination. */
 export const swimConfigSchema = shape.superRefine((config, context) => {
   const refuse = (key: string, message: string): void =>
     context.addIssue({ code: 'custom', path: [key], message });
@@ -349,7 +349,7 @@ export const swimConfigSchema = shape.superRefine((config, context) => {
   if (metaBytes > metaBytesMax) refuse('tags', `take ${metaBytes} bytes encoded, more than ${metaBytesMax}`);
 });
 
-/** The tags that a member spreads: those of the application, and the one that says that it exchanges metadata. */
+/** The tags that a member gossips: the application's, and the one that advertises metadata support. */
 export const tagsOf = ({ metadata }: Pick<SwimConfig, 'metadata'>, tags: Tags): Tags =>
   metadata.enabled ? { ...tags, [metadataTag]: metadataTagValue } : tags;
 
@@ -392,12 +392,12 @@ export const swimPresets: Readonly<Record<SwimPreset, Partial<z.input<typeof swi
   },
 };
 
-/** @throws ClusterError `SWIM_CONFIG_INVALID` naming every wrong key. */
+/** @throws ClusterError `SWIM_CONFIG_INVALID` naming every invalid key. */
 export function parseSwimConfig(input: z.input<typeof swimConfigSchema>): SwimConfig {
   const preset = swimPresets[input.preset ?? 'default'] ?? {};
   const given = Object.fromEntries(Object.entries(input).filter(([, value]) => value !== undefined));
   return parseConfig(swimConfigSchema, { ...preset, ...given }, 'SWIM_CONFIG_INVALID');
 }
 
-/** Where others reach this member, given where it is bound. */
+/** This member's advertised address, given its bound address. */
 export const advertised = (config: SwimConfig, bound: Address): Address => config.advertise ?? bound;

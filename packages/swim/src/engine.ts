@@ -1,5 +1,5 @@
 /**
- * A member with its sockets, as an API of callbacks. It joins the core, its driver and the ports, and runs in the simulator as in
+ * A member with its sockets, as a callback API. It connects the core, its driver and the ports, and runs in the simulator as in
  * production.
  */
 import {
@@ -58,7 +58,7 @@ import type { Tags } from './wire/meta.ts';
 import { envelopeBytes } from './wire/packet.ts';
 import { encodeStreamUser } from './wire/stream.ts';
 
-/** A member as an API of callbacks, with its core, sockets and files. */
+/** A member as a callback API, with its core, sockets and files. */
 export class SwimEngine {
   readonly #config: SwimConfig;
   readonly #ports: SwimPorts;
@@ -123,7 +123,7 @@ export class SwimEngine {
     this.#packets = new Packets(context);
     this.#pathPings = new PathPings({
       clock: ports.clock,
-      // Unlikely to meet the sequence numbers of the failure detector, which also begin at a random one.
+      // Unlikely to collide with the failure detector's sequence numbers, which also start at a random value.
       seqNo: Math.imul(ports.seed, 0x9e3779b1) ^ 0x5bd1e995,
       source: () => ({ address: this.#self, node: config.name }),
       send: (to, message) => {
@@ -207,9 +207,9 @@ export class SwimEngine {
   }
 
   /**
-   * Joins the pool of the seeds. `done` gets the number of seeds that answered, at least one. All addresses of a host name are tried. A
-   * seed that is this member itself is skipped; if there is no other, the number is 0.
-   * @returns cancels the join. Members learned so far stay.
+   * Joins the pool of the seeds. `done` gets the number of seeds that responded, at least one. All addresses of a host name are
+   * tried. A seed that is this member itself is skipped; if there is no other, the number is 0.
+   * @returns a function that cancels the join. Members learned so far stay.
    */
   join(seeds: readonly Address[], done: Done<number>): () => void {
     if (this.#phase !== 'running') {
@@ -234,7 +234,10 @@ export class SwimEngine {
     };
   }
 
-  /** Leaves the pool. `done` is called when the news has been sent often enough, or after `leaveTimeoutMs`. @returns stops waiting. */
+  /**
+   * Leaves the pool. `done` is called when the leave has been gossiped often enough, or after `leaveTimeoutMs`. @returns a function
+   * that stops waiting.
+   */
   leave(done: Done<void>): () => void {
     if (this.#phase !== 'running') {
       done({ ok: false, error: notRunning() });
@@ -245,7 +248,7 @@ export class SwimEngine {
       return () => undefined;
     }
     this.#calls.openLeave(done);
-    // Serf calls a leave that was not announced a failure, so the announcement goes first.
+    // Serf treats an unannounced leave as a failure, so the announcement goes first.
     if (this.#serf === null) this.#dispatch({ type: 'LEAVE' });
     else this.#serf.leave();
     return () => {
@@ -253,7 +256,10 @@ export class SwimEngine {
     };
   }
 
-  /** Stops without telling the others, as a crash would. Idempotent. @param done called when the state for the next start is on disk. */
+  /**
+   * Stops without notifying other members, as a crash would. Idempotent. @param done called when the state for the next start is on
+   * disk.
+   */
   stop(done: () => void = () => undefined): void {
     if (this.#phase !== 'stopped') {
       this.#calls.failAll(stopped());
@@ -281,9 +287,9 @@ export class SwimEngine {
   }
 
   /**
-   * Puts those members on record that are alive and unknown here, without gossip. A restored pool continues as a whole in this way. Probing
-   * finds out which of them are not up. If a member is introduced only to some, the others learn of it by push/pull. Refused records are
-   * counted.
+   * Adds the members that are alive and unknown here to the table, without gossip. This lets a restored pool continue intact.
+   * Probing detects which of them are down. If a member is introduced only to some members, the rest learn of it by push/pull.
+   * Refused records are counted.
    * @throws ClusterError `SWIM_NOT_RUNNING`.
    */
   introduce(members: readonly PeerRecord[]): void {
@@ -300,7 +306,10 @@ export class SwimEngine {
     if (this.#admissionFilter.allows(address)) this.#dispatch({ type: 'VOUCHED', name, address });
   }
 
-  /** Forgets a member that is dead or has left, because it will not come back. Others that still know it forget it later, or when told. */
+  /**
+   * Forgets a member that is dead or has left, because it will not come back. Other members that still know it forget it later, or
+   * when this is called on them.
+   */
   forget(name: string): void {
     this.#dispatch({ type: 'FORGOTTEN', name });
     this.#savedState.peersChanged();
@@ -318,10 +327,12 @@ export class SwimEngine {
   }
 
   /**
-   * Calls the listener when others have this member on record at another address, for example because it has moved. They do not believe the
-   * new address before the old one has been dead for `nameReclaimMs`, or `vouch` is called for it. @returns ends the subscription.
+   * Calls the listener when other members have recorded another address for this one, for example because it has moved. They do not
+   * accept the new address until the old one has been dead for `nameReclaimMs`, or `vouch` is called for it. @returns a function
+   * that unsubscribes.
    *
-   * A restarted member may be back in its pool before `start` is done, so an address that is known already is reported immediately.
+   * A restarted member may be back in its pool before `start` completes, so an address that is already known is reported
+   * immediately.
    */
   onKnownElsewhere(listener: (address: Address) => void): () => void {
     if (this.#addressElsewhere !== null)
@@ -343,7 +354,7 @@ export class SwimEngine {
     return this.#core.counts;
   }
 
-  /** @returns ends the subscription. */
+  /** @returns a function that unsubscribes. */
   onEvent(listener: (event: MemberHappening) => void): () => void {
     return this.#listeners.add(listener);
   }
@@ -359,33 +370,37 @@ export class SwimEngine {
   }
 
   /**
-   * Asks every member, or those that match the filters. Answers arrive until the query's time is over.
-   * @returns cancels the query.
-   * @throws ClusterError `SWIM_QUERY_FILTER_INVALID`, `SWIM_QUERY_TOO_LARGE`, `SWIM_QUERIES_BUSY`, `SWIM_NOT_RUNNING` or `SWIM_SERF_OFF`.
+   * Queries every member, or those that match the filters. Responses arrive until the query times out.
+   * @returns a function that cancels the query.
+   * @throws ClusterError `SWIM_QUERY_FILTER_INVALID`, `SWIM_QUERY_TOO_LARGE`, `SWIM_QUERIES_BUSY`, `SWIM_NOT_RUNNING` or
+   * `SWIM_SERF_OFF`.
    */
   query(request: QueryRequest, sink: QuerySink): () => void {
     return this.#running().ask(request, sink);
   }
 
-  /** Sets the handler for queries of this name, in place of an earlier one. @returns removes it. */
+  /** Sets the handler for queries of this name, replacing an earlier one. @returns a function that removes it. */
   onQuery(name: string, handler: QueryHandler): () => void {
     if (this.#serf === null) throw serfOff();
     return this.#serf.onQuery(name, handler);
   }
 
-  /** @returns ends the subscription. */
+  /** @returns a function that unsubscribes. */
   onUserEvent(listener: (event: UserEvent) => void): () => void {
     return this.#userListeners.add(listener);
   }
 
-  /** Calls the listener with a lower bound of the user events that this member has missed for good. @returns ends the subscription. */
+  /**
+   * Calls the listener with a lower bound on the number of user events that this member has permanently missed. @returns a function
+   * that unsubscribes.
+   */
   onEventsMissed(listener: (count: number) => void): () => void {
     return this.#missedListeners.add(listener);
   }
 
   /**
-   * Measures the path to a member by a train of datagrams: their round trips, and how many datagrams or answers are lost. It does not change
-   * the member's record, and ends at most `timeoutMs` after the last datagram.
+   * Measures the path to a member with a train of datagrams: their round-trip times, and how many datagrams or acks are lost. It
+   * does not change the member's record, and ends at most `timeoutMs` after the last datagram.
    */
   ping(
     member: string,
@@ -404,7 +419,7 @@ export class SwimEngine {
     return heardMs === undefined ? null : this.#ports.clock.nowMs() - heardMs;
   }
 
-  /** The network coordinate of a member (Vivaldi). Other members have one after they have answered a probe of this one. */
+  /** The network coordinate of a member (Vivaldi). Other members have one after they have acked a probe from this one. */
   coordinate(member: string = this.#config.name): Coordinate | undefined {
     return this.#serf?.coordinate(member);
   }
@@ -494,7 +509,7 @@ export class SwimEngine {
   }
 
   #failOnBug(error: unknown): void {
-    // A bug in one layer can break the layer that called it, too. The application is told once.
+    // A bug in one layer can break the layer that called it, too. The application is notified once.
     if (this.#isStopped) return;
     const failure = bugFound(error);
     this.#logger.log('error', failure.line);

@@ -1,6 +1,6 @@
 import { ClusterError as AnyClusterError, type ClusterErrorClass, type CoreErrorCode } from '@cluster/core';
 
-/** Every code of an error of this package, and what it means. */
+/** This package's error codes and their meanings. */
 export const swimErrors = {
   SWIM_ABORTED: 'The call was aborted by its signal.',
   SWIM_ADDRESS_NOT_ALLOWED: 'The address is outside `allowedNetworks`.',
@@ -58,7 +58,7 @@ export const swimErrors = {
 /** A code of swimErrors. */
 export type SwimErrorCode = keyof typeof swimErrors;
 
-/** The one error type of the cluster, with the codes that this package throws: one that is misspelt does not compile. */
+/** The shared error class, typed with this package's codes, so that a misspelt code does not compile. */
 export const ClusterError: ClusterErrorClass<SwimErrorCode | CoreErrorCode> = AnyClusterError;
-/** An error with a code of this package, or of the disk and the network. */
+/** An error with one of this package's codes, or a disk or network code. */
 export type ClusterError = AnyClusterError<SwimErrorCode | CoreErrorCode>;

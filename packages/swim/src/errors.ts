@@ -1,4 +1,4 @@
-/** The errors of membership, one function for each code. */
+/** Membership errors, one function for each code. */
 import { type Address, ClusterError, describeError, formatAddress } from '@cluster/core';
 import type { SeedFailure } from './core/effects.ts';
 import { versionMismatch } from './core/versions.ts';

@@ -78,7 +78,7 @@ export class Metadata {
     return this.events(options);
   }
 
-  /** Ends all readers, because the member has stopped. */
+  /** Ends all consumers, because the member has stopped. */
   close(): void {
     this.#changes.close();
   }

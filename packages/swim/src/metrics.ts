@@ -1,4 +1,4 @@
-/** The metrics of membership, under their documented names. */
+/** Membership metrics, under their documented names. */
 import type { Counter, Metrics } from '@cluster/core';
 import type { QueueName } from './core/gossip.ts';
 import type { PeerState, RejectReason } from './core/messages.ts';
@@ -18,7 +18,7 @@ const together = (a: Counter, b: Counter): Counter => ({
 /** Events that change which members are in the pool. */
 const topologyChanges: ReadonlySet<MemberEventType> = new Set(['Joined', 'Dead', 'Left']);
 
-/** Creates the series of a value of a label when that value first occurs. */
+/** Creates the series for a label value when that value first occurs. */
 function onFirstUse<Label>(create: (label: Label) => Counter): (label: Label) => void {
   const counters = new Map<Label, Counter>();
   return (label) => {

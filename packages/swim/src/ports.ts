@@ -37,8 +37,8 @@ export interface PacketCipher {
 }
 
 /**
- * Stores the highest incarnation that this node may have used, so that it starts above it after a restart. Without a store, a restarted
- * node starts at 1. Others believe it only after it has learned of its old record and refuted that.
+ * Stores the highest incarnation that this node may have used, so that it starts above it after a restart. Without a store, a
+ * restarted node starts at 1. Other members accept it only after it has learned of its old record and refuted that.
  */
 export interface IncarnationStore {
   /** 0 when nothing is stored yet. */
@@ -57,7 +57,10 @@ export interface PeerStore {
 
 /** The gossip keys after a change. */
 export interface SavedKeys {
-  /** Checksum of the keys that were configured at the time. When others are configured by the next start, those count. */
+  /**
+   * Checksum of the keys that were configured at the time. If different keys are configured at the next start, those take
+   * precedence.
+   */
   readonly configured: number;
   /** In base64; the first one encrypts. */
   readonly keys: readonly string[];

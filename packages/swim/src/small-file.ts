@@ -1,4 +1,4 @@
-/** Reads and replaces small files as a whole. A crash leaves the old content or the new, and a checksum detects damage. */
+/** Reads and atomically replaces small files. A crash leaves the old content or the new, and a checksum detects corruption. */
 import { ClusterError, type Disk, type DiskFile, type Task, wait } from '@cluster/core';
 import { crc32 } from './wire/crc32.ts';
 
@@ -23,7 +23,7 @@ export function* readSmallFile(disk: Disk, path: string): Task<Uint8Array | null
   return view.getUint32(content.length) === crc32(content) ? content : undefined;
 }
 
-/** Call it only once at a time for each path. @param folder created if it does not exist. */
+/** Do not call it concurrently for the same path. @param folder the directory, created if missing. */
 export function* replaceSmallFile(disk: Disk, folder: string, name: string, content: Uint8Array): Task<void> {
   const bytes = new Uint8Array(content.length + checksumBytes);
   bytes.set(content);
@@ -35,24 +35,24 @@ export function* replaceSmallFile(disk: Disk, folder: string, name: string, cont
   yield* closing(file, function* () {
     yield* wait<void>((done) => file.truncate(0, done));
     yield* wait<void>((done) => file.write(0, bytes, done));
-    // The file is renamed only after it is on the medium: the final name must never point at a partial record.
+    // The file is renamed only after it is synced: the final name must never point at a partial record.
     yield* wait<void>((done) => file.sync(done));
   });
   yield* wait<void>((done) => disk.rename(next, path, done));
-  // The folders above are synced as well: if a crash loses the name of a folder, the file in it is lost, too.
+  // The parent directories are synced as well: if a crash loses a directory entry, the file in it is lost, too.
   for (let parent = folder; ; parent = parent.slice(0, Math.max(0, parent.lastIndexOf('/')))) {
     yield* wait<void>((done) => disk.syncDirectory(parent, done));
     if (parent === '') return;
   }
 }
 
-/** Closes the file after its use, also when that fails: a full disk must not cost a file handle with every try. */
+/** Closes the file after use, even when that fails: a full disk must not leak a file handle on every attempt. */
 function* closing<T>(file: DiskFile, use: () => Task<T>): Task<T> {
   let result: T;
   try {
     result = yield* use();
   } catch (error) {
-    // The caller gets the first error. An error of closing would hide it.
+    // The caller gets the first error. A close error would hide it.
     yield* wait<void>((done) => file.close(() => done({ ok: true, value: undefined })));
     throw error;
   }

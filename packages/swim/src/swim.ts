@@ -1,4 +1,4 @@
-/** The API of membership: promises and an asynchronous stream of events over the engine. */
+/** The membership API: promises and an async event stream over the engine. */
 import {
   abortable,
   type Address,
@@ -85,7 +85,7 @@ export interface PoolKeyChange {
 /** The response of a query handler; undefined sends none. */
 export type QueryReply = Uint8Array | string | undefined;
 
-const answersMax = 200_000;
+const responsesMax = 200_000;
 const bytesOf = (payload: Uint8Array | string): Uint8Array =>
   typeof payload === 'string' ? new TextEncoder().encode(payload) : payload;
 
@@ -153,7 +153,7 @@ export class Swim {
     const parsed = parseSwimConfig(config);
     const engine = new SwimEngine(parsed, {
       ...ports,
-      // Ends the readers of events, too: after a bug no event follows.
+      // Also ends the event consumers: after a bug no event follows.
       onFailure: (error) => {
         void swim.stop();
         return ports.onFailure?.(error);
@@ -269,9 +269,9 @@ export class Swim {
       pattern,
     }));
     if (nodes !== undefined) filters.push({ kind: 'nodes', nodes });
-    // Each member gives at most one ack and one answer, so the largest member table fits.
+    // Each member sends at most one ack and one response, so the largest member table fits.
     const answers = new EventHub<QueryAnswer>({
-      capacity: answersMax,
+      capacity: responsesMax,
       onOverflow: () => ({ type: 'ack', from: '', payload: new Uint8Array(0) }),
     });
     const reading = answers.subscribe();
@@ -355,8 +355,8 @@ export class Swim {
   }
 
   /**
-   * Measures the path to a member with a train of datagrams: the round trips of the answered ones, and how many were lost. A Serf
-   * agent answers one ping only, and then `sent` is 0.
+   * Measures the path to a member with a train of datagrams: the round-trip times of the acked ones, and how many were lost. A Serf
+   * agent responds to only one ping, and then `sent` is 0.
    * @throws ClusterError `SWIM_MEMBER_UNKNOWN`.
    */
   ping(member: string, options: PingOptions = {}): Promise<PingTrain> {
@@ -373,7 +373,7 @@ export class Swim {
     return this.#engine.heardMsAgo(member);
   }
 
-  /** The network coordinate of a member (default: this one). Others have one after they have answered a probe. */
+  /** The network coordinate of a member (default: this one). Other members have one after they have acked a probe. */
   coordinate(member?: string): Coordinate | undefined {
     return this.#engine.coordinate(member);
   }
@@ -485,12 +485,12 @@ export class Swim {
   }
 }
 
-/** Makes a promise of a callback call. Aborting the signal calls the function that the call returned. */
+/** Wraps a callback-style call in a promise. Aborting the signal calls the function that the call returned. */
 function cancellable<T>(start: (done: Done<T>) => (() => void) | void, signal?: AbortSignal): Promise<T> {
   return new Promise<T>((resolve, reject) => {
     throwIfAborted(signal);
     let cancel: (() => void) | void;
-    // Before the call, which may finish at once: a listener added afterwards would stay on a long-lived signal.
+    // Before the call, which may finish synchronously: a listener added afterwards would stay on a long-lived signal.
     const stopWaiting = onAbort(signal, () => cancel?.());
     cancel = start((outcome) => {
       stopWaiting();

@@ -1,4 +1,4 @@
-/** Who may come: allowed networks, and the application's veto over members and merges. */
+/** Admission: allowed networks, and the application's veto over members and merges. */
 import type { Candidate, SwimConfigInput } from '@cluster/swim';
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../src/core/messages.ts';
@@ -16,7 +16,7 @@ const within = (host: string, ...networks: string[]): boolean =>
   );
 
 describe('a network', () => {
-  it('holds the addresses that share its prefix, to the bit, and a prefix of 0 all of its family', () => {
+  it('contains the addresses that match its prefix bit for bit; prefix 0 contains the whole address family', () => {
     expect(within('10.1.2.3', '10.0.0.0/8')).toBe(true);
     expect(within('11.1.2.3', '10.0.0.0/8')).toBe(false);
     expect(within('10.0.0.127', '10.0.0.0/25')).toBe(true);
@@ -31,14 +31,14 @@ describe('a network', () => {
     expect(within('2001:db8:0:8000::1', '2001:db8::/49')).toBe(false);
   });
 
-  it('takes an IPv4 address in 16 bytes for the IPv4 address that it is', () => {
+  it('treats an IPv4-mapped 16-byte address as IPv4', () => {
     expect(within('::ffff:10.1.2.3', '10.0.0.0/8')).toBe(true);
     expect(within('::ffff:11.1.2.3', '10.0.0.0/8')).toBe(false);
     expect(within('10.1.2.3', '::ffff:10.0.0.0/104')).toBe(true);
     expect(within('10.1.2.3', '::/0')).toBe(false);
   });
 
-  it('holds no host name, and what is no network is none', () => {
+  it('contains no host name, and an invalid network is rejected', () => {
     expect(within('db.internal', '0.0.0.0/0')).toBe(false);
     for (const text of ['10.0.0.0', '10.0.0.0/33', 'fd00::/129', 'x/8', '10.0.0/8', '10.0.0.0/-1', '/8'])
       expect(parseNetwork(text)).toBeUndefined();
@@ -47,7 +47,7 @@ describe('a network', () => {
 
 const outside = { host: '192.168.7.7', port: 7946 };
 
-/** One member, and a stranger's socket that can say anything to it. */
+/** One member, and a non-member's socket that can send it anything. */
 class Target {
   readonly pool: Pool;
   readonly #send: (bytes: Uint8Array) => void;
@@ -91,7 +91,7 @@ class Target {
 const inside = { allowedNetworks: ['10.0.0.0/8', '127.0.0.0/8', '172.16.0.0/12'] };
 
 describe('an address outside the allowed networks', () => {
-  it('is refused in word of a member, in a ping, in a request to probe, in a query and in a relay, and counted', () => {
+  it('is rejected and counted in a member update, a ping, an indirect probe request, a query and a relay', () => {
     const target = new Target(inside);
     const source = { address: outside, node: 'x' };
     const sentBefore = target.pool.metrics.get('n1')?.value('messages_sent') ?? 0;
@@ -126,7 +126,7 @@ describe('an address outside the allowed networks', () => {
     expect(target.pool.metrics.get('n1')?.value('messages_sent')).toBe(sentBefore);
   });
 
-  it('does not come in by a push/pull, and those beside it do', () => {
+  it('is skipped in a push/pull, while the other records are merged', () => {
     const target = new Target(inside);
     const { world } = target.pool;
     world.spawn('dialler', (ports) => {
@@ -143,7 +143,7 @@ describe('an address outside the allowed networks', () => {
     expect(target.rejected('streams', 'network')).toBe(1);
   });
 
-  it('is heard over neither UDP nor TCP, nor joined', () => {
+  it('is ignored over UDP and TCP, and cannot be joined', () => {
     const pool = new Pool(0, 1);
     pool.spawn('open', {});
     pool.spawn('closed', { allowedNetworks: ['10.0.0.2/32'] });
@@ -160,7 +160,7 @@ describe('an address outside the allowed networks', () => {
 describe('the application', () => {
   const meta = new Uint8Array(0);
 
-  it('can veto a member, by packet and by push/pull; others are not touched, nor are we', () => {
+  it('can veto a member in packets and in push/pull, without affecting other members or the local one', () => {
     const asked: Candidate[] = [];
     const target = new Target({}, () => ({
       admission: {
@@ -176,7 +176,7 @@ describe('the application', () => {
     expect(target.rejected('packets', 'vetoed')).toBe(1);
   });
 
-  it('whose hook throws admits nobody', () => {
+  it('admits no member if its hook throws', () => {
     const target = new Target({}, () => ({
       admission: {
         admits: () => {
@@ -192,7 +192,7 @@ describe('the application', () => {
   it.each([
     ['that was asked', 'n1'],
     ['that asks', 'n2'],
-  ])('can veto a merge on the side %s, and nothing of it is heard there', (_name, vetoing) => {
+  ])('can veto a merge on the side %s, which then merges nothing', (_name, vetoing) => {
     const pool = new Pool(0, 1, {}, {}, (name) =>
       name === vetoing ? { admission: { admitsMerge: () => false } } : {},
     );

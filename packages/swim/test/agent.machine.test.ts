@@ -30,7 +30,7 @@ const quoted = (incarnation: number, sameRecord: boolean, elsewhere = false) =>
   }) as const;
 
 describe('a member that is not running', () => {
-  it('hears nothing until it starts', () => {
+  it('ignores input until it starts', () => {
     const rig = Rig.instance(agentMachine);
     expect(rig.state).toBe('stopped');
     expect(rig.send({ type: 'ACCUSED', incarnation: 9, known: 0 })).toEqual([]);
@@ -42,7 +42,7 @@ describe('a member that is not running', () => {
 });
 
 describe('joining', () => {
-  it('contacts the seeds and ends with the last of them', () => {
+  it('contacts the seeds and completes after the last one', () => {
     const rig = running();
     expect(rig.send({ type: 'JOIN' })).toEqual(['contactSeeds']);
     expect(rig.state).toBe('running.joining');
@@ -52,44 +52,41 @@ describe('joining', () => {
     expect(rig.state).toBe('running.settled');
   });
 
-  it('can be given up', () => {
+  it('can be cancelled', () => {
     const rig = joining();
     expect(rig.send({ type: 'JOIN_ABORTED' })).toEqual(['closeJoin']);
     expect(rig.state).toBe('running.settled');
   });
 
-  it('does not begin twice at a time', () => {
+  it('does not run twice concurrently', () => {
     const rig = joining();
     expect(rig.send({ type: 'JOIN' })).toEqual([]);
     expect(rig.state).toBe('running.joining');
   });
 
-  it('is closed by leaving and by stopping', () => {
+  it('is ended by a leave or a stop', () => {
     const rig = joining();
     expect(rig.send({ type: 'LEAVE', othersAlive: 1, timeoutMs: 1 })).toContain('closeJoin');
     expect(joining().send({ type: 'STOP' })).toContain('closeJoin');
   });
 });
 
-describe('what others say of a running member', () => {
-  it.each([running, joining])(
-    'is refuted when it is an accusation of this incarnation or a later one',
-    (make) => {
-      const rig = make();
-      const before = rig.state;
-      expect(rig.send({ type: 'ACCUSED', incarnation: 5, known: 5 })).toEqual(['refute']);
-      expect(rig.acts[0]?.params).toEqual({ above: 5, accused: true });
-      expect(rig.send({ type: 'ACCUSED', incarnation: 8, known: 5 })).toEqual(['refute']);
-      expect(rig.acts[0]?.params).toEqual({ above: 8, accused: true });
-      expect(rig.state).toBe(before);
-    },
-  );
+describe('a claim about the running local member', () => {
+  it.each([running, joining])('is refuted when it accuses the current or a later incarnation', (make) => {
+    const rig = make();
+    const before = rig.state;
+    expect(rig.send({ type: 'ACCUSED', incarnation: 5, known: 5 })).toEqual(['refute']);
+    expect(rig.acts[0]?.params).toEqual({ above: 5, accused: true });
+    expect(rig.send({ type: 'ACCUSED', incarnation: 8, known: 5 })).toEqual(['refute']);
+    expect(rig.acts[0]?.params).toEqual({ above: 8, accused: true });
+    expect(rig.state).toBe(before);
+  });
 
-  it('is let be when it is about an incarnation that is over', () => {
+  it('is ignored when it refers to an old incarnation', () => {
     expect(running().send({ type: 'ACCUSED', incarnation: 4, known: 5 })).toEqual([]);
   });
 
-  it('is corrected when the record is not ours', () => {
+  it('is corrected when the record differs from the local one', () => {
     const rig = running();
     expect(rig.send(quoted(5, false))).toEqual(['refute']);
     expect(rig.acts[0]?.params).toEqual({ above: 5, accused: false });
@@ -118,7 +115,7 @@ describe('tags', () => {
 });
 
 describe('leaving', () => {
-  it('ends probing and tells the others', () => {
+  it('stops probing and notifies the other members', () => {
     const rig = running();
     expect(rig.send({ type: 'LEAVE', othersAlive: 2, timeoutMs: 500 })).toEqual([
       'stopProbing',
@@ -128,20 +125,20 @@ describe('leaving', () => {
     expect(rig.timers).toEqual([500]);
   });
 
-  it('is done when the news has spread', () => {
+  it('completes when the leave has been gossiped', () => {
     const rig = leaving();
     expect(rig.send({ type: 'LEAVE_SPREAD' })).toEqual(['stopSchedule', 'closeLeave']);
     expect(rig.state).toBe('left');
     expect(rig.timers).toEqual([]);
   });
 
-  it('is done when it has taken long enough', () => {
+  it('completes when it times out', () => {
     const rig = leaving();
     expect(rig.elapse()).toEqual(['stopSchedule', 'closeLeave']);
     expect(rig.state).toBe('left');
   });
 
-  it('is done at once when there is nobody to tell', () => {
+  it('completes immediately when there is no member to notify', () => {
     const rig = running();
     expect(rig.send({ type: 'LEAVE', othersAlive: 0, timeoutMs: 500 })).toEqual([
       'stopProbing',
@@ -151,7 +148,7 @@ describe('leaving', () => {
     expect(rig.state).toBe('left');
   });
 
-  it('lets word of our death stand, and does not repeat late word of our life', () => {
+  it('does not refute a dead claim about itself, and does not rebroadcast a late alive claim', () => {
     for (const make of [
       leaving,
       (): Agent => {
@@ -176,14 +173,14 @@ describe('stopping', () => {
     expect(rig.state).toBe('stopped');
   });
 
-  it('ends a leave that is under way', () => {
+  it('ends a leave in progress', () => {
     const rig = leaving();
     expect(rig.send({ type: 'STOP' })).toEqual(['stopSchedule']);
     expect(rig.state).toBe('stopped');
     expect(rig.timers).toEqual([]);
   });
 
-  it('is not the end: it may start again', () => {
+  it('allows a later restart', () => {
     const rig = running();
     rig.send({ type: 'STOP' });
     rig.send({ type: 'START' });

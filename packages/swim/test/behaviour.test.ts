@@ -1,4 +1,4 @@
-/** What memberlist promises of membership, and what we add, each as a sentence; a core driven by hand, no network. */
+/** memberlist's membership guarantees and our additions, one per test, on a manually driven core without a network. */
 import { describe, expect, it } from 'vitest';
 import type { Message, PeerRecord } from '../src/core/messages.ts';
 import { encodeMessage } from '../src/wire/messages.ts';
@@ -38,7 +38,7 @@ describe('probing', () => {
     expect(rig.stateOf(target)).toBe('alive');
   });
 
-  it('without any answer makes the member suspect at the end of the period', () => {
+  it('without an ack marks the member suspect at the end of the period', () => {
     const rig = CoreRig.with(others);
     const { target } = nextPing(rig);
     rig.run(999);
@@ -48,7 +48,7 @@ describe('probing', () => {
     expect(rig.stateOf(target)).toBe('suspect');
   });
 
-  it('does not accuse a member that has come back or refuted since the ping', () => {
+  it('does not suspect a member that has come back or refuted since the ping', () => {
     const rig = CoreRig.with(others);
     const { target } = nextPing(rig);
     rig.run(900);
@@ -57,7 +57,7 @@ describe('probing', () => {
     expect(rig.stateOf(target)).toBe('alive');
   });
 
-  it('asks only others that are alive, never the target or ourselves, and says who we are', () => {
+  it('picks only alive members as relays, never the target or itself, and identifies the sender', () => {
     const rig = CoreRig.with(['a', 'b', 'c']);
     rig.hear(suspect('b'));
     const { target } = nextPing(rig);
@@ -68,7 +68,7 @@ describe('probing', () => {
     expect(rig.sent('indirectPing')[0]?.message).toMatchObject({ nack: true, source: { node: 'me' } });
   });
 
-  it('does not fail a member that answers over TCP only, and warns', () => {
+  it('does not fail a member that responds over TCP only, and warns', () => {
     const rig = CoreRig.with(others);
     const { target, seqNo } = nextPing(rig);
     rig.run(500);
@@ -79,7 +79,7 @@ describe('probing', () => {
     expect(rig.said('countProbe')).toMatchObject([{ target, outcome: 'only_stream' }]);
   });
 
-  it('uses no TCP where it is switched off', () => {
+  it('skips the TCP fallback when it is disabled', () => {
     const rig = CoreRig.with(others, { streamProbe: false });
     const { target } = nextPing(rig);
     rig.run(1001);
@@ -87,7 +87,7 @@ describe('probing', () => {
     expect(rig.stateOf(target)).toBe('suspect');
   });
 
-  it('uses no TCP with the members for which it is switched off', () => {
+  it('skips the TCP fallback for members for which it is disabled', () => {
     const [one, two] = ['a', 'b'].map((only) => {
       const rig = CoreRig.with([only], { streamProbeExcept: ['a'] });
       nextPing(rig);
@@ -97,7 +97,7 @@ describe('probing', () => {
     expect([one, two]).toEqual([0, 1]);
   });
 
-  it('uses no TCP with a member of a protocol before 3', () => {
+  it('skips the TCP fallback for a member with a protocol version below 3', () => {
     const rig = CoreRig.with([]);
     rig.hear(alive('old', 1, { vsn: Uint8Array.of(1, 2, 2, 2, 5, 5) }));
     nextPing(rig);
@@ -105,7 +105,7 @@ describe('probing', () => {
     expect(rig.said('streamPing')).toEqual([]);
   });
 
-  it('takes a late answer to a round that is over for nothing', () => {
+  it('ignores a late ack for a finished round', () => {
     const rig = CoreRig.with(others);
     const { target, seqNo } = nextPing(rig);
     rig.run(1001);
@@ -113,7 +113,7 @@ describe('probing', () => {
     expect(rig.stateOf(target)).toBe('suspect');
   });
 
-  it('visits everybody once in a round, and nobody who is dead or has left', () => {
+  it('visits every member once per round, except those that are dead or have left', () => {
     const rig = CoreRig.with([...others, 'gone', 'left']);
     rig.hear(...killed('gone'), dead('left', 1, 'left'));
     const visited: string[] = [];
@@ -142,7 +142,7 @@ describe('probing', () => {
     expect(new Set(firsts).size).toBeGreaterThan(3);
   });
 
-  it('carries the suspicion to a member that is suspect, so that it can refute at once', () => {
+  it('piggybacks the suspicion on a ping to the suspect, so that it can refute immediately', () => {
     const rig = CoreRig.with(['a']);
     rig.hear(suspect('a'));
     rig.take();
@@ -150,7 +150,7 @@ describe('probing', () => {
     expect(rig.sent('suspect')).toContainEqual({ to: addressOf('a').host, message: suspect('a', 1, 'me') });
   });
 
-  it('leaves that to gossip where the buddy system is off', () => {
+  it('leaves the suspicion to gossip when the buddy system is off', () => {
     const rig = CoreRig.with(['a'], { buddySystem: false });
     rig.hear(suspect('a'));
     rig.take();
@@ -159,8 +159,8 @@ describe('probing', () => {
   });
 });
 
-describe('our own health', () => {
-  it('worsens by each nack that a relay owes us, and the period grows with it', () => {
+describe('local health', () => {
+  it('worsens with each missing nack, and the probe period grows with it', () => {
     const rig = CoreRig.with(others);
     const { seqNo } = nextPing(rig);
     rig.run(600);
@@ -182,7 +182,7 @@ describe('our own health', () => {
     expect(rig.core.health).toBe(0);
   });
 
-  it('gets better with each answer, down to 0, and never worse than its bound', () => {
+  it('improves with each ack, down to 0, and never exceeds its maximum', () => {
     const rig = CoreRig.with(others, { healthScoreMax: 3 });
     nextPing(rig);
     rig.run(1001);
@@ -196,7 +196,7 @@ describe('our own health', () => {
   });
 });
 
-describe('a ping from another', () => {
+describe('an incoming ping', () => {
   const ping = (node: string): Message => ({
     type: 'ping',
     seqNo: 9,
@@ -204,19 +204,19 @@ describe('a ping from another', () => {
     source: { address: addressOf('asker'), node: 'asker' },
   });
 
-  it('is answered to the source it names', () => {
+  it('is acked to its source address', () => {
     const rig = CoreRig.with([]);
     rig.hear(ping('me'));
     expect(rig.sent('ack')).toEqual([{ to: addressOf('asker').host, message: ack(9) }]);
   });
 
-  it('is answered to where it came from, when it names none', () => {
+  it('is acked to the packet’s sender when it has no source address', () => {
     const rig = CoreRig.with([]);
     rig.hear({ type: 'ping', seqNo: 9, node: '', source: null });
     expect(rig.sent('ack')).toEqual([{ to: addressOf('other').host, message: ack(9) }]);
   });
 
-  it('under a wrong name is not answered, over UDP or TCP', () => {
+  it('for the wrong name is not acked, over UDP or TCP', () => {
     const rig = CoreRig.with([]);
     rig.hear(ping('somebody'));
     rig.input({ type: 'STREAM_PING', stream: 4, ping: ping('somebody') as never });
@@ -227,7 +227,7 @@ describe('a ping from another', () => {
   });
 });
 
-describe('a probe for somebody else', () => {
+describe('an indirect probe', () => {
   const request = (wantsNack: boolean): Message => ({
     type: 'indirectPing',
     seqNo: 77,
@@ -237,7 +237,7 @@ describe('a probe for somebody else', () => {
     source: { address: addressOf('asker'), node: 'asker' },
   });
 
-  it('relays the answer under the number that was asked with', () => {
+  it('relays the ack with the requester’s sequence number', () => {
     const rig = CoreRig.with([]);
     rig.hear(request(true));
     const [ping] = rig.sent('ping');
@@ -248,10 +248,10 @@ describe('a probe for somebody else', () => {
     expect(rig.sent('nack')).toEqual([]);
   });
 
-  it('says so while the asker still waits, if that is wanted', () => {
+  it('sends a nack, if requested, while the requester is still waiting', () => {
     const rig = CoreRig.with([]);
     rig.hear(request(true), request(false));
-    // The asker has half of its period left: the nack is on its way well before that is over.
+    // The requester has half of its period left: the nack is sent well before that ends.
     rig.run(399);
     expect(rig.sent('nack')).toEqual([]);
     rig.run(2);
@@ -260,7 +260,7 @@ describe('a probe for somebody else', () => {
     expect(rig.sent('nack')).toHaveLength(1);
   });
 
-  it('still relays an answer after its nack, until the time of a ping is over', () => {
+  it('still relays an ack after its nack, until the ping times out', () => {
     const rig = CoreRig.with([]);
     rig.hear(request(true), request(true), request(false));
     const [first, ...others] = rig.sent('ping');
@@ -273,7 +273,7 @@ describe('a probe for somebody else', () => {
     expect(rig.sent('nack')).toHaveLength(2);
   });
 
-  it('tells an asker that probes the dead in time: that it failed is no sign of bad health', () => {
+  it('nacks in time when the target is dead, so the failed probe does not worsen the requester’s health', () => {
     const asker = CoreRig.with(others);
     const { target } = nextPing(asker);
     asker.run(500);
@@ -290,7 +290,7 @@ describe('a probe for somebody else', () => {
     expect(asker.core.health).toBe(0);
   });
 
-  it('is refused above the bound, and counted', () => {
+  it('is rejected above the limit, and counted', () => {
     const rig = CoreRig.with([], { relaysMax: 1 });
     rig.hear(request(true), request(true));
     expect(rig.rejections).toEqual(['relays']);
@@ -299,7 +299,7 @@ describe('a probe for somebody else', () => {
 });
 
 describe('a suspicion', () => {
-  it('that nobody confirms lasts the documented 5 s', () => {
+  it('without confirmations lasts the documented 5 s', () => {
     const rig = CoreRig.with(others);
     rig.answering = true;
     rig.hear(suspect('a'));
@@ -310,7 +310,7 @@ describe('a suspicion', () => {
     expect(rig.events).toEqual(['Suspect a', 'Dead a']);
   });
 
-  it('that two others confirm ends at its minimum', () => {
+  it('with two confirmations ends at its minimum timeout', () => {
     const rig = CoreRig.with(others);
     rig.answering = true;
     rig.hear(suspect('a', 1, 'b'), suspect('a', 1, 'c'), suspect('a', 1, 'd'));
@@ -328,7 +328,7 @@ describe('a suspicion', () => {
     expect(rig.stateOf('a')).toBe('suspect');
   });
 
-  it('ends at once by a late confirmation', () => {
+  it('expires immediately on a late confirmation', () => {
     const rig = CoreRig.with(others);
     rig.answering = true;
     rig.hear(suspect('a', 1, 'b'));
@@ -346,7 +346,7 @@ describe('a suspicion', () => {
     expect(rig.stateOf('a')).toBe('dead');
   });
 
-  it('is passed on, once for each accuser', () => {
+  it('is rebroadcast once per accuser', () => {
     const rig = CoreRig.with(others);
     rig.answering = true;
     rig.hear(suspect('a', 1, 'b'));
@@ -369,7 +369,7 @@ describe('a suspicion', () => {
     expect(rig.events).toEqual(['Suspect a', 'Updated a']);
   });
 
-  it('of a newer incarnation than known starts the time anew', () => {
+  it('of a newer incarnation restarts the timer', () => {
     const rig = CoreRig.with(others);
     rig.answering = true;
     rig.hear(suspect('a', 1));
@@ -381,7 +381,7 @@ describe('a suspicion', () => {
     expect(rig.events).toEqual(['Suspect a']);
   });
 
-  it('of a stranger, of an older incarnation or of the dead is ignored', () => {
+  it('of an unknown member, an older incarnation or a dead member is ignored', () => {
     const rig = CoreRig.with(['b']);
     rig.answering = true;
     rig.hear(alive('a', 5), suspect('stranger'), dead('stranger'), suspect('a', 4), dead('a', 4));
@@ -392,21 +392,21 @@ describe('a suspicion', () => {
   });
 });
 
-describe('word of a death', () => {
-  it('of a member that nobody has suspected is an accusation, which it can refute', () => {
+describe('a dead claim', () => {
+  it('about an unsuspected member is treated as a suspicion, which it can refute', () => {
     const rig = CoreRig.with(others);
     rig.answering = true;
     rig.hear(dead('a', 1, 'b'));
     expect(rig.events).toEqual(['Suspect a']);
     expect(rig.news).toEqual([suspect('a', 1, 'b')]);
-    // The same that was suspected alone tells it again, as gossip does.
+    // The sole accuser repeats its claim, as gossip does.
     rig.run(900);
     rig.hear(dead('a', 1, 'b'), alive('a', 2));
     rig.run(6000);
     expect(rig.events).toEqual(['Suspect a', 'Updated a']);
   });
 
-  it('by its only accuser counts once it has had the time to refute', () => {
+  it('from the only accuser applies once the member has had time to refute', () => {
     const rig = CoreRig.with(others);
     rig.answering = true;
     rig.hear(suspect('a', 1, 'b'), dead('a', 1, 'b'));
@@ -417,7 +417,7 @@ describe('word of a death', () => {
     expect(rig.stateOf('a')).toBe('dead');
   });
 
-  it('counts at once where somebody else has accused it, and without this rule always', () => {
+  it('applies immediately if another member has accused it, and always when this rule is off', () => {
     const rig = CoreRig.with(others);
     rig.hear(suspect('a', 1, 'c'), dead('a', 1, 'b'));
     expect(rig.stateOf('a')).toBe('dead');
@@ -427,15 +427,15 @@ describe('word of a death', () => {
   });
 });
 
-describe('news of a member', () => {
-  it('that is new is an event, and is passed on', () => {
+describe('a member update', () => {
+  it('for a new member emits an event, and is rebroadcast', () => {
     const rig = CoreRig.with([]);
     rig.hear(alive('n'));
     expect(rig.events).toEqual(['Joined n']);
     expect(rig.news).toEqual([alive('n')]);
   });
 
-  it('that is the same again is no event; with other tags it is', () => {
+  it('emits no event when it is a duplicate, but does when the tags differ', () => {
     const rig = CoreRig.with(['a']);
     rig.hear(alive('a', 1), alive('a', 2));
     expect(rig.events).toEqual([]);
@@ -444,7 +444,7 @@ describe('news of a member', () => {
     expect(rig.events).toEqual(['Updated a']);
   });
 
-  it('of its death is one event, and a replay of its life does not revive it', () => {
+  it('that declares it dead emits one event, and a replayed alive claim does not revive it', () => {
     const rig = CoreRig.with(['a']);
     rig.hear(...killed('a'), dead('a'), alive('a', 1));
     expect(rig.events).toEqual(['Suspect a', 'Dead a']);
@@ -452,7 +452,7 @@ describe('news of a member', () => {
     expect(rig.events).toEqual(['Suspect a', 'Dead a', 'Joined a']);
   });
 
-  it('of its leaving, in its own name, is not a death', () => {
+  it('that the member sent about its own leave is not a failure', () => {
     const rig = CoreRig.with(['a']);
     rig.hear(dead('a', 1, 'a'));
     expect(rig.events).toEqual(['Left a']);
@@ -460,7 +460,7 @@ describe('news of a member', () => {
     expect(rig.events).toEqual(['Left a', 'Joined a']);
   });
 
-  it('from another address is a conflict while it lives or has just died, and is told once', () => {
+  it('from another address is a conflict, reported once, while the member is alive or recently dead', () => {
     const rig = CoreRig.with(['a']);
     const elsewhere = alive('a', 9, { address: addressOf('z') });
     rig.hear(elsewhere, elsewhere);
@@ -471,7 +471,7 @@ describe('news of a member', () => {
     expect(rig.events).toEqual(['Conflict a', 'Suspect a', 'Dead a', 'Conflict a']);
   });
 
-  it('from another address is believed when it has left and is silent at the old, or has been gone for long', () => {
+  it('from another address is accepted if the member has left and is silent at the old one, or has long been gone', () => {
     const rig = CoreRig.with(['a', 'b', 'c']);
     rig.hear(dead('a', 1, 'a'), ...killed('b'), dead('c', 1, 'c'));
     rig.hear(alive('a', 1, { address: addressOf('z') }), alive('a', 3, { address: addressOf('z') }));
@@ -482,13 +482,13 @@ describe('news of a member', () => {
         .map(({ state, incarnation, address }) => `${state} ${incarnation} ${address.host}`)
         .join();
     expect(where('a')).toBe(`left 1 ${addressOf('a').host}`);
-    // Passed on at once; believed after three pings.
+    // Rebroadcast immediately; accepted after three pings.
     expect(rig.news).toContainEqual(alive('a', 1, { address: addressOf('z') }));
     rig.run(1400);
     expect(where('a')).toBe(`left 1 ${addressOf('a').host}`);
     rig.run(100);
     expect(rig.sent('ping').filter(({ to }) => to === addressOf('a').host)).toHaveLength(3);
-    // Of what was said meanwhile, the newest.
+    // The newest of the claims received meanwhile.
     expect(where('a')).toBe(`alive 3 ${addressOf('z').host}`);
     rig.answering = true;
     rig.run(30_000);
@@ -499,7 +499,7 @@ describe('news of a member', () => {
     ]);
   });
 
-  it('from another address is a conflict when it has left, but answers at the old one', () => {
+  it('from another address is a conflict if the member has left, but responds at the old one', () => {
     const rig = CoreRig.with(['a', 'b']);
     rig.answering = true;
     rig.hear(dead('a', 1, 'a'));
@@ -507,17 +507,17 @@ describe('news of a member', () => {
     rig.hear(elsewhere);
     rig.drain();
     rig.take();
-    // Asked again, but neither told nor passed on again.
+    // Checked again, but neither reported nor rebroadcast again.
     rig.hear(elsewhere, elsewhere);
     expect(rig.sent('ping').filter(({ to }) => to === addressOf('a').host)).toHaveLength(1);
     expect(rig.stateOf('a')).toBe('left');
     expect([rig.events, rig.news]).toEqual([[], []]);
-    // It was not gone at all: what it says itself counts.
+    // It had not left after all: its own claim counts.
     rig.hear(alive('a', 2));
     expect(rig.stateOf('a')).toBe('alive');
   });
 
-  it('from another address changes nothing when what was known of it has changed while it was asked about', () => {
+  it('from another address is ignored if the record changed during the address check', () => {
     const rig = CoreRig.with(['a', 'b']);
     rig.hear(dead('a', 1, 'a'), alive('a', 9, { address: addressOf('z') }), alive('a', 2));
     rig.run(1000);
@@ -531,7 +531,7 @@ describe('news of a member', () => {
     });
   });
 
-  it('with versions and tags of its own is passed on as it came', () => {
+  it('with its own versions and tags is rebroadcast unchanged', () => {
     const rig = CoreRig.with(['b']);
     const odd = alive('a', 1, { meta: Uint8Array.of(1, 2, 3), vsn: Uint8Array.of(1, 5, 3, 2, 5, 4) });
     rig.hear(odd);
@@ -541,7 +541,7 @@ describe('news of a member', () => {
     expect(members.find(({ name }) => name === 'a')).toMatchObject({ meta: odd.meta, vsn: odd.vsn });
   });
 
-  it('with an incarnation far above the known one is refused, and counted', () => {
+  it('with an incarnation far above the known one is rejected, and counted', () => {
     const rig = CoreRig.with(['a'], { incarnationJumpMax: 1000 });
     rig.hear(alive('a', 1002), alive('stranger', 0xffff_ffff), suspect('me', 0xffff_ffff), alive('a', 1001));
     expect(rig.rejections).toEqual(['incarnation', 'incarnation', 'incarnation']);
@@ -549,7 +549,7 @@ describe('news of a member', () => {
     expect(rig.incarnationOf('me')).toBe(1);
   });
 
-  it('is refused when the table is full, and counted', () => {
+  it('is rejected when the member table is full, and counted', () => {
     const rig = CoreRig.with(['a'], { membersMax: 3 });
     rig.hear(alive('b'), alive('c'));
     expect(rig.rejections).toEqual(['members']);
@@ -557,8 +557,8 @@ describe('news of a member', () => {
   });
 });
 
-describe('what is said of ourselves', () => {
-  it('an accusation is refuted above its incarnation, and says that we may be slow', () => {
+describe('claims about the local member', () => {
+  it('an accusation is refuted with a higher incarnation, and worsens local health', () => {
     const rig = CoreRig.with(others);
     rig.hear(suspect('me', 4));
     expect(rig.incarnationOf('me')).toBe(5);
@@ -568,7 +568,7 @@ describe('what is said of ourselves', () => {
     expect(rig.incarnationOf('me')).toBe(6);
   });
 
-  it('whoever holds us dead gets the refutation, also when its gossip has run out', () => {
+  it('a member that considers us dead gets the refutation, even after its broadcast has expired', () => {
     const rig = CoreRig.with(others);
     const answersTo = (claim: Message): unknown[] => {
       rig.drain();
@@ -582,7 +582,7 @@ describe('what is said of ourselves', () => {
     expect(answersTo(dead('a', 4))).toEqual([]);
   });
 
-  it('an accusation is followed by an exchange with somebody, once in a while: what was said meanwhile has missed us', () => {
+  it('an accusation triggers a rate-limited push/pull, to fetch missed updates', () => {
     const rig = CoreRig.with(others, { pushPullPeriodMs: 3_600_000 });
     rig.answering = true;
     const exchanges = (): number => rig.take().filter(({ type }) => type === 'startExchange').length;
@@ -596,14 +596,14 @@ describe('what is said of ourselves', () => {
     rig.run(2000);
     rig.hear(suspect('me', 7));
     expect(exchanges()).toBe(1);
-    // Somebody quotes us wrongly: we were never out of reach.
+    // A wrong alive claim about us: we were never unreachable.
     rig.run(6000);
     rig.take();
     rig.hear(alive('me', 9));
     expect(exchanges()).toBe(0);
   });
 
-  it('an accusation is followed by no exchange where there is no push/pull', () => {
+  it('an accusation triggers no exchange when push/pull is disabled', () => {
     const rig = CoreRig.with(others, { pushPullPeriodMs: 0 });
     rig.take();
     rig.hear(suspect('me', 4));
@@ -620,7 +620,7 @@ describe('what is said of ourselves', () => {
     expect(rig.core.broadcasts()).toEqual([]);
   });
 
-  it('our record with other tags or a later incarnation is put right; the right one is let be', () => {
+  it('our record is corrected if it has other tags or a later incarnation, and left alone if it is right', () => {
     const rig = CoreRig.with(others);
     const mine = (incarnation: number, meta = noBytes): Message =>
       alive('me', incarnation, { address: { host: '10.0.0.254', port: 7946 }, meta });
@@ -661,7 +661,7 @@ describe('what is said of ourselves', () => {
     expect(rig.said('storeIncarnation')).toHaveLength(1);
   });
 
-  it('new tags are announced with a higher incarnation; the same tags are not', () => {
+  it('new tags are announced with a higher incarnation; unchanged tags are not', () => {
     const rig = CoreRig.with(others);
     rig.input({ type: 'TAGS_SET', meta: Uint8Array.of(1) });
     rig.input({ type: 'TAGS_SET', meta: Uint8Array.of(1) });
@@ -671,7 +671,7 @@ describe('what is said of ourselves', () => {
 });
 
 describe('leaving', () => {
-  it('is a death in our own name, told until it has been sent often enough', () => {
+  it('broadcasts a dead claim from the member itself, up to the retransmit limit', () => {
     const rig = CoreRig.with(others);
     rig.input({ type: 'LEAVE' });
     expect(rig.sent('dead')[0]?.message).toEqual(dead('me', 1, 'me'));
@@ -682,7 +682,7 @@ describe('leaving', () => {
     expect(rig.core.agentState).toBe('left');
   });
 
-  it('is not refuted by ourselves, and late news of our life is not passed on', () => {
+  it('is not refuted by the leaving member, which does not rebroadcast late alive claims about itself', () => {
     const rig = CoreRig.with(others);
     rig.input({ type: 'LEAVE' });
     rig.hear(
@@ -695,7 +695,7 @@ describe('leaving', () => {
     expect(rig.sent('alive')).toEqual([]);
   });
 
-  it('ends probing, but not answering, until it is done', () => {
+  it('stops probing, but keeps responding until it completes', () => {
     const rig = CoreRig.with(others);
     rig.input({ type: 'LEAVE' });
     rig.hear({ type: 'ping', seqNo: 9, node: 'me', source: null });
@@ -707,7 +707,7 @@ describe('leaving', () => {
     expect(rig.said('send')).toEqual([]);
   });
 
-  it('alone is done at once', () => {
+  it('completes immediately for a lone member', () => {
     const rig = CoreRig.with([]);
     rig.input({ type: 'LEAVE' });
     expect(rig.said('leaveFinished')).toHaveLength(1);
@@ -715,7 +715,7 @@ describe('leaving', () => {
 });
 
 describe('gossip', () => {
-  it('goes to a few others in each round', () => {
+  it('goes to a few members in each round', () => {
     const rig = CoreRig.with([...others, 'e', 'f']);
     rig.hear(alive('n'));
     rig.take();
@@ -724,7 +724,7 @@ describe('gossip', () => {
     expect(new Set(rig.sent('alive').map(({ to }) => to)).size).toBe(3);
   });
 
-  it('rests while there is nothing to say, and goes on at the times that its rounds would have had', () => {
+  it('pauses while there is nothing to send, and resumes on its original schedule', () => {
     const rig = CoreRig.with(['a']);
     rig.run(1000);
     expect(rig.timers.has('gossip')).toBe(false);
@@ -740,7 +740,7 @@ describe('gossip', () => {
     expect((second - first) / 200).toBeCloseTo(Math.round((second - first) / 200), 9);
   });
 
-  it('reaches the recently dead, not the long dead nor those that left', () => {
+  it('reaches recently dead members, but not those long dead or that have left', () => {
     const rig = CoreRig.with(['a', 'l']);
     rig.hear(...killed('a'), dead('l', 1, 'l'));
     rig.drain();
@@ -755,7 +755,7 @@ describe('gossip', () => {
     expect(rig.sent('alive')).toEqual([]);
   });
 
-  it('tells one that is dead or has left here, and yet pings us, what it is taken for, so that it refutes', () => {
+  it('reports its recorded state to a dead or left member that pings us, so that it refutes', () => {
     const rig = CoreRig.with(['a', 'd', 'l']);
     rig.hear(...killed('d', 3), dead('l', 1, 'l'));
     rig.drain();
@@ -770,7 +770,7 @@ describe('gossip', () => {
     expect([told('a'), told('stranger'), told('me'), told(null)]).toEqual([[], [], [], []]);
   });
 
-  it('rides on pings and answers', () => {
+  it('is piggybacked on pings and acks', () => {
     const rig = CoreRig.with(['a'], { gossipPeriodMs: 2500 });
     rig.hear(alive('n'));
     rig.take();
@@ -811,13 +811,13 @@ describe('gossip', () => {
     const rig = CoreRig.with([], { broadcastsMax: 16 });
     rig.hear(...Array.from({ length: 18 }, (_, i) => alive(`n${i}`)));
     expect(rig.core.queued).toBe(16);
-    // Ours and eighteen others', of which sixteen found room.
+    // Our claim and eighteen others, of which sixteen fit.
     expect(rig.said('countDroppedBroadcast')).toHaveLength(3);
   });
 });
 
-describe('after one has come back from the dead', () => {
-  /** Packets that tell somebody of its own death, by whom they tell, while packets come in for so long. */
+describe('after a dead member has come back', () => {
+  /** The recipients of packets that notify a member of its own death, while packets arrive for this long. */
   function recalled(rig: CoreRig, ms: number): string[] {
     const told: string[] = [];
     rig.answering = true;
@@ -833,7 +833,7 @@ describe('after one has come back from the dead', () => {
     return told;
   }
 
-  it('the others that are dead are told so for a while, one a period, so that those refute that live', () => {
+  it('the other dead members are notified for a while, one per period, so that live ones refute', () => {
     const rig = CoreRig.with(others, { gossipToTheDeadMs: 0 });
     rig.hear(...killed('a'), ...killed('b', 3), dead('c', 1, 'c'));
     expect(recalled(rig, 10_000)).toEqual([]);
@@ -844,7 +844,7 @@ describe('after one has come back from the dead', () => {
     expect(told.length).toBeLessThanOrEqual(31);
   });
 
-  it('nobody is told when all are back', () => {
+  it('no member is notified once all are back', () => {
     const rig = CoreRig.with(others, { gossipToTheDeadMs: 0 });
     rig.hear(...killed('a'), alive('a', 2));
     expect(recalled(rig, 10_000)).toEqual([]);
@@ -852,7 +852,7 @@ describe('after one has come back from the dead', () => {
 });
 
 describe('push/pull', () => {
-  it('merges the dead as suspects and those that left as left; strangers that are gone are ignored', () => {
+  it('merges dead members as suspect and left members as left, and ignores unknown members that are gone', () => {
     const rig = CoreRig.with(others);
     answerExchange(rig, [
       peer('a', 'dead'),
@@ -873,7 +873,7 @@ describe('push/pull', () => {
     ]);
   });
 
-  it('counts the dead of a list once, however many have read it, so that they have the whole time to refute', () => {
+  it('counts a dead record once, however many members relay it, so that the member has the full timeout to refute', () => {
     const told = ['b', 'c', 'd'].flatMap((name) => {
       const reader = CoreRig.with(others, { name });
       answerExchange(reader, [peer('a', 'dead')]);
@@ -889,7 +889,7 @@ describe('push/pull', () => {
     expect(rig.stateOf('a')).toBe('dead');
   });
 
-  it('answers with everybody on record, the refutation of what the peer wrongly had of us among them', () => {
+  it('responds with all known members, including a refutation of the peer’s wrong record of us', () => {
     const rig = CoreRig.with(['a']);
     answerExchange(rig, [peer('a'), peer('me', 'dead', 1)]);
     const [answer] = rig.said('answerExchange');
@@ -899,7 +899,7 @@ describe('push/pull', () => {
     ]);
   });
 
-  it('is begun with a member that is alive only', () => {
+  it('is initiated only with an alive member', () => {
     const rig = CoreRig.with(others, {
       pushPullPeriodMs: 1000,
       probePeriodMs: 60_000,
@@ -913,14 +913,14 @@ describe('push/pull', () => {
     expect(rig.said('startExchange').length).toBeGreaterThanOrEqual(19);
   });
 
-  it('is refused as a whole when the versions do not fit', () => {
+  it('is rejected entirely when the protocol versions are incompatible', () => {
     const rig = CoreRig.with(others);
     answerExchange(rig, [{ ...peer('n'), vsn: Uint8Array.of(3, 5, 3, 2, 5, 5) }]);
     expect(rig.said('refuseStream')).toEqual([{ type: 'refuseStream', stream: 1, reason: 'versions' }]);
     expect(rig.stateOf('n')).toBeUndefined();
   });
 
-  it("hands the other layer's state over", () => {
+  it('passes on the upper layer’s state', () => {
     const rig = CoreRig.with([]);
     const userState = Uint8Array.of(2, 0x80);
     rig.input({
@@ -936,7 +936,7 @@ describe('push/pull', () => {
     expect(rig.said('deliverUserMessage')).toMatchObject([{ payload: userState }]);
   });
 
-  it('tries a dead member again and again, so that a healed partition rejoins', () => {
+  it('keeps retrying a dead member, so that a healed partition rejoins', () => {
     const rig = CoreRig.with(['a'], { reconnectPeriodMs: 5000 });
     rig.hear(...killed('a'));
     rig.take();
@@ -948,9 +948,9 @@ describe('push/pull', () => {
   });
 });
 
-describe("the state of the layer above, at a peer's", () => {
+describe('a peer’s upper-layer state', () => {
   const content = { join: true, members: [peer('a')], userState: Uint8Array.of(1) };
-  /** Whether each was said to come because we have come to the peer's pool. */
+  /** Whether each state was delivered as part of our join of the peer's pool. */
   const ours = (rig: CoreRig): boolean[] => rig.said('deliverUserState').map(({ isOurs }) => isOurs);
   const ask = (rig: CoreRig): void =>
     rig.input({ type: 'EXCHANGE_ASKED', stream: 1, from: addressOf('a'), content });
@@ -961,7 +961,7 @@ describe("the state of the layer above, at a peer's", () => {
       content,
     });
 
-  it('is that of a pool that we join when we have asked to join, not when somebody joins us meanwhile', () => {
+  it('counts as our join when we requested the join, not when another member joins us meanwhile', () => {
     const rig = CoreRig.with(['a']);
     rig.input({ type: 'JOIN', join: 1, seeds: [addressOf('a')] });
     ask(rig);
@@ -969,7 +969,7 @@ describe("the state of the layer above, at a peer's", () => {
     expect(ours(rig)).toEqual([false, true]);
   });
 
-  it('is that of a pool that we come back to, whoever asks, until we are back', () => {
+  it('counts as our join until we have rejoined, whichever side initiates', () => {
     const rig = CoreRig.with([], { verifyJoiners: false, pushPullPeriodMs: 1000 });
     const peers = [{ name: 'a', address: addressOf('a'), alive: true }];
     rig.input({ type: 'REMEMBERED', peers });
@@ -988,7 +988,7 @@ describe("the state of the layer above, at a peer's", () => {
   });
 });
 
-describe('a newcomer that has yet to answer', () => {
+describe('an unverified joiner', () => {
   const ask = (rig: CoreRig, stream: number, name: string): void =>
     rig.input({
       type: 'EXCHANGE_ASKED',
@@ -997,7 +997,7 @@ describe('a newcomer that has yet to answer', () => {
       content: { join: true, members: [peer(name)], userState: noBytes },
     });
 
-  it('is pinged without any news, admitted with its answer, and refused when it keeps silent', () => {
+  it('is pinged without gossip, admitted on its ack, and rejected if it stays silent', () => {
     const rig = CoreRig.with(['a']);
     rig.hear(alive('b'));
     rig.take();
@@ -1015,7 +1015,7 @@ describe('a newcomer that has yet to answer', () => {
     expect(rig.stateOf('y')).toBeUndefined();
   });
 
-  it('takes one of as many places as there may be streams', () => {
+  it('counts against the inbound stream limit', () => {
     const rig = CoreRig.with([], { inboundStreamsMax: 2 });
     for (const [stream, name] of ['x', 'y', 'z'].entries()) ask(rig, stream, name);
     expect(rig.said('refuseStream')).toEqual([{ type: 'refuseStream', stream: 2, reason: 'streams' }]);
@@ -1030,7 +1030,7 @@ describe('joining', () => {
   it.each([
     [5, 1000],
     [40, null],
-  ])('is followed by another push/pull soon, in a pool that is small (%i members)', (count, soonMs) => {
+  ])('is soon followed by another push/pull in a small pool (%i members)', (count, soonMs) => {
     const rig = new CoreRig({ pushPullPeriodMs: 30_000 });
     rig.start();
     const regular = rig.timers.get('pushPull');
@@ -1041,7 +1041,7 @@ describe('joining', () => {
     expect(rig.timers.get('pushPull')).toBe(soonMs === null ? regular : rig.nowMs + soonMs);
   });
 
-  it('contacts every seed and counts those that answer', () => {
+  it('contacts every seed and counts those that respond', () => {
     const rig = CoreRig.with([]);
     rig.input({ type: 'JOIN', join: 1, seeds });
     const [one, two] = rig.said('startExchange').map(({ exchange }) => exchange);
@@ -1060,7 +1060,7 @@ describe('joining', () => {
     expect(rig.stateOf('s1')).toBe('alive');
   });
 
-  it('is no reason to gossip the members of the pool, which knows them', () => {
+  it('does not gossip the pool’s own members back to it', () => {
     const rig = CoreRig.with([]);
     rig.input({ type: 'JOIN', join: 1, seeds: seeds.slice(0, 1) });
     rig.input(answer(1, [peer('s1'), peer('a'), peer('b', 'dead')]));
@@ -1070,7 +1070,7 @@ describe('joining', () => {
     expect(rig.news).toMatchObject([{ node: 'c' }]);
   });
 
-  it('makes the pools of two seeds known to each other', () => {
+  it('merges the pools of two seeds', () => {
     const rig = new CoreRig();
     rig.start();
     rig.input({ type: 'JOIN', join: 1, seeds });
@@ -1080,7 +1080,7 @@ describe('joining', () => {
     expect(told.toSorted()).toEqual(['a', 'b', 's1', 's2']);
   });
 
-  it('makes the members of the pool known to those that this member knew before', () => {
+  it('announces the pool’s members to the members that the joiner already knew', () => {
     const rig = CoreRig.with(['early']);
     rig.input({ type: 'JOIN', join: 1, seeds: seeds.slice(0, 1) });
     rig.input(answer(1, [peer('s1'), peer('a')]));
@@ -1088,7 +1088,7 @@ describe('joining', () => {
     expect(told.toSorted()).toEqual(['a', 's1']);
   });
 
-  it('does not count a seed whose pool speaks other versions', () => {
+  it('does not count a seed whose pool has incompatible protocol versions', () => {
     const rig = CoreRig.with([]);
     rig.input({ type: 'JOIN', join: 1, seeds: seeds.slice(0, 1) });
     rig.input(answer(1, [{ ...peer('s1'), vsn: Uint8Array.of(9, 9, 9, 2, 5, 5) }]));
@@ -1098,7 +1098,7 @@ describe('joining', () => {
     expect(rig.stateOf('s1')).toBeUndefined();
   });
 
-  it('can be given up, and what comes later is dropped', () => {
+  it('can be cancelled, and late responses are dropped', () => {
     const rig = CoreRig.with([]);
     rig.input({ type: 'JOIN', join: 1, seeds });
     rig.input({ type: 'JOIN_ABORTED', join: 2 });
@@ -1110,7 +1110,7 @@ describe('joining', () => {
     expect(rig.stateOf('s1')).toBeUndefined();
   });
 
-  it('is refused while another is under way', () => {
+  it('is rejected while another join is in progress', () => {
     const rig = CoreRig.with([]);
     rig.input({ type: 'JOIN', join: 1, seeds });
     rig.input({ type: 'JOIN', join: 2, seeds });
@@ -1118,8 +1118,8 @@ describe('joining', () => {
   });
 });
 
-describe('the gone', () => {
-  it('are forgotten after a while, with an event, and may then come back as newcomers', () => {
+describe('dead and left members', () => {
+  it('are reaped after a while, with an event, and may then come back as new members', () => {
     const rig = CoreRig.with(['a', 'b', 'c'], {
       reapAfterMs: 60_000,
       gossipToTheDeadMs: 1000,
@@ -1139,7 +1139,7 @@ describe('the gone', () => {
 });
 
 describe('a member that has not started, or has stopped', () => {
-  it('sends nothing and believes nothing', () => {
+  it('sends nothing and ignores all claims', () => {
     const rig = new CoreRig();
     rig.hear(alive('a'), { type: 'ping', seqNo: 1, node: 'me', source: null });
     answerExchange(rig, [peer('a')]);
@@ -1166,7 +1166,7 @@ describe('a member that may be down', () => {
 });
 
 describe('a checkpoint', () => {
-  it('takes at least as many bytes as is told before it is made', () => {
+  it('is at least as large as its size estimate', () => {
     const rig = CoreRig.with(Array.from({ length: 50 }, (_, i) => `m${i}`));
     expect(rig.core.checkpointBytes).toBe(50 * 200);
     expect(rig.core.checkpoint().length).toBeGreaterThan(rig.core.checkpointBytes);
@@ -1176,7 +1176,7 @@ describe('a checkpoint', () => {
   });
 
   it.each([{}, { datacenterTag: 'dc' }])(
-    'restored in a fresh core goes on exactly alike, with %o',
+    'restored in a fresh core continues identically, with %o',
     (more) => {
       const config = { pushPullPeriodMs: 3000, reconnectPeriodMs: 4000, ...more };
       const rig = CoreRig.with(others, config);

@@ -1,4 +1,4 @@
-/** The table of behaviours is true: every row names tests that exist and run, or says why there can be none. */
+/** Validates the table of behaviours: every row names tests that exist and run, or says why there can be none. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
@@ -21,7 +21,7 @@ const rows = table
 function titlesOf(file: string): ReadonlySet<string> {
   const source = readFileSync(new URL(`test/${file}`, folder), 'utf8');
   const plain = [...source.matchAll(/\bit\(\s*(['"])((?:(?!\1).)+)\1/g)].map((match) => match[2] as string);
-  // The title stands behind the cases.
+  // The title follows the cases.
   const each = [...source.matchAll(/\n[ ]*\]\)\(\s*(['"])((?:(?!\1).)+)\1/g)].map(
     (match) => match[2] as string,
   );
@@ -29,12 +29,12 @@ function titlesOf(file: string): ReadonlySet<string> {
 }
 
 describe('the table of behaviours', () => {
-  it('has the fifty-four, each once', () => {
+  it('lists each of the 54 behaviours once', () => {
     expect(rows.map(({ number }) => number)).toEqual(Array.from({ length: 54 }, (_, i) => i + 1));
     expect(rows.filter(({ behaviour }) => behaviour.length < 10)).toEqual([]);
   });
 
-  it('names a test for each, but for those that cannot exist on this wire', () => {
+  it('names a test for each behaviour, except those that this wire format cannot have', () => {
     const without = rows.filter(({ named, tests }) => named.length === 0 || tests.startsWith('cannot exist'));
     expect(without.map(({ number }) => number)).toEqual([54]);
     for (const { named, tests } of rows.filter((row) => !without.includes(row)))

@@ -1,4 +1,4 @@
-/** What we send compressed: read by ourselves here, and by Serf in `serf.system.test.ts`, whose preset compresses. */
+/** Our compressed output: decoded by our own code here, and by Serf in `serf.system.test.ts`, whose preset compresses. */
 import { Prng } from '@cluster/core';
 import { parseSwimConfig } from '@cluster/swim';
 import { describe, expect, it } from 'vitest';
@@ -20,7 +20,7 @@ const options = {
 const long = { meta: new Uint8Array(400).fill(65) };
 
 describe('compression', () => {
-  it('gives back what it was given, whatever that is, over many tables and code widths', () => {
+  it('round-trips any input, across many tables and code widths', () => {
     const prng = Prng.fromSeed(7);
     for (let i = 0; i < 150; i++) {
       const length = prng.below(i < 10 ? 60_000 : 2000);
@@ -31,7 +31,7 @@ describe('compression', () => {
     }
   });
 
-  it('is not for packets, of which it would save none, but is read there', () => {
+  it('is not applied to outgoing packets, where it would save no packet, but is decoded in incoming ones', () => {
     const messages = [alive('a', 1, long), alive('b', 2, long)];
     const packet = encodePacket(messages.map(encodeMessage), false, options);
     expect(packet[0]).toBe(7);
@@ -40,7 +40,7 @@ describe('compression', () => {
     expect(decodePacket(ofMemberlist, options)).toEqual({ messages, rejected: [] });
   });
 
-  it('leaves what does not shrink as it is', () => {
+  it('leaves incompressible data unchanged', () => {
     const noise = Uint8Array.from({ length: 600 }, (_, i) => (i * i * 31 + i * 7 + (i >> 3)) & 255);
     for (const body of [noBytes, Uint8Array.of(5), noise])
       expect(compressed(body).length).toBeLessThanOrEqual(body.length);

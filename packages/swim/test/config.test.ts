@@ -60,11 +60,11 @@ describe('the configuration', () => {
     [{ tags: { a: 'x'.repeat(600) } }, /tags: take \d+ bytes encoded, more than 512/],
     [{ packetBytesMax: 100 }, /packetBytesMax/],
     [{ gossipFanout: 0, indirectProbes: -1 }, /indirectProbes: .*; gossipFanout: /],
-  ])('refuses %j and says why', (config, why) => {
+  ])('rejects %j with a reason', (config, why) => {
     expect(problem(config)).toMatch(why);
   });
 
-  it('takes a wildcard with an address to advertise', () => {
+  it('accepts a wildcard address together with an advertise address', () => {
     expect(
       problem({ bind: { host: '0.0.0.0', port: 7946 }, advertise: { host: '10.0.0.1', port: 7946 } }),
     ).toBe('none');
@@ -79,7 +79,7 @@ describe('the configuration', () => {
     ).toEqual([]);
   });
 
-  it('with keys but no cipher does not quietly run in the clear', () => {
+  it('with keys but no cipher does not silently fall back to plaintext', () => {
     const config = parseSwimConfig({ name: 'n', gossipKeys: ['AAAAAAAAAAAAAAAAAAAAAA=='] });
     expect(() => new SwimEngine(config, {} as never)).toThrow(/cipher port is missing/);
   });

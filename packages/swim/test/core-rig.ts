@@ -1,4 +1,4 @@
-/** Drives one core by hand in its own time: inputs and timers in, effects out. The node under test is `me`. */
+/** Drives one core manually in virtual time: inputs and timers in, effects out. The node under test is `me`. */
 import type { Sink, TimerEffect, TimerInput } from '@cluster/core';
 import { parseSwimConfig, type SwimConfigInput } from '@cluster/swim';
 import { SwimCore, type SwimEffect, type SwimInput } from '@cluster/swim/internal';
@@ -33,7 +33,7 @@ export const dead = (node: string, incarnation = 1, from = 'other'): Dead => ({
   node,
   from,
 });
-/** What is heard of a member that has died: one accuses it, and another finds it dead. */
+/** The claims about a crashed member: one member suspects it, and another declares it dead. */
 export const killed = (node: string, incarnation = 1): [Suspect, Dead] => [
   suspect(node, incarnation, 'witness'),
   dead(node, incarnation),
@@ -53,7 +53,7 @@ type Of<T extends Effect['type']> = Extract<Effect, { type: T }>;
 export class CoreRig {
   readonly core: SwimCore;
   nowMs = 0;
-  /** Whether members answer our pings, at once. */
+  /** Whether members ack our pings immediately. */
   answering = true;
   /** Effects since the last `take`. */
   #said: Effect[] = [];
@@ -74,7 +74,7 @@ export class CoreRig {
     });
   }
 
-  /** Started, with these members alive, who from here on answer only if `answering` is set. */
+  /** A started core with these members alive, which from now on ack only if `answering` is set. */
   static with(names: readonly string[], config: Partial<SwimConfigInput> = {}, seed = 1): CoreRig {
     const rig = new CoreRig(config, seed);
     rig.start();
@@ -99,7 +99,7 @@ export class CoreRig {
     this.input({ type: 'PACKET', from: addressOf('other'), messages, rejected: [] });
   }
 
-  /** Lets time pass, firing what is due, in order. */
+  /** Advances time, firing due timers in order. */
   run(ms: number): void {
     const endMs = this.nowMs + ms;
     for (;;) {
@@ -113,7 +113,7 @@ export class CoreRig {
     this.nowMs = endMs;
   }
 
-  /** Runs until an effect of this type comes; gives it. */
+  /** Runs until an effect of this type occurs, and returns it. */
   until<T extends Effect['type']>(
     type: T,
     withinMs: number,
@@ -129,7 +129,7 @@ export class CoreRig {
     }
   }
 
-  /** Empties the broadcast queue, so that it does not ride on what is looked at. */
+  /** Empties the broadcast queue, so that nothing is piggybacked on the packets under test. */
   drain(): void {
     for (let i = 0; i < 100 && this.news.length > 0; i++) this.run(200);
   }

@@ -26,7 +26,7 @@ class Sites {
   readonly world: World;
   readonly nodes = new Map<string, Node>();
   readonly happened: { on: string; pool: 'lan' | 'wan'; event: MemberHappening }[] = [];
-  /** What quorum at home made of it all. */
+  /** The decisions of the local datacenter's quorum. */
   readonly verdicts: string[] = [];
   readonly sites = [
     ['a1', 'a2', 'a3'],
@@ -35,7 +35,7 @@ class Sites {
 
   readonly #keeps: boolean;
 
-  /** @param keeps over a restart whom they know in the pool between datacenters. */
+  /** @param keeps whether known WAN members persist across a restart. */
   constructor(seed: number, { keeps = false } = {}) {
     this.#keeps = keeps;
     this.world = new World({ seed });
@@ -89,7 +89,7 @@ class Sites {
         lan.start(() => {
           flood.start();
           quorum.start();
-          // The first of a datacenter is there before the others.
+          // The first member of a datacenter starts before the rest.
           const join = (): void => {
             const seed = { host: this.world.addressOf(first), port: lanPort };
             if (name !== first) lan.join([seed], ({ ok }) => void (ok || clock.setTimer(200, join)));
@@ -127,7 +127,7 @@ class Sites {
 const everybody = 'a1.east a2.east a3.east b1.west b2.west b3.west';
 
 describe('datacenters', () => {
-  it('meet, all members of each, after one of them has joined one of the other', () => {
+  it('discover all of each other’s members after a single cross-datacenter join', () => {
     const sites = new Sites(1);
     expect(sites.world.runWhileNot(() => sites.isWhole, 20_000)).toBe(true);
     for (const name of ['a1', 'a2', 'a3']) expect(sites.alive(name, 'lan')).toBe('a1 a2 a3');
@@ -141,7 +141,7 @@ describe('datacenters', () => {
     ).toEqual(['east', 'east', 'east', 'west', 'west', 'west']);
   });
 
-  it('cut off from each other for five minutes suspect nobody at home, down nobody, and meet again', () => {
+  it('partitioned for five minutes suspect no local member, down no member, and reconnect', () => {
     const sites = new Sites(2);
     const { world } = sites;
     expect(world.runWhileNot(() => sites.isWhole, 20_000)).toBe(true);
@@ -162,11 +162,11 @@ describe('datacenters', () => {
     expect(world.runWhileNot(() => sites.isWhole, 300_000)).toBe(true);
   });
 
-  it('that have forgotten each other meet again through the seeds', () => {
+  it('that have forgotten each other reconnect through the seeds', () => {
     const sites = new Sites(4);
     const { world } = sites;
     expect(world.runWhileNot(() => sites.isWhole, 20_000)).toBe(true);
-    // Both start anew while they cannot meet: nothing is remembered, and an operator has given the seed once more.
+    // Both restart while partitioned: nothing is remembered, and an operator has supplied the seed again.
     world.partition(sites.sites);
     for (const name of sites.names) world.crash(name);
     for (const name of sites.names) world.restart(name);
@@ -178,7 +178,7 @@ describe('datacenters', () => {
     expect(world.runWhileNot(() => sites.isWhole, 60_000)).toBe(true);
   });
 
-  it('that have all restarted while they were cut off meet again by those known before', () => {
+  it('that have all restarted during a partition reconnect through remembered peers', () => {
     const sites = new Sites(5, { keeps: true });
     const { world } = sites;
     expect(world.runWhileNot(() => sites.isWhole, 20_000)).toBe(true);
@@ -192,7 +192,7 @@ describe('datacenters', () => {
     expect(world.runWhileNot(() => sites.isWhole, 120_000)).toBe(true);
   });
 
-  it('take no address for one that is none', () => {
+  it('ignore an invalid WAN address', () => {
     const joined: unknown[] = [];
     const member = (name: string, wan?: string) => ({
       name,
@@ -210,7 +210,7 @@ describe('datacenters', () => {
     expect(joined).toEqual([[{ host: '10.0.0.3', port: 8302 }]]);
   });
 
-  it('need names that are parts of names', () => {
+  it('require names that are valid parts of a dotted name', () => {
     expect(() => parseDatacenterConfig({ name: 'a.b', datacenter: 'east' })).toThrow(/name/);
     const { lan, wan } = parseDatacenterConfig({ name: 'a', datacenter: 'east', wan: { label: 'mine' } });
     expect([lan.name, lan.label, wan.name, wan.label, wan.preset]).toEqual([

@@ -4,8 +4,8 @@ import { DecodeCache } from '../src/wire/decode-cache.ts';
 
 const text = (bytes: Uint8Array): string => String.fromCharCode(...bytes);
 
-describe('the cache of decoded bytes', () => {
-  test('reads the same bytes once, and hands out the same value', () => {
+describe('the decode cache', () => {
+  test('decodes identical bytes once, and returns the same value', () => {
     const cache = new DecodeCache<{ text: string }>(16);
     let reads = 0;
     const read = (bytes: Uint8Array): { text: string } => ({ text: text(bytes) + String(++reads) });
@@ -14,7 +14,7 @@ describe('the cache of decoded bytes', () => {
     expect(cache.get(Uint8Array.of(65, 67), read).text).toBe('AC2');
   });
 
-  test('begins small, and holds a thousand values once it has missed as many', () => {
+  test('starts small, and holds 1,000 values after as many misses', () => {
     const cache = new DecodeCache<string>(16_384);
     const keys = Array.from({ length: 1000 }, (_, i) => Uint8Array.of(i, i >> 8));
     for (const key of [...keys, ...keys]) cache.get(key, () => 'kept');
@@ -22,14 +22,14 @@ describe('the cache of decoded bytes', () => {
     expect(kept.length).toBeGreaterThan(980);
   });
 
-  test('never takes one for another, however few its slots', () => {
+  test('never returns the value of another key, however few slots it has', () => {
     const cache = new DecodeCache<string>(2);
     for (let round = 0; round < 3; round++)
       for (let a = 0; a < 256; a += 5)
         expect(cache.get(Uint8Array.of(a, a ^ round), text)).toBe(text(Uint8Array.of(a, a ^ round)));
   });
 
-  test('has two places for each hash: the latest two that meet there', () => {
+  test('has two slots per hash, for the latest two colliding keys', () => {
     const cache = new DecodeCache<string>(2);
     const [a, b, c] = [Uint8Array.of(1), Uint8Array.of(2), Uint8Array.of(3)] as const;
     for (const bytes of [a, b]) cache.get(bytes, () => 'first');
@@ -38,7 +38,7 @@ describe('the cache of decoded bytes', () => {
     expect([cache.get(b, () => 'again'), cache.get(a, () => 'again')]).toEqual(['first', 'again']);
   });
 
-  test('reads a part, and hands a copy of it to the reader, to be kept', () => {
+  test('decodes a subrange, and gives the decoder a copy that it may keep', () => {
     const cache = new DecodeCache<Uint8Array>(16);
     const bytes = Uint8Array.of(9, 1, 2, 9);
     const kept = cache.get(bytes, (part) => part, 1, 3);
@@ -47,7 +47,7 @@ describe('the cache of decoded bytes', () => {
     expect(cache.get(Uint8Array.of(1, 2), () => noBytes)).toBe(kept);
   });
 
-  test('keeps its own copy of the key, and nothing when reading fails or the key is long', () => {
+  test('copies the key, and stores nothing if decoding fails or the key is long', () => {
     const cache = new DecodeCache<string>(16);
     const bytes = Uint8Array.of(70);
     cache.get(bytes, text);

@@ -1,4 +1,4 @@
-/** Whole members in the simulated world: sockets, packets and time are virtual, all else is what production runs. */
+/** Complete members in the simulator: sockets, packets and time are virtual, and everything else is production code. */
 import type { Address, ClusterError, Logger, Outcome } from '@cluster/core';
 import { parseSwimConfig } from '@cluster/swim';
 import { SwimEngine } from '@cluster/swim/internal';
@@ -8,7 +8,7 @@ import { Pool } from './pool.ts';
 const median = (values: number[]): number => values.sort((a, b) => a - b)[values.length >> 1] as number;
 
 describe('a pool', () => {
-  it('of five comes together in a second, and stays quiet', () => {
+  it('of five converges in a second, and stays quiet', () => {
     const pool = new Pool(5, 1);
     expect(pool.world.runWhileNot(() => pool.converged(), 1000)).toBe(true);
     pool.world.runFor(120_000);
@@ -16,7 +16,7 @@ describe('a pool', () => {
     expect(pool.seen.filter(({ type }) => type !== 'Joined')).toEqual([]);
   });
 
-  it('comes together and holds together over a network that loses a tenth of all packets', () => {
+  it('converges and stays converged with 10 % packet loss', () => {
     const pool = new Pool(
       7,
       2,
@@ -46,13 +46,13 @@ describe('a pool', () => {
       expect(pool.converged(survivors)).toBe(true);
     }
     expect(median(suspected)).toBeLessThan(2000);
-    // One kill in a hundred meets four survivors that all have the victim at the far ends of their rounds.
+    // In one kill out of a hundred, all four survivors have the victim at the far end of their probe rounds.
     expect(suspected.filter((ms) => ms > 4000).length).toBeLessThanOrEqual(2);
     expect(Math.max(...agreed)).toBeLessThan(10_000);
     expect(median(agreed)).toBeLessThan(5000);
   });
 
-  it('takes a restarted member back at once, above its old incarnation', () => {
+  it('readmits a restarted member immediately, with a higher incarnation', () => {
     const pool = new Pool(4, 3);
     pool.world.runFor(3000);
     const before = pool.engine('n2').self().incarnation;
@@ -70,7 +70,7 @@ describe('a pool', () => {
     ).toEqual([...pool.names, 'n2'].sort());
   });
 
-  it('lets a member that stood still for 2 s refute, and does not lose it', () => {
+  it('lets a member that was paused for 2 s refute, and does not lose it', () => {
     const pool = new Pool(5, 4);
     pool.world.runFor(3000);
     pool.world.pause('n3');
@@ -80,7 +80,7 @@ describe('a pool', () => {
     expect(pool.converged()).toBe(true);
   });
 
-  it('finds together again after a partition of ten minutes', () => {
+  it('heals after a ten-minute partition', () => {
     const pool = new Pool(6, 5);
     pool.world.runFor(3000);
     const [left, right] = [pool.names.slice(0, 4), pool.names.slice(4)];
@@ -93,7 +93,7 @@ describe('a pool', () => {
     expect(pool.world.runWhileNot(() => pool.converged(), 60_000)).toBe(true);
   });
 
-  it('finds together again after a partition in which both sides have forgotten each other', () => {
+  it('heals after a partition in which both sides have forgotten each other', () => {
     const pool = new Pool(6, 5, { reapAfterMs: 60_000, reconnectPeriodMs: 5000 });
     pool.world.runFor(3000);
     const [left, right] = [pool.names.slice(0, 4), pool.names.slice(4)];
@@ -117,7 +117,7 @@ describe('a pool', () => {
     expect(pool.world.runWhileNot(() => pool.converged(), 60_000)).toBe(true);
   });
 
-  it('does not look for whom it has forgotten where it is told not to, nor for those that left', () => {
+  it('does not redial forgotten members when that is disabled, nor members that left', () => {
     const pool = new Pool(4, 5, { reapAfterMs: 40_000, reconnectPeriodMs: 2000, forgottenMax: 0 });
     pool.world.runFor(3000);
     pool.world.partition([
@@ -147,7 +147,7 @@ describe('a pool', () => {
     expect(pool.seen.filter(({ type }) => type === 'Suspect' || type === 'Dead')).toEqual([]);
   });
 
-  it('spreads new tags to everybody', () => {
+  it('propagates new tags to all members', () => {
     const pool = new Pool(5, 7, { tags: { dc: 'eu' } });
     pool.world.runFor(3000);
     pool.engine('n2').setTags({ dc: 'eu', rack: 'r7' });
@@ -171,11 +171,11 @@ describe('a pool', () => {
       pool.world.runFor(60_000);
       return (sent() - before) / 60 / count;
     });
-    // A ping and an answer a period.
+    // One ping and one ack per period.
     for (const packets of perPeriod) expect(packets).toBeCloseTo(2, 1);
   });
 
-  it('runs the same for the same seed', () => {
+  it('is deterministic for a seed', () => {
     const digests = [1, 2].map(() => {
       const pool = new Pool(5, 8, {}, { network: { lossRate: 0.2 } });
       pool.world.runFor(20_000);
@@ -198,14 +198,14 @@ describe('a join', () => {
     return outcome.error;
   };
 
-  it('that reaches some seeds says how many', () => {
+  it('that reaches some seeds reports how many', () => {
     const pool = new Pool(3, 11);
     pool.world.runFor(1000);
     const seeds = [pool.seedsFor('n1'), { host: '10.99.0.1', port: 7946 }].flat();
     expect(outcomeOf(pool, seeds)).toEqual({ ok: true, value: 2 });
   });
 
-  it('that reaches some seeds warns of none that has not started yet', () => {
+  it('that reaches some seeds does not warn about seeds that have not started yet', () => {
     const logged: string[] = [];
     const logger: Logger = { log: (level, message) => void logged.push(`${level}: ${message}`) };
     const pool = new Pool(2, 11, {}, {}, () => ({ logger }));
@@ -218,7 +218,7 @@ describe('a join', () => {
     ]);
   });
 
-  it('that reaches none names each seed and why', () => {
+  it('that reaches no seed reports each seed with its error', () => {
     const pool = new Pool(1, 12);
     pool.world.runFor(1000);
     const error = errorOf(
@@ -236,7 +236,7 @@ describe('a join', () => {
     expect(error.message).toContain('10.99.0.2:1: ');
   });
 
-  it('through ourselves is no join, and no failure', () => {
+  it('through the member itself counts as neither a join nor a failure', () => {
     const pool = new Pool(1, 13);
     pool.world.runFor(1000);
     expect(outcomeOf(pool, [{ host: pool.world.addressOf('n1'), port: 7946 }])).toEqual({
@@ -245,7 +245,7 @@ describe('a join', () => {
     });
   });
 
-  it('of a host name tries all its addresses, and names what cannot be resolved', () => {
+  it('through a host name tries all its addresses, and reports names that cannot be resolved', () => {
     const pool = new Pool(3, 14);
     pool.world.runFor(1000);
     const asked: string[] = [];
@@ -272,7 +272,7 @@ describe('a join', () => {
     expect(pool.joins.at(-1)).toEqual({ ok: true, value: 2 });
   });
 
-  it('can be given up, and so it is when the member stops', () => {
+  it('can be cancelled, and is cancelled when the member stops', () => {
     const pool = new Pool(1, 15);
     pool.world.runFor(1000);
     const codes: string[] = [];
@@ -289,7 +289,7 @@ describe('a join', () => {
   });
 });
 
-describe('messages of a delegate', () => {
+describe('delegate messages', () => {
   const text = (payload: Uint8Array): string => new TextDecoder().decode(payload);
   const bytes = (size: number, start: string): Uint8Array =>
     Uint8Array.from({ length: size }, (_, i) => start.charCodeAt(i) || 0x2e);
@@ -299,7 +299,7 @@ describe('messages of a delegate', () => {
       heard.set(name, []);
       const onUserMessage = (payload: Uint8Array): void => {
         const said = text(payload);
-        // Passed on when it is new, as a layer does whose news are to reach all.
+        // Rebroadcast when it is new, as a layer does whose messages must reach all members.
         if (said.startsWith('news') && !heard.get(name)?.includes(said))
           pool.engine(name).messages.broadcast(said, payload);
         heard.get(name)?.push(said);
@@ -310,7 +310,7 @@ describe('messages of a delegate', () => {
     return { pool, heard };
   };
 
-  it('reach all others by gossip, the latest of a name, and one by a packet or a stream', () => {
+  it('reach all members by gossip (the latest per name), or one member by packet or stream', () => {
     const { pool, heard } = talking();
     const { messages } = pool.engine('n1');
     messages.broadcast('color', bytes(8, 'news red'));
@@ -329,7 +329,7 @@ describe('messages of a delegate', () => {
     expect(heard.get('n3')?.some((one) => one.startsWith('packet'))).toBe(false);
   });
 
-  it('are refused when they are too large, fill a packet up to that, and need a delegate', () => {
+  it('are rejected when too large, can fill a packet up to that limit, and need a delegate', () => {
     const { pool, heard } = talking();
     const { messages } = pool.engine('n1');
     // Of the default packet: a checksum, a compound of one, and the type of the message.
@@ -348,14 +348,14 @@ describe('messages of a delegate', () => {
 });
 
 describe('a member that has left', () => {
-  it('joins no more, and says that waiting does not help', () => {
+  it('cannot join again, and reports that a retry does not help', () => {
     const pool = new Pool(3, 16);
     pool.world.runFor(3000);
     const errors: unknown[] = [];
     const join = (): void =>
       void pool.engine('n3').join(pool.seedsFor('n3'), (joined) => errors.push(joined.ok || joined.error));
     pool.engine('n3').leave(() => undefined);
-    // The goodbye is on its way, and then is said.
+    // The leave is in progress, and then completes.
     expect(pool.world.runWhileNot(() => pool.engine('n3').agentState === 'leaving', 5000)).toBe(true);
     join();
     expect(pool.world.runWhileNot(() => pool.engine('n3').agentState === 'left', 5000)).toBe(true);
@@ -366,8 +366,8 @@ describe('a member that has left', () => {
   });
 });
 
-describe('the bounds of streams', () => {
-  it('refuses more peers at a time than configured, counts them, and lets go of silent ones', () => {
+describe('stream limits', () => {
+  it('rejects and counts concurrent peers above the limit, and disconnects silent ones', () => {
     const pool = new Pool(1, 21, { inboundStreamsMax: 2, streamTimeoutMs: 1000 });
     pool.world.runFor(1000);
     let closed = 0;
@@ -387,7 +387,7 @@ describe('the bounds of streams', () => {
     expect(closed).toBe(5);
   });
 
-  it('keeps no more unfinished bytes than configured, of all peers together', () => {
+  it('limits the buffered bytes of incomplete messages across all peers', () => {
     const pool = new Pool(1, 23, { pushPullBytesMax: 100_000, inboundBytesMax: 150_000 });
     pool.world.runFor(1000);
     pool.world.spawn('flooder', (ports) => {
@@ -407,7 +407,7 @@ describe('the bounds of streams', () => {
     expect(pool.metrics.get('n1')?.value('streams_rejected', { reason: 'timeout' })).toBe(2);
   });
 
-  it('refuses a push/pull state that is too large, and the member stays as it was', () => {
+  it('rejects an oversized push/pull state, leaving the member unchanged', () => {
     const pool = new Pool(1, 22, { pushPullBytesMax: 65_536 });
     pool.world.runFor(1000);
     pool.world.spawn('flooder', (ports) => {

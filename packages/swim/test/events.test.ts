@@ -1,4 +1,4 @@
-/** The stream of events: which kinds there are, in what order, and what becomes of those that wait for a slow reader. */
+/** The event stream: event types, their order, and what happens to events queued for a slow consumer. */
 import { EventHub } from '@cluster/core';
 import { World } from '@cluster/sim';
 import { Swim, type MembershipEvent, type SwimPorts } from '@cluster/swim';
@@ -35,7 +35,7 @@ const user = (name: string, coalesce: boolean, lTime: number): MembershipEvent =
   atMs: 0,
 });
 
-/** What a reader finds that comes only after all of this has happened. */
+/** What a consumer receives if it starts reading only after all these events. */
 async function late(happened: readonly MembershipEvent[], capacity = 1024): Promise<string[]> {
   const hub = new EventHub<MembershipEvent>({
     capacity,
@@ -54,8 +54,8 @@ async function late(happened: readonly MembershipEvent[], capacity = 1024): Prom
   return seen;
 }
 
-describe('events that wait for a slow reader', () => {
-  it('lose suspicions and updates that something later about the same member has overtaken', async () => {
+describe('events queued for a slow consumer', () => {
+  it('drop suspicions and updates superseded by a later event about the same member', async () => {
     expect(
       await late([
         event('Joined', 'a'),
@@ -70,7 +70,7 @@ describe('events that wait for a slow reader', () => {
     ).toEqual(['Joined a', 'Suspect b', 'Dead a', 'Updated c']);
   });
 
-  it('lose nobody who came, died, left or was forgotten, however often, and keep their order', async () => {
+  it('keep every join, failure, leave and reap, in order', async () => {
     const life = [
       event('Joined', 'a'),
       event('Dead', 'a'),
@@ -82,7 +82,7 @@ describe('events that wait for a slow reader', () => {
     expect(await late(life)).toEqual(life.map(({ type }) => `${type} a`));
   });
 
-  it('keep the latest conflict of a name, and the one that was lost', async () => {
+  it('keep the latest conflict per name, and the one that reports a lost name', async () => {
     expect(
       await late([
         event('Conflict', 'a'),
@@ -94,7 +94,7 @@ describe('events that wait for a slow reader', () => {
     ).toEqual(['Conflict b', 'Conflict a', 'Conflict a']);
   });
 
-  it('keep the latest sides of a partition, and every turn of quorum', async () => {
+  it('keep the latest sides of a partition, and every quorum change', async () => {
     expect(
       await late([
         partition('PartitionDetected', ['b']),
@@ -107,13 +107,13 @@ describe('events that wait for a slow reader', () => {
     ).toEqual(['QuorumLost', 'PartitionDetected bc', 'QuorumRegained', 'PartitionHealed', 'QuorumLost']);
   });
 
-  it("keep of a user's events only the latest of a name where the sender allows it", async () => {
+  it('coalesce user events by name when the sender allows it', async () => {
     expect(
       await late([user('x', true, 1), user('y', false, 2), user('x', true, 3), user('y', false, 4)]),
     ).toEqual(['UserEvent y2', 'UserEvent x3', 'UserEvent y4']);
   });
 
-  it('are bounded: a member that flaps for ever takes one place, and what exceeds the bound is one Overflow', async () => {
+  it('are bounded: a flapping member takes one slot, and the excess becomes one Overflow', async () => {
     const flapping = Array.from({ length: 100_000 }, (_, i) => event(i % 2 ? 'Updated' : 'Suspect', 'a'));
     expect(await late(flapping, 16)).toEqual(['Updated a']);
     const dying = Array.from({ length: 20 }, (_, i) => event('Dead', `m${i}`));
@@ -123,8 +123,8 @@ describe('events that wait for a slow reader', () => {
   });
 });
 
-describe('the stream of a member', () => {
-  it('has the bound that is configured, and tells each that reads it, from when it began to', async () => {
+describe('a member’s event stream', () => {
+  it('has the configured limit, and gives each consumer the events since it subscribed', async () => {
     const world = new World({ seed: 1 });
     let ports: SwimPorts | null = null;
     world.spawn('n1', (given) => {
@@ -149,8 +149,8 @@ describe('the stream of a member', () => {
   });
 });
 
-describe('a call of a member', () => {
-  it('refuses an argument that is wrong before anything happens, and takes one seed as text', async () => {
+describe('a member’s API call', () => {
+  it('rejects an invalid argument before any side effect, and accepts a single seed as a string', async () => {
     const world = new World({ seed: 2 });
     const given: SwimPorts[] = [];
     for (const name of ['n1', 'n2'])
@@ -195,7 +195,7 @@ describe('a call of a member', () => {
     );
     expect(swim.self).toMatchObject({ incarnation: before.incarnation, tags: before.tags });
     const joined = other.join(`${world.addressOf('n1')}:7946`);
-    // Names are looked at before the network is.
+    // Seed names are handled before the network is used.
     await Promise.resolve();
     await Promise.resolve();
     world.runFor(1000);

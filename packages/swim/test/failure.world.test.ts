@@ -1,9 +1,9 @@
-/** A member that stops by itself tells who has started it. */
+/** A member that stops by itself notifies its owner. */
 import { type ClusterError, Tracer } from '@cluster/core';
 import { expect, it } from 'vitest';
 import { Pool } from './pool.ts';
 
-it('a member that has lost its name, or has a bug, tells so once', () => {
+it('a member reports a lost name or a bug once', () => {
   const failures: string[] = [];
   let isBroken = false;
   const record = (): void => {

@@ -17,13 +17,13 @@ import { parseSwimConfig } from '../src/config.ts';
 const lan = parseSwimConfig({ name: 'x', preset: 'lan' });
 const ours = parseSwimConfig({ name: 'x' });
 
-describe('the length of a suspicion', () => {
-  it('has the minimum that serf was measured at: 6.79 s on lan and 5.095 s on local with 50 members', () => {
+describe('the suspicion timeout', () => {
+  it('has the minimum measured for serf: 6.79 s on lan and 5.095 s on local with 50 members', () => {
     expect(suspicionBounds(lan, 50).minMs).toBeCloseTo(6796, 0);
     expect(suspicionBounds(parseSwimConfig({ name: 'x', preset: 'local' }), 50).minMs).toBeCloseTo(5097, 0);
   });
 
-  it('with the defaults never passes the documented 5 s', () => {
+  it('with the defaults never exceeds the documented 5 s', () => {
     for (const members of [2, 5, 10, 100, 10_000, 1e9]) {
       const bounds = suspicionBounds(ours, members);
       expect(bounds.maxMs).toBeLessThanOrEqual(5000);
@@ -32,20 +32,20 @@ describe('the length of a suspicion', () => {
     expect(suspicionBounds(ours, 5)).toEqual({ minMs: 1000, maxMs: 5000, confirmations: 2 });
   });
 
-  it('without confirmations is the maximum, with all of them the minimum, in between by their logarithm', () => {
+  it('is the maximum without confirmations, the minimum with all of them, and logarithmic in between', () => {
     const bounds = { minMs: 2000, maxMs: 30_000, confirmations: 3 };
     const timeouts = [0, 1, 2, 3, 4].map((confirmed) => Math.round(suspicionTimeoutMs(bounds, confirmed)));
     // 30 - 28 ln(c + 1) / ln 4
     expect(timeouts).toEqual([30_000, 16_000, 7811, 2000, 2000]);
   });
 
-  it('is the minimum where nobody is asked, or too few are left, to confirm', () => {
+  it('is the minimum when no confirmations are required, or too few members are left to confirm', () => {
     expect(suspicionTimeoutMs({ minMs: 7, maxMs: 70, confirmations: 0 }, 0)).toBe(7);
     expect(suspicionBounds(lan, 3).confirmations).toBe(0);
     expect(suspicionBounds(lan, 4).confirmations).toBe(2);
   });
 
-  it('counts each accuser once, and no more than are asked for', () => {
+  it('counts each accuser once, up to the required number', () => {
     const start = { startedAtMs: 0, bounds: { minMs: 10, maxMs: 100, confirmations: 1 }, accusers: ['a'] };
     expect(confirm(start, 'a')).toBe(start);
     const confirmed = confirm(start, 'b');
@@ -53,48 +53,48 @@ describe('the length of a suspicion', () => {
     expect(confirm(confirmed, 'c')).toBe(confirmed);
   });
 
-  it('may be over by the time a late confirmation comes', () => {
+  it('may have expired when a late confirmation arrives', () => {
     const bounds = { minMs: 10, maxMs: 100, confirmations: 1 };
     expect(remainingMs({ startedAtMs: 0, bounds, accusers: ['a'] }, 60)).toBe(40);
     expect(remainingMs({ startedAtMs: 0, bounds, accusers: ['a', 'b'] }, 60)).toBe(0);
   });
 });
 
-describe('what grows with the pool', () => {
-  it('is the number of transmissions, by log10', () => {
+describe('scaling with the pool size', () => {
+  it('the retransmit limit grows with log10', () => {
     expect([1, 10, 40, 99, 100, 1000].map((n) => retransmitLimit(4, n))).toEqual([4, 8, 11, 12, 12, 16]);
   });
 
-  it('is the number of transmissions, so that at no size somebody misses one change in 350', () => {
+  it('the retransmit limit keeps a member from missing one update in 350 at any size', () => {
     for (let size = 12; size <= 10_000; size++) {
-      // Each of the others sends it so often, to one of the others at a time.
+      // Each other member sends it this many times, to one other member at a time.
       const missed = (1 - 1 / (size - 1)) ** (retransmitLimit(4, size) * (size - 2));
       expect(missed * (size - 1)).toBeLessThan(1 / 350);
     }
   });
 
-  it('is the number of transmissions, in a pool below ten as many as there are others', () => {
+  it('the retransmit limit equals the number of other members in a pool below ten', () => {
     expect([2, 5, 6, 8, 9].map((n) => retransmitLimit(4, n))).toEqual([4, 4, 5, 7, 8]);
     expect([2, 3, 9, 10].map((n) => retransmitLimit(1, n))).toEqual([1, 2, 2, 2]);
   });
 
-  it('is the push/pull period, from 32 members on', () => {
+  it('the push/pull period grows from 32 members on', () => {
     expect([1, 32, 33, 64, 65, 128, 129].map((n) => pushPullPeriodMs(30, n) / 30)).toEqual([
       1, 1, 2, 2, 3, 3, 4,
     ]);
   });
 
-  it('is the patience with the dead: one attempt in the whole pool', () => {
+  it('redialling of dead members averages one attempt across the pool', () => {
     expect([reconnectChance(1, 4), reconnectChance(5, 4), reconnectChance(1, 0)]).toEqual([0.25, 1, 1]);
   });
 });
 
 describe('the local health score', () => {
-  it('stays within 0 and its bound', () => {
+  it('stays between 0 and its maximum', () => {
     expect([healthScore(0, -1, 8), healthScore(3, 1, 8), healthScore(7, 4, 8)]).toEqual([0, 4, 7]);
   });
 
-  it('worsens by the nacks that are missing, by one where none could come', () => {
+  it('worsens by the number of missing nacks, or by one if none was expected', () => {
     expect([
       failedProbeDelta(3, 1),
       failedProbeDelta(3, 3),
@@ -106,7 +106,7 @@ describe('the local health score', () => {
 
 describe('protocol versions', () => {
   const vsn = (...bytes: number[]): { vsn: Uint8Array } => ({ vsn: Uint8Array.from(bytes) });
-  it('agree while everybody understands what everybody speaks', () => {
+  it('are compatible while every member supports the version that every other uses', () => {
     const serf = vsn(1, 5, 2, 2, 5, 5);
     expect(versionsAgree([serf, serf, vsn()])).toBe(true);
     expect(versionsAgree([serf, vsn(3, 5, 3, 2, 5, 5)])).toBe(false);
@@ -123,7 +123,7 @@ describe('the broadcast queue', () => {
     return queue;
   };
 
-  it('gives what was sent least first, then the largest, then the newest', () => {
+  it('returns the least sent broadcast first, then the largest, then the newest', () => {
     const queue = filled(10, 30, 10);
     expect(queue.take(33, 2, 9, 9)).toEqual(['m1']);
     expect(queue.take(100, 2, 9, 9)).toEqual(['m2', 'm0', 'm1']);
@@ -134,13 +134,13 @@ describe('the broadcast queue', () => {
     expect(filled(50, 40, 8).take(1000, 2, 9, 2)).toEqual(['m0', 'm1']);
   });
 
-  it('forgets a broadcast after its last transmission', () => {
+  it('removes a broadcast after its last transmission', () => {
     const queue = filled(10);
     expect([1, 2, 3].map(() => queue.take(100, 2, 2, 9).length)).toEqual([1, 1, 0]);
     expect(queue.has('n0')).toBe(false);
   });
 
-  it('replaces older news of the same member', () => {
+  it('replaces an older update about the same member', () => {
     const queue = filled(10, 10);
     queue.take(100, 2, 9, 9);
     queue.add('n0', 'newer', 10, 100);
@@ -148,7 +148,7 @@ describe('the broadcast queue', () => {
     expect(queue.take(100, 2, 9, 9)).toEqual(['newer', 'm1']);
   });
 
-  it('drops the most often sent at its bound, and says so', () => {
+  it('drops the most often sent broadcast when full, and reports it', () => {
     const queue = filled(10, 20);
     queue.take(22, 2, 9, 9);
     expect(queue.add('n2', 'm2', 5, 2)).toBe(true);
@@ -158,7 +158,7 @@ describe('the broadcast queue', () => {
   });
 });
 
-describe('the order of probing', () => {
+describe('the probe order', () => {
   const everybody = (): boolean => true;
   const named = (count: number): { order: RoundRobin; prng: Prng } => {
     const [order, prng] = [new RoundRobin(), Prng.fromSeed(5)];
@@ -168,14 +168,14 @@ describe('the order of probing', () => {
   const roundOf = ({ order, prng }: { order: RoundRobin; prng: Prng }, length: number): string[] =>
     Array.from({ length }, () => order.take(everybody, prng, () => undefined) as string);
 
-  it('takes each once in a round, then shuffles', () => {
+  it('visits each member once per round, then shuffles', () => {
     const it = named(8);
     const rounds = [roundOf(it, 8), roundOf(it, 8), roundOf(it, 8)];
     for (const round of rounds) expect(new Set(round).size).toBe(8);
     expect(new Set(rounds.map(String)).size).toBe(3);
   });
 
-  it('puts a newcomer at a random place, and nobody else loses or repeats a turn for it', () => {
+  it('inserts a new member at a random position, without skipping or repeating any other', () => {
     const places = new Set<number>();
     for (let seed = 0; seed < 50; seed++) {
       const [order, prng] = [new RoundRobin(), Prng.fromSeed(seed)];
@@ -183,7 +183,7 @@ describe('the order of probing', () => {
       const first = roundOf({ order, prng }, 3);
       order.insert('new', prng);
       places.add(order.names.indexOf('new'));
-      // The others that are left come next, each once; the newcomer among them or not before the next round.
+      // The remaining members come next, each once; the new member is among them or waits for the next round.
       const rest: string[] = [];
       while (rest.length < 3) {
         const name = order.take(everybody, prng, () => undefined) as string;
@@ -194,7 +194,7 @@ describe('the order of probing', () => {
     expect(places.size).toBe(7);
   });
 
-  it('takes one next that was brought forward, and leaves nobody else out', () => {
+  it('visits a prioritised member next, and skips no other', () => {
     for (const isTaken of [true, false]) {
       const it = named(5);
       const first = roundOf(it, 2);
@@ -208,7 +208,7 @@ describe('the order of probing', () => {
     }
   });
 
-  it('passes over those that do not qualify, and tells of the end of the round', () => {
+  it('skips ineligible members, and reports the end of the round', () => {
     const { order, prng } = named(3);
     let ends = 0;
     const taken = Array.from({ length: 4 }, () =>
@@ -230,7 +230,7 @@ describe('the order of probing', () => {
     expect(new RoundRobin().take(everybody, prng, () => undefined)).toBeUndefined();
   });
 
-  it('goes on where it was when somebody is removed', () => {
+  it('keeps its position when a member is removed', () => {
     const { order, prng } = named(4);
     const first = roundOf({ order, prng }, 2);
     order.remove(first[0] as string);
@@ -238,7 +238,7 @@ describe('the order of probing', () => {
     expect(new Set([...first, ...rest]).size).toBe(4);
   });
 
-  it.each([20, 200])('samples different ones among %i', (count) => {
+  it.each([20, 200])('samples distinct members among %i', (count) => {
     const { order, prng } = named(count);
     const sample = order.sample(5, (name) => name !== 'n3', prng);
     expect(new Set(sample).size).toBe(5);
@@ -247,8 +247,8 @@ describe('the order of probing', () => {
   });
 });
 
-describe('our own incarnation', () => {
-  it('rises above what it must refute, within the reserved block', () => {
+describe('the local incarnation', () => {
+  it('rises above the claim to refute, within the reserved block', () => {
     const own = new OwnIncarnation();
     own.start(1, 10);
     expect(own.raise(0)).toBe(true);
@@ -257,7 +257,7 @@ describe('our own incarnation', () => {
     expect(own.current).toBe(8);
   });
 
-  it('waits for a reservation where the block ends, and never goes down', () => {
+  it('waits for a reservation at the end of the block, and never decreases', () => {
     const own = new OwnIncarnation();
     own.start(1, 10);
     expect(own.raise(40)).toBe(false);

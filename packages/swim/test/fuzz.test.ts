@@ -29,7 +29,7 @@ const samples: Message[] = [
   { type: 'user', payload: Uint8Array.of(0, 1) },
 ];
 
-/** Flips, cuts, repeats or replaces: each result is close to something valid. */
+/** Flips, truncates, repeats or replaces bytes: each result is close to something valid. */
 function mutate(bytes: Uint8Array, prng: Prng): Uint8Array {
   let result = bytes.slice();
   for (let changes = prng.between(1, 4); changes > 0; changes--) {
@@ -64,7 +64,7 @@ const packetOf = (prng: Prng, options: StreamOptions): Uint8Array => {
 };
 
 describe('twenty thousand mutated packets', () => {
-  it('in the clear never throw, and what is left of them is handled or refused', () => {
+  it('in plaintext never throw, and are either handled or rejected', () => {
     const prng = Prng.fromSeed(2026);
     const rig = CoreRig.with(['a', 'b', 'c']);
     let refused = 0;
@@ -81,7 +81,7 @@ describe('twenty thousand mutated packets', () => {
     expect(rig.core.members(0).length).toBeLessThanOrEqual(10_000);
   });
 
-  it('without the key are refused, and change nothing', () => {
+  it('without the key are rejected, and change nothing', () => {
     const prng = Prng.fromSeed(2027);
     const rig = CoreRig.with(['a', 'b', 'c']);
     const before = rig.core.checkpoint();
@@ -107,7 +107,7 @@ describe('five thousand mutated streams', () => {
   it.each([
     ['in the clear', plain],
     ['without the key', sealed],
-  ])('%s give at most one message, throw nothing, and keep no more than allowed', (_name, options) => {
+  ])('%s yield at most one message, never throw, and stay within the buffer limit', (_name, options) => {
     const prng = Prng.fromSeed(2028);
     const bodies = [
       encodePushPull({ join: true, members: [peer('a'), peer('b', 'dead')], userState: Uint8Array.of(2, 1) }),
@@ -123,7 +123,7 @@ describe('five thousand mutated streams', () => {
         const message = decoder.push(hostile.subarray(at, at + 40));
         if (message === undefined) continue;
         given++;
-        // A stream may be cut or extended after a whole message; apart from that, the key decides.
+        // A stream may be truncated or extended after a complete message; apart from that, the key decides.
         const isWhole = Buffer.compare(hostile.subarray(0, original.length), original) === 0;
         if (options.cipher && !isWhole && message.kind !== 'rejected') forged++;
       }

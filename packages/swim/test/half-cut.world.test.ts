@@ -1,9 +1,9 @@
-/** What one member that is cut off in one direction does to the others (Rapid, ATC 2018, section 7). */
+/** The effect of one member's asymmetric partition on the other members (Rapid, ATC 2018, section 7). */
 import type { SwimConfigInput } from '@cluster/swim';
 import { expect, test } from 'vitest';
 import { Pool } from './pool.ts';
 
-/** Deaths of healthy members that healthy ones tell, while one is heard by nobody for 20 s. */
+/** Deaths of healthy members reported by healthy members, while one member's packets are all lost for 20 s. */
 function deathsByOneUnheard(config: Partial<SwimConfigInput>): number {
   const pool = new Pool(10, 4, config);
   const { world, names } = pool;
@@ -19,8 +19,8 @@ function deathsByOneUnheard(config: Partial<SwimConfigInput>): number {
   ).length;
 }
 
-test('a member that hears all and is heard by nobody does not have others bury healthy ones', () => {
+test('a member that can receive but not send does not get healthy members declared dead', () => {
   expect(deathsByOneUnheard({})).toBe(0);
-  // Where each death told is believed, it does.
+  // It does happen if every dead claim is accepted.
   expect(deathsByOneUnheard({ deathNeedsSuspicion: false })).toBeGreaterThan(0);
 });

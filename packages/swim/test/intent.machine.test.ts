@@ -3,7 +3,7 @@ import { intentMachine } from '../src/machines.ts';
 import type { IntentEvent } from '../src/serf/intent.machine.ts';
 import { Rig } from './machine-rig.ts';
 
-// What is on record is of Lamport time 5.
+// The recorded intent has Lamport time 5.
 const joins = (lTime: number): IntentEvent => ({ type: 'JOIN_INTENT', lTime, known: 5 });
 const leaves = (lTime: number): IntentEvent => ({ type: 'LEAVE_INTENT', lTime, known: 5 });
 
@@ -16,8 +16,8 @@ const inState = (state: 'alive' | 'leaving' | 'failed' | 'left'): Rig<typeof int
   return rig;
 };
 
-describe('a member without an intent to leave', () => {
-  it('is leaving once it says so, unless that is old news', () => {
+describe('a member without a leave intent', () => {
+  it('is leaving after a leave intent, unless the intent is stale', () => {
     const rig = inState('alive');
     expect(rig.send(leaves(5))).toEqual([]);
     expect(rig.state).toBe('alive');
@@ -25,7 +25,7 @@ describe('a member without an intent to leave', () => {
     expect(rig.state).toBe('leaving');
   });
 
-  it('stays when it says that it has joined', () => {
+  it('stays after a join intent', () => {
     const rig = inState('alive');
     expect(rig.send(joins(5))).toEqual([]);
     expect(rig.send(joins(6))).toEqual(['acceptIntent']);
@@ -34,19 +34,19 @@ describe('a member without an intent to leave', () => {
 });
 
 describe('a member that is leaving', () => {
-  it('has left when it falls silent, which membership took for a failure', () => {
+  it('has left when it falls silent and membership reports a failure', () => {
     const rig = inState('leaving');
     expect(rig.send({ type: 'FAILED' })).toEqual(['declareLeft']);
     expect(rig.state).toBe('left');
   });
 
-  it('has left when membership says the same', () => {
+  it('has left when membership reports a leave', () => {
     const rig = inState('leaving');
     expect(rig.send({ type: 'DEPARTED' })).toEqual([]);
     expect(rig.state).toBe('left');
   });
 
-  it('stays after all when it has joined since, and not by an older join or a refuted suspicion', () => {
+  it('stays after a newer join intent, but not after an older one or a refuted suspicion', () => {
     const rig = inState('leaving');
     expect(rig.send(joins(5))).toEqual([]);
     expect(rig.send({ type: 'ARRIVED' })).toEqual([]);
@@ -59,7 +59,7 @@ describe('a member that is leaving', () => {
 });
 
 describe('a member that failed', () => {
-  it('has left when its intent, or an operator, says so later', () => {
+  it('has left after a late leave intent, from itself or an operator', () => {
     const rig = inState('failed');
     expect(rig.send(leaves(5))).toEqual([]);
     expect(rig.state).toBe('failed');
@@ -67,7 +67,7 @@ describe('a member that failed', () => {
     expect(rig.state).toBe('left');
   });
 
-  it('is back when membership has it back, and has left when membership hears its goodbye', () => {
+  it('is back when membership reports it alive, and has left when membership reports its leave', () => {
     const rig = inState('failed');
     expect(rig.send(joins(6))).toEqual(['acceptIntent']);
     expect(rig.state).toBe('failed');
@@ -80,7 +80,7 @@ describe('a member that failed', () => {
 });
 
 describe('a member that left', () => {
-  it('is back when membership has it back; nothing else brings it', () => {
+  it('is back only when membership reports it alive', () => {
     const rig = inState('left');
     expect(rig.send(leaves(6))).toEqual(['acceptIntent']);
     expect(rig.send(joins(7))).toEqual(['acceptIntent']);

@@ -1,4 +1,4 @@
-/** Members that are introduced to one another: a pool that begins whole, and goes on like any other. */
+/** Members that are introduced to one another: a pool that starts complete, and then behaves like any other. */
 import type { WorldOptions } from '@cluster/sim';
 import { describe, expect, it } from 'vitest';
 import { CoreRig, alive, peer } from './core-rig.ts';
@@ -6,7 +6,7 @@ import { Pool } from './pool.ts';
 
 const names = Array.from({ length: 12 }, (_, i) => `m${i + 1}`);
 
-/** Nobody has joined anybody. */
+/** No member has joined another. */
 function formed(seed: number, options: Partial<WorldOptions> = {}): Pool {
   const pool = new Pool(0, seed, {}, options);
   for (const name of names) pool.spawn(name, { tags: { rack: `r${name.length}` } });
@@ -17,7 +17,7 @@ function formed(seed: number, options: Partial<WorldOptions> = {}): Pool {
 }
 
 describe('a pool whose members are introduced to one another', () => {
-  it('is whole at once, with the incarnations and tags that its members have, and says nothing of it', () => {
+  it('is complete immediately, with its members’ incarnations and tags, and gossips nothing about them', () => {
     const pool = formed(1);
     expect(pool.converged(names)).toBe(true);
     const viewOf = (name: string): unknown =>
@@ -27,7 +27,7 @@ describe('a pool whose members are introduced to one another', () => {
         .map(({ name: member, address, incarnation, tags }) => ({ member, address, incarnation, tags }))
         .sort((a, b) => (a.member < b.member ? -1 : 1));
     for (const name of names) expect(viewOf(name)).toEqual(viewOf('m1'));
-    // Their own arrival is all that they have to tell.
+    // Each has only its own arrival to gossip.
     const waiting = names.map((name) =>
       pool.metrics.get(name)?.value('broadcast_queue_depth', { queue: 'claim' }),
     );
@@ -40,7 +40,7 @@ describe('a pool whose members are introduced to one another', () => {
     );
   });
 
-  it('finds out who has died, tells all of who comes, and hears what is said', () => {
+  it('detects failures, propagates joins, and delivers broadcasts', () => {
     const pool = formed(2);
     const heard = new Set<string>();
     for (const name of names) pool.engine(name).onUserEvent(() => heard.add(name));
@@ -56,7 +56,7 @@ describe('a pool whose members are introduced to one another', () => {
     expect(pool.world.runWhileNot(() => pool.converged(all) && heard.size === 11, 5000)).toBe(true);
   });
 
-  it('takes the same way for the same seed, traced or not, and another for another', () => {
+  it('is deterministic for a seed, traced or not, and differs for a different seed', () => {
     const digestOf = (seed: number, trace: boolean): number => {
       const pool = formed(seed, { trace });
       pool.world.runFor(3000);
@@ -66,7 +66,7 @@ describe('a pool whose members are introduced to one another', () => {
     expect(digestOf(4, false)).not.toBe(digestOf(3, false));
   });
 
-  it('is made of members that run', () => {
+  it('requires running members', () => {
     const pool = new Pool(0, 5);
     pool.spawn('m1');
     expect(() => pool.engine('m1').introduce([])).toThrow(/not running/i);
@@ -77,7 +77,7 @@ describe('a member to which others are introduced', () => {
   const introduce = (rig: CoreRig, ...members: readonly ReturnType<typeof peer>[]): void =>
     rig.input({ type: 'INTRODUCED', members });
 
-  it('passes over itself and who is not alive, and keeps what it knows already', () => {
+  it('skips itself and members that are not alive, and keeps existing records', () => {
     const rig = CoreRig.with(['a']);
     introduce(
       rig,
@@ -95,20 +95,20 @@ describe('a member to which others are introduced', () => {
     expect(rig.news).toHaveLength(1);
   });
 
-  it('counts whom it refuses, at its bounds as elsewhere', () => {
+  it('applies its usual limits, and counts rejected members', () => {
     const rig = CoreRig.with([], { membersMax: 3 });
     introduce(rig, { ...peer('a'), vsn: Uint8Array.of(9, 9, 9, 9, 9, 9) }, peer('b'), peer('c'), peer('d'));
     expect(rig.rejections).toEqual(['versions', 'members']);
     expect(rig.events).toEqual(['Joined b', 'Joined c']);
   });
 
-  it('is not introduced to anybody before it has started', () => {
+  it('accepts no introductions before it has started', () => {
     const rig = new CoreRig();
     introduce(rig, peer('a'));
     expect(rig.core.members(0)).toHaveLength(1);
   });
 
-  it('probes them in an order of its own, and begins the periods of so large a pool at a random moment', () => {
+  it('probes them in its own order, and starts its periods, scaled to the pool size, at a random offset', () => {
     const others = Array.from({ length: 100 }, (_, i) => peer(`p${i}`));
     const ways = Array.from({ length: 8 }, (_, seed) => {
       const rig = CoreRig.with([], { pushPullPeriodMs: 30_000 }, seed);

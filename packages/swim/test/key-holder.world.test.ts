@@ -1,6 +1,6 @@
 /**
- * What somebody who holds the gossip key can do, in the simulated world: whoever is lied about refutes, nobody takes another's
- * name or address, and what cannot be is refused and counted.
+ * What an attacker with the gossip key can do, in the simulator: the victim of a forged claim refutes, no name or address is taken
+ * over, and invalid input is rejected and counted.
  */
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../src/core/messages.ts';
@@ -13,10 +13,10 @@ import { Pool } from './pool.ts';
 
 const names = ['a', 'b', 'c', 'd', 'e'];
 
-/** A pool that has come together, and a node that is no member but has its key (here: none is needed). */
+/** A converged pool, and a non-member that has its key (here: none is needed). */
 class Attacked {
   readonly pool = new Pool(0, 1);
-  /** Whether the attacker answers pings, whoever they are for. */
+  /** Whether the attacker acks pings, whatever their target. */
   answers = false;
   /** Packets that reached the attacker. */
   readonly #heard: Message[] = [];
@@ -64,7 +64,7 @@ class Attacked {
       for (const name of names) this.#send?.(encodeMessage(message), this.pool.world.addressOf(name));
   }
 
-  /** What was told since, as `Dead b`, each kind once. */
+  /** The events since then, as `Dead b`, each kind once. */
   get events(): string[] {
     return [
       ...new Set(this.pool.seen.slice(this.#since).map(({ type, member }) => `${type} ${member.name}`)),
@@ -96,7 +96,7 @@ class Attacked {
       .find((member) => member.name === name)?.address;
   }
 
-  /** Everybody sees everybody alive, at its own address, with its own tags. */
+  /** Every member sees every member alive, with the right address and tags. */
   get isWhole(): boolean {
     return names.every((on) =>
       this.pool
@@ -110,7 +110,7 @@ class Attacked {
     );
   }
 
-  /** Whether all is as it was within the time of a refutation and its gossip, stays so, and nobody has stopped. */
+  /** Whether the pool recovers within the time of a refutation and its gossip, stays recovered, and no member has stopped. */
   isWholeWithin(ms: number): boolean {
     if (!this.pool.world.runWhileNot(() => this.isWhole, ms)) return false;
     this.pool.world.runFor(20_000);
@@ -130,7 +130,7 @@ describe('a key holder that forges', () => {
     const forged = claim(before);
     attacked.tell(forged);
     expect(attacked.isWholeWithin(3000)).toBe(true);
-    // One refutation, above what was forged; nobody else was drawn in.
+    // One refutation, above the forged incarnation; no other member was affected.
     expect(attacked.incarnationOf('b')).toBe(('incarnation' in forged ? forged.incarnation : 0) + 1);
     expect(attacked.events.every((event) => event.endsWith(' b'))).toBe(true);
     for (const name of names.filter((one) => one !== 'b')) expect(attacked.incarnationOf(name)).toBe(1);
@@ -145,12 +145,12 @@ describe('a key holder that forges', () => {
     expect(names.every((on) => attacked.tagsAt(on, 'b')?.['admin'] === undefined)).toBe(true);
   });
 
-  it('an address changes it nowhere, and costs its bearer a few pings there', () => {
+  it('an address changes it on no member, and costs its owner a few pings to that address', () => {
     const attacked = new Attacked();
     for (let i = 0; i < 50; i++) {
       attacked.tell(alive('b', 2 + i, { address: attacked.address }));
       attacked.pool.world.runFor(20);
-      // Not for a moment.
+      // Not even briefly.
       expect(attacked.isWhole).toBe(true);
     }
     expect(attacked.isWholeWithin(1)).toBe(true);
@@ -160,9 +160,9 @@ describe('a key holder that forges', () => {
     expect(attacked.incarnationOf('b')).toBe(1);
   });
 
-  it('an address and answers there does not win the name', () => {
+  it('an address and responds there does not take over the name', () => {
     const attacked = new Attacked();
-    // A process of the attacker's answers to the name.
+    // One of the attacker's processes responds under the name.
     attacked.pool.spawn('twin', { name: 'b' });
     attacked.pool.world.runFor(50);
     attacked.tell(alive('b', 2, { address: { host: attacked.pool.world.addressOf('twin'), port: 7946 } }));
@@ -172,25 +172,28 @@ describe('a key holder that forges', () => {
   it.each([
     ['is silent', false],
     ['answers', true],
-  ])('a leave and at once another address, where it %s, does not win the name', (_case, answers) => {
-    const attacked = new Attacked();
-    attacked.answers = answers;
-    for (let i = 0; i < 5; i++) {
-      const incarnation = attacked.incarnationOf('b');
-      attacked.tell(
-        dead('b', incarnation, 'b'),
-        alive('b', incarnation + 1000, { address: attacked.address }),
-      );
-      attacked.pool.world.runFor(100);
-      // Not for a moment.
-      for (const name of names) expect(attacked.addressAt(name, 'b')).toEqual(attacked.addressOf('b'));
-    }
-    expect(attacked.isWholeWithin(3000)).toBe(true);
-    expect(attacked.incarnationOf('b')).toBeLessThanOrEqual(6);
-    expect(attacked.events).toEqual(['Conflict b', 'Joined b', 'Left b']);
-  });
+  ])(
+    'a leave and immediately another address, where it %s, does not take over the name',
+    (_case, answers) => {
+      const attacked = new Attacked();
+      attacked.answers = answers;
+      for (let i = 0; i < 5; i++) {
+        const incarnation = attacked.incarnationOf('b');
+        attacked.tell(
+          dead('b', incarnation, 'b'),
+          alive('b', incarnation + 1000, { address: attacked.address }),
+        );
+        attacked.pool.world.runFor(100);
+        // Not even briefly.
+        for (const name of names) expect(attacked.addressAt(name, 'b')).toEqual(attacked.addressOf('b'));
+      }
+      expect(attacked.isWholeWithin(3000)).toBe(true);
+      expect(attacked.incarnationOf('b')).toBeLessThanOrEqual(6);
+      expect(attacked.events).toEqual(['Conflict b', 'Joined b', 'Left b']);
+    },
+  );
 
-  it('members that are not there costs probes of them, until they are dead', () => {
+  it('nonexistent members costs probes of them until they are declared dead', () => {
     const attacked = new Attacked();
     const ghosts = Array.from({ length: 5 }, (_, i) => `ghost${i}`);
     attacked.tell(...ghosts.map((name) => alive(name, 1, { address: { host: '10.9.9.9', port: 1 } })));
@@ -202,12 +205,12 @@ describe('a key holder that forges', () => {
     expect(attacked.isWholeWithin(1)).toBe(true);
   });
 
-  it("Serf's word that a member leaves is contradicted by it", () => {
+  it('a Serf leave intent is refuted by the member', () => {
     const attacked = new Attacked();
     attacked.tell({ type: 'user', payload: encodeSerf({ type: 'leave', lTime: 500, node: 'b' }) });
     attacked.pool.world.runFor(3000);
     attacked.pool.world.crash('b');
-    // Had it been believed, its death would be a leave.
+    // Had the intent been accepted, its death would count as a leave.
     const others = names.filter((name) => name !== 'b');
     expect(attacked.pool.world.runWhileNot(() => attacked.pool.agree(others, ['b'], 'Dead'), 30_000)).toBe(
       true,
@@ -215,7 +218,7 @@ describe('a key holder that forges', () => {
   });
 });
 
-describe('what cannot be is refused and counted', () => {
+describe('invalid input is rejected and counted', () => {
   it.each<[string, string, Message]>([
     ['an incarnation at the end of the range', 'incarnation', dead('b', 0xffff_ffff, 'c')],
     ['versions that nobody here speaks', 'versions', alive('x', 1, { vsn: Uint8Array.of(6, 9, 9, 6, 9, 9) })],
@@ -232,7 +235,7 @@ describe('what cannot be is refused and counted', () => {
     expect(attacked.rejected(reason)).toBe(names.length);
     expect(attacked.isWholeWithin(1)).toBe(true);
     expect(attacked.events).toEqual([]);
-    // Push/pull goes on: nothing that was refused is in anybody's table.
+    // Push/pull still works: no rejected record is in any member table.
     attacked.pool.spawn('late', { tags: { name: 'late' } });
     attacked.pool.world.runFor(50);
     expect(attacked.pool.join('late', 'a')).toMatchObject({ ok: true });

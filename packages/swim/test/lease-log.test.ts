@@ -7,7 +7,7 @@ const outlastMs = 5500;
 const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
 const decode = (bytes: Uint8Array): unknown => JSON.parse(new TextDecoder().decode(bytes));
 
-/** A log of one order, and nodes that each apply it to a replica of their own, when they are told to. */
+/** A totally ordered log, and nodes that each apply it to their own replica on command. */
 class Log {
   readonly clock = new VirtualClock();
   readonly commands: Uint8Array[] = [];
@@ -49,8 +49,8 @@ class Node {
   }
 }
 
-describe('the lease in a log', () => {
-  it('is taken from who does not renew it once the asker has outlasted it, by its own clock', () => {
+describe('the lease in a replicated log', () => {
+  it('is taken from a holder that does not renew once the requester has waited it out, by its own clock', () => {
     const log = new Log();
     const [a, c] = [log.node(), log.node()];
     c.ask('c');
@@ -73,7 +73,7 @@ describe('the lease in a log', () => {
     expect(c.answers.at(-1)).toMatchObject({ granted: false, reason: 'fenced' });
   });
 
-  it('is not taken from who has renewed behind what was outlasted', () => {
+  it('is not taken from a holder that renewed after the entry that was waited out', () => {
     const log = new Log();
     const [a, c] = [log.node(), log.node()];
     c.ask('c');
@@ -87,7 +87,7 @@ describe('the lease in a log', () => {
     expect(a.answers.at(-1)).toMatchObject({ granted: true, pending: true, epoch: 1, fenced: [] });
   });
 
-  it('is outlasted by nobody who has only just applied it, be it after a restart', () => {
+  it('is not considered expired by a node that has only just applied it, even after a restart', () => {
     const log = new Log();
     const [a, c] = [log.node(), log.node()];
     c.ask('c');
@@ -103,7 +103,7 @@ describe('the lease in a log', () => {
     expect(again.answers.at(-1)).toMatchObject({ pending: true });
   });
 
-  it('is the same at every replica, whenever that applies it, and after an image of it', () => {
+  it('is the same on every replica, whenever it applies the log, and after a snapshot', () => {
     const log = new Log();
     const [a, b] = [log.node(), log.node()];
     for (let round = 0; round < 12; round++) {
@@ -121,7 +121,7 @@ describe('the lease in a log', () => {
     for (const replica of [late, b.replica]) expect(replica.image()).toEqual(a.replica.image());
   });
 
-  it('changes nothing for what is no request, or claims to have outlasted what comes after it', () => {
+  it('ignores an invalid request, and one that claims to have waited out a later entry', () => {
     const replica = new LeaseReplica();
     const before = replica.image();
     const good = { node: 'a', boot: '1', without: [], outlasted: 0 };
@@ -133,7 +133,7 @@ describe('the lease in a log', () => {
     expect(decode(replica.apply(7, encode(good)))).toMatchObject({ granted: true });
   });
 
-  it('counts what is no answer as none, and says so, since its caller waits', () => {
+  it('treats an invalid response as no response, and reports it to the waiting caller', () => {
     const outcomes: unknown[] = [];
     for (const outcome of [
       { ok: true, value: new Uint8Array(0) },
@@ -146,7 +146,7 @@ describe('the lease in a log', () => {
     expect(outcomes).toEqual([false, false]);
   });
 
-  it('remembers only so much of when it applied what', () => {
+  it('keeps a bounded history of apply times', () => {
     const clock = new VirtualClock();
     const lease = new LoggedLease({ clock, outlastMs, propose: () => undefined });
     for (let index = 1; index <= 100_000; index++) {

@@ -1,4 +1,4 @@
-/** Drives one machine by hand: events in, named actions and timers out. */
+/** Drives one machine manually: events in, named actions and timers out. */
 import { MachineInstance, MachineTable, type Sink, Stepper, type TimerEffect } from '@cluster/core';
 import type { AnyStateMachine, EventFromLogic, InputFrom } from 'xstate';
 
@@ -61,7 +61,7 @@ export class Rig<M extends AnyStateMachine> {
     return [...this.#armed.values()];
   }
 
-  /** Sends an event; gives the names of the actions performed. */
+  /** Sends an event, and returns the names of the actions performed. */
   send(event: EventFromLogic<M>): string[] {
     this.#acts.length = 0;
     this.#machine.send(event, 0, this.#out);
@@ -89,7 +89,7 @@ export class Rig<M extends AnyStateMachine> {
     return this.acts.map(({ type }) => type);
   }
 
-  /** What the last event made it do. */
+  /** The actions caused by the last event. */
   get acts(): readonly Act[] {
     return [...this.#acts];
   }

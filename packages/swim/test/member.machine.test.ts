@@ -17,7 +17,7 @@ const alive = (incarnation: number): Alive => ({
 const suspect = (incarnation: number): Suspect => ({ type: 'suspect', incarnation, node: 'x', from: 'a' });
 const dead = (incarnation: number, from = 'a'): Dead => ({ type: 'dead', incarnation, node: 'x', from });
 
-// What is on record is incarnation 5.
+// The recorded incarnation is 5.
 const heard = (
   incarnation: number,
   elsewhere = false,
@@ -60,7 +60,7 @@ const inState = (state: 'alive' | 'suspect' | 'dead' | 'left'): Rig<typeof membe
 };
 
 describe('a member that is alive', () => {
-  it('takes a newer record and ignores one as old as the known', () => {
+  it('accepts a newer record, and ignores one with the known incarnation', () => {
     const rig = inState('alive');
     expect(rig.send(heard(6))).toEqual(['acceptAlive']);
     expect(rig.acts[0]?.params).toEqual({ claim: alive(6), notice: 'Updated' });
@@ -74,7 +74,7 @@ describe('a member that is alive', () => {
     expect(rig.state).toBe('alive');
   });
 
-  it('becomes suspect by an accusation of its incarnation, not by an older one', () => {
+  it('becomes suspect on an accusation of its current incarnation, not of an older one', () => {
     const rig = inState('alive');
     expect(rig.send(accused(4))).toEqual([]);
     expect(rig.state).toBe('alive');
@@ -83,7 +83,7 @@ describe('a member that is alive', () => {
     expect(rig.timers).toEqual([400]);
   });
 
-  it('is believed dead or left of its incarnation, not of an older one', () => {
+  it('accepts a dead or left claim for its current incarnation, not for an older one', () => {
     const rig = inState('alive');
     expect(rig.send(died(4))).toEqual([]);
     expect(rig.send(left(4))).toEqual([]);
@@ -103,14 +103,14 @@ describe('a member that is alive', () => {
 });
 
 describe('a member that is suspect', () => {
-  it('is declared dead when the suspicion runs out', () => {
+  it('is declared dead when the suspicion times out', () => {
     const rig = inState('suspect');
     expect(rig.elapse()).toEqual(['declareDead']);
     expect(rig.state).toBe('dead');
     expect(rig.timers).toEqual([]);
   });
 
-  it('refutes with a higher incarnation, which ends the timer, and not with the same', () => {
+  it('refutes with a higher incarnation, which cancels the timer, but not with the same one', () => {
     const rig = inState('suspect');
     expect(rig.send(heard(5))).toEqual([]);
     expect(rig.state).toBe('suspect');
@@ -134,21 +134,21 @@ describe('a member that is suspect', () => {
     expect(rig.timers).toEqual([150]);
   });
 
-  it('takes no notice of the same accuser again, nor of an old accusation', () => {
+  it('ignores a repeated accuser and a stale accusation', () => {
     const rig = inState('suspect');
     expect(rig.send(accused(5, false, 100))).toEqual([]);
     expect(rig.send(accused(4, true, 100))).toEqual([]);
     expect(rig.timers).toEqual([400]);
   });
 
-  it('gets the whole time again when a newer incarnation is accused', () => {
+  it('gets the full timeout again when a newer incarnation is accused', () => {
     const rig = inState('suspect');
     expect(rig.send(accused(6, false, 10))).toEqual(['startSuspicion']);
     expect(rig.state).toBe('suspect');
     expect(rig.timers).toEqual([1000]);
   });
 
-  it("takes another's verdict of death, and its own goodbye, unless they are old", () => {
+  it('accepts another member’s dead claim and its own leave, unless they are stale', () => {
     const rig = inState('suspect');
     expect(rig.send(died(4))).toEqual([]);
     expect(rig.send(left(4))).toEqual([]);
@@ -169,9 +169,9 @@ describe('a member that is proved to be at another address', () => {
     ['suspect', 'Updated'],
     ['dead', 'Joined'],
     ['left', 'Joined'],
-  ] as const)('is taken back there at once when it was %s', (state, notice) => {
+  ] as const)('is readmitted there immediately when it was %s', (state, notice) => {
     const rig = inState(state);
-    // Its new life counts its incarnations anew.
+    // After the restart, its incarnations start over.
     expect(rig.send(heard(1, true, false, true))).toEqual(['acceptAlive']);
     expect(rig.acts[0]?.params).toEqual({ claim: alive(1), notice });
     expect([rig.state, rig.timers]).toEqual(['alive', []]);
@@ -179,7 +179,7 @@ describe('a member that is proved to be at another address', () => {
 });
 
 describe('a member that is dead', () => {
-  it('is not revived by a replay of its incarnation, and is by a newer one', () => {
+  it('is revived by a newer incarnation, not by a replay of its own', () => {
     const rig = inState('dead');
     expect(rig.send(heard(5))).toEqual([]);
     expect(rig.state).toBe('dead');
@@ -196,13 +196,13 @@ describe('a member that is dead', () => {
     expect(rig.state).toBe('alive');
   });
 
-  it('hears no accusation and no second death', () => {
+  it('ignores accusations and repeated dead claims', () => {
     const rig = inState('dead');
     expect([rig.send(accused(9)), rig.send(died(9))]).toEqual([[], []]);
     expect(rig.state).toBe('dead');
   });
 
-  it('has left after all when its goodbye arrives late, unless the goodbye is of a former life', () => {
+  it('becomes left when its leave arrives late, unless the leave is from an older incarnation', () => {
     const rig = inState('dead');
     expect(rig.send(left(4))).toEqual([]);
     expect(rig.state).toBe('dead');
@@ -211,7 +211,7 @@ describe('a member that is dead', () => {
     expect(rig.state).toBe('left');
   });
 
-  it('is forgotten when it is due', () => {
+  it('is reaped when due', () => {
     const rig = inState('dead');
     expect(rig.send({ type: 'REAP_DUE' })).toEqual(['forget']);
     expect(rig.state).toBe('reaped');
@@ -219,7 +219,7 @@ describe('a member that is dead', () => {
 });
 
 describe('a member that left', () => {
-  it('joins again with a newer incarnation, or long after from another address, not by late gossip', () => {
+  it('rejoins with a newer incarnation, or much later from another address, but not through late gossip', () => {
     const rig = inState('left');
     expect(rig.send(heard(5))).toEqual([]);
     expect(rig.state).toBe('left');
@@ -231,7 +231,7 @@ describe('a member that left', () => {
     expect(other.state).toBe('alive');
   });
 
-  it('is believed to be at another address once nobody answers at the old one', () => {
+  it('is accepted at another address once the old one does not respond', () => {
     const rig = inState('left');
     expect(rig.send(heard(9, true))).toEqual(['askOldPlace']);
     expect(rig.acts[0]?.params).toEqual({ claim: alive(9) });
@@ -245,7 +245,7 @@ describe('a member that left', () => {
   });
 
   it.each(['alive', 'suspect', 'dead'] as const)(
-    'and is %s meanwhile is not where it was said to be',
+    'and has since become %s ignores the result of the address check',
     (state) => {
       const rig = inState(state);
       expect(rig.send({ type: 'OLD_PLACE_SILENT', claim: alive(9) })).toEqual([]);
@@ -254,7 +254,7 @@ describe('a member that left', () => {
     },
   );
 
-  it('cannot fail any more, and is forgotten when it is due', () => {
+  it('can no longer fail, and is reaped when due', () => {
     const rig = inState('left');
     expect([rig.send(accused(9)), rig.send(died(9)), rig.send(left(9))]).toEqual([[], [], []]);
     expect(rig.state).toBe('left');

@@ -7,7 +7,7 @@ const begun = (): Rig<typeof metadataMachine> =>
   Rig.instance(metadataMachine, { firstMs, periodMs, gossipPeriodMs });
 
 describe('anti-entropy', () => {
-  it('begins at a moment of its own, and then compares once a period', () => {
+  it('starts at its own offset, and then compares once per period', () => {
     const rig = begun();
     expect(rig.timers).toEqual([firstMs]);
     expect(rig.elapseAfter(firstMs)).toEqual(['compare']);
@@ -16,7 +16,7 @@ describe('anti-entropy', () => {
     expect(rig.timers).toEqual([periodMs]);
   });
 
-  it('introduces itself to the first peer at once, before its first comparison and after', () => {
+  it('introduces itself to the first peer immediately, both before and after its first comparison', () => {
     const rig = begun();
     expect(rig.send({ type: 'ACQUAINTED' })).toEqual(['introduce']);
     expect(rig.timers).toEqual([periodMs]);
@@ -27,7 +27,7 @@ describe('anti-entropy', () => {
 });
 
 describe('rumours', () => {
-  it('offer news at once and in every gossip period, until it has spread', () => {
+  it('offer an update immediately and in every gossip period, until it has spread', () => {
     const rig = begun();
     expect(rig.send({ type: 'NEWS' })).toEqual(['offerNews']);
     expect(rig.elapseAfter(gossipPeriodMs)).toEqual(['offerNews']);
@@ -37,14 +37,14 @@ describe('rumours', () => {
     expect(rig.send({ type: 'NEWS' })).toEqual(['offerNews']);
   });
 
-  it('send more news with the next round, not at once', () => {
+  it('send further updates with the next round, not immediately', () => {
     const rig = begun();
     rig.send({ type: 'NEWS' });
     expect(rig.send({ type: 'NEWS' })).toEqual([]);
     expect(rig.timers).toEqual([firstMs, gossipPeriodMs]);
   });
 
-  it('do not hold up comparison', () => {
+  it('do not delay anti-entropy', () => {
     const rig = begun();
     rig.send({ type: 'NEWS' });
     expect(rig.elapseAfter(firstMs)).toEqual(['compare']);

@@ -1,4 +1,4 @@
-/** Metadata of a few members whose packets are handed over by hand, in virtual time. */
+/** Metadata of a few members whose packets are delivered manually, in virtual time. */
 import type { Sink, TimerEffect } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
 import fc from 'fast-check';
@@ -30,7 +30,7 @@ interface Node {
   readonly out: Sink<MetadataEffect>;
 }
 
-/** Everybody hears everybody at once, unless cut off. */
+/** Every member reaches every other immediately, unless partitioned. */
 class Net {
   readonly clock = new VirtualClock();
   readonly nodes = new Map<string, Node>();
@@ -112,7 +112,7 @@ class Net {
       case 'send': {
         const to = effect.to.host;
         if (this.cut.has(name) || this.cut.has(to)) return;
-        // Over the wire and back, a moment later.
+        // Encoded and decoded, and delivered a moment later.
         const message = decodeMetadata(encodeMetadata(effect.message));
         if (typeof message === 'string') throw new Error(message);
         this.sent.push({ from: name, to, message });
@@ -137,13 +137,13 @@ const netOf = (...names: readonly string[]): Net => {
 };
 
 describe('metadata', () => {
-  it('sends nothing while nobody has written anything', () => {
+  it('sends nothing until a member writes', () => {
     const net = netOf('a', 'b', 'c');
     net.run(60_000);
     expect(net.sent).toEqual([]);
   });
 
-  it('of one member reaches all others within a few gossip rounds, and then is silent but for comparison', () => {
+  it('of one member reaches all others within a few gossip rounds, after which only anti-entropy runs', () => {
     const net = netOf('a', 'b', 'c', 'd', 'e', 'f');
     net.set('a', 'k', 'v1');
     net.run(1500);
@@ -155,7 +155,7 @@ describe('metadata', () => {
     expect(net.sent.length).toBeLessThanOrEqual(6 * 11);
   });
 
-  it('is sent to nobody that does not say it speaks it', () => {
+  it('is sent only to members that advertise support for it', () => {
     const net = netOf('a', 'b');
     net.add('serf', 1, {}, 1, true);
     net.set('a', 'k', 'v1');
@@ -164,7 +164,7 @@ describe('metadata', () => {
     expect(net.sent.some(({ to }) => to === 'serf')).toBe(false);
   });
 
-  it('is told to a newcomer at once, of everybody', () => {
+  it('of all members is sent to a new member immediately', () => {
     const net = netOf('a', 'b');
     net.set('a', 'k', 'v1');
     net.set('b', 'k', 'v2');
@@ -174,7 +174,7 @@ describe('metadata', () => {
     expect([net.get('c', 'a', 'k'), net.get('c', 'b', 'k')]).toEqual(['v1', 'v2']);
   });
 
-  it('that was overwritten while somebody was cut off arrives as the newest only', () => {
+  it('that was overwritten while a member was partitioned arrives in its latest version only', () => {
     const net = netOf('a', 'b', 'c');
     net.cut.add('c');
     for (let i = 1; i <= 20; i++) net.set('a', 'k', `v${i}`);
@@ -185,7 +185,7 @@ describe('metadata', () => {
     expect(net.changed.filter((line) => line.startsWith('c: a.k'))).toEqual(['c: a.k']);
   });
 
-  it('that was deleted stays deleted for one who was away longer than the tombstone is kept', () => {
+  it('that was deleted stays deleted for a member that was down longer than the tombstone is kept', () => {
     const net = netOf('a', 'b', 'c');
     net.set('a', 'gone', 'v');
     net.set('a', 'kept', 'v');
@@ -205,7 +205,7 @@ describe('metadata', () => {
     for (const on of ['a', 'b', 'c']) expect(net.core(on).map('a').entries.has('gone')).toBe(false);
   });
 
-  it('of a restarted member replaces that of its former life, whose keys are gone', () => {
+  it('of a restarted member replaces that of its previous run, whose keys are removed', () => {
     const net = netOf('a', 'b');
     net.set('a', 'old', 'v');
     net.set('a', 'both', 'v1');
@@ -216,7 +216,7 @@ describe('metadata', () => {
     expect([net.get('b', 'a', 'old'), net.get('b', 'a', 'both')]).toEqual([undefined, 'v2']);
   });
 
-  it('of a restarted member that writes nothing empties what others held of it', () => {
+  it('of a restarted member that writes nothing is cleared on the other members', () => {
     const net = netOf('a', 'b');
     net.set('a', 'old', 'v');
     net.run(5000);
@@ -227,7 +227,7 @@ describe('metadata', () => {
   });
 
   it.each([2, 3, 4, 5, 6, 7])(
-    'of a restarted member that does not know its epoch goes above its former life (seed %i)',
+    'of a restarted member that does not know its epoch supersedes its previous run (seed %i)',
     (seed) => {
       const net = netOf('a', 'b', 'c');
       for (let i = 1; i <= 9; i++) net.set('a', 'k', `former ${i}`);
@@ -239,7 +239,7 @@ describe('metadata', () => {
     },
   );
 
-  it('of the dead is kept until they are reaped, and then goes', () => {
+  it('of dead members is kept until they are reaped, and then removed', () => {
     const net = netOf('a', 'b');
     net.set('a', 'k', 'v');
     net.run(5000);
@@ -253,7 +253,7 @@ describe('metadata', () => {
     expect(net.core('b').bytes).toBe(0);
   });
 
-  it('of a member that comes back without it goes too', () => {
+  it('of a member that comes back without metadata is removed too', () => {
     const net = netOf('a', 'b');
     net.set('a', 'k', 'v');
     net.run(5000);
@@ -261,7 +261,7 @@ describe('metadata', () => {
     expect(net.get('b', 'a', 'k')).toBe(undefined);
   });
 
-  it('of the dead is not asked for, and they are not told', () => {
+  it('is neither requested for dead members nor sent to them', () => {
     const net = netOf('a', 'b', 'c');
     net.notice('a', 'b', 'Dead');
     net.notice('a', 'c', 'Left');
@@ -271,7 +271,7 @@ describe('metadata', () => {
     expect(net.sent.filter(({ from }) => from === 'a')).toEqual([]);
   });
 
-  it('beyond a bound is refused and counted, and what was there stays', () => {
+  it('above a limit is rejected and counted, and existing entries stay', () => {
     const net = new Net();
     net.add('a');
     net.add('b', 1, { metadata: { ownerBytesMax: 1024 } });
@@ -287,7 +287,7 @@ describe('metadata', () => {
     expect(net.get('b', 'a', 'large')).toBe('now it fits');
   });
 
-  it('of all members together is bounded too', () => {
+  it('has a total limit across all members', () => {
     const net = new Net();
     const owners = ['a', 'b', 'c', 'd'];
     for (const name of owners) net.add(name);
@@ -301,7 +301,7 @@ describe('metadata', () => {
     expect(net.core('a').bytes).toBeGreaterThan(120_000);
   });
 
-  it('in more pieces than one answer holds arrives all the same', () => {
+  it('that needs more chunks than fit in one response still arrives', () => {
     const net = new Net();
     const owners = Array.from({ length: 30 }, (_, i) => `n${i}`);
     const more = { metadata: { ownerBytesMax: 2048, pieceBytesMax: 4096 } };
@@ -317,7 +317,7 @@ describe('metadata', () => {
     for (const message of answers) expect(encodeMetadata(message).length).toBeLessThanOrEqual(4096 + 100);
   });
 
-  it('forged from a far future is refused and counted; nearer, its owner goes above it', () => {
+  it('with a forged version is rejected and counted if far ahead, and otherwise superseded by its owner', () => {
     const net = netOf('a', 'b', 'c');
     net.set('a', 'k', 'true');
     net.run(5000);
@@ -347,7 +347,7 @@ describe('metadata', () => {
     for (const on of ['a', 'b', 'c']) expect(net.get(on, 'a', 'k')).toBe('true');
   });
 
-  it('forged at the end of the range is refused by its owner, who could not go above it', () => {
+  it('forged at the end of the version range is rejected by its owner, which could not supersede it', () => {
     const net = new Net();
     const more = { incarnationJumpMax: 0x7fff_ffff };
     for (const name of ['a', 'b']) net.add(name, 1, more);
@@ -370,7 +370,7 @@ describe('metadata', () => {
     expect(net.get('b', 'a', 'k')).toBe('true');
   });
 
-  it('of a stranger, or from one, is not listened to', () => {
+  it('about or from an unknown member is ignored', () => {
     const net = netOf('a', 'b');
     const from = (name: string, owner: string): MetadataMessage => ({
       type: 'offer',
@@ -384,7 +384,7 @@ describe('metadata', () => {
     expect(net.sent.map(({ to, message }) => `${to} ${message.type}`)).toEqual(['b want']);
   });
 
-  it('tells how many bytes a checkpoint takes at least, before one is made', () => {
+  it('reports a lower bound for the checkpoint size in advance', () => {
     const net = netOf('a', 'b');
     for (let i = 0; i < 20; i++) net.set('a', `k${i}`, 'x'.repeat(1000));
     const core = net.core('a');
@@ -392,7 +392,7 @@ describe('metadata', () => {
     expect(core.checkpoint().length).toBeGreaterThan(core.checkpointBytes);
   });
 
-  it('goes on from a checkpoint as if nothing had been', () => {
+  it('resumes from a checkpoint unchanged', () => {
     const net = netOf('a', 'b', 'c');
     net.set('a', 'k', 'v');
     net.set('a', 'gone', 'v');
@@ -406,7 +406,7 @@ describe('metadata', () => {
 });
 
 describe('a map', () => {
-  it('does not take what begins beyond what it knows, nor what is older', () => {
+  it('rejects a delta that leaves a gap, or is stale', () => {
     const early = write(emptyMap, 'a', bytes('1'), 0);
     let late: OwnerMap = { ...early, entries: new Map(early.entries) };
     for (const key of ['b', 'c']) late = write(late, key, bytes('2'), 0);
@@ -418,7 +418,7 @@ describe('a map', () => {
     expect(deltaSince('n', early, late.version)).toBe(null);
   });
 
-  it('grows by a write and not by a copy, and always knows what it takes', () => {
+  it('is updated in place instead of copied, and always tracks its size', () => {
     let map = write(emptyMap, 'k0', bytes('0'), 0);
     const { entries } = map;
     for (let i = 1; i < 1000; i++) map = write(map, `k${i}`, bytes(`value ${i}`), 0);
@@ -431,8 +431,8 @@ describe('a map', () => {
   });
 });
 
-describe('pieces', () => {
-  it('of a digest cover all names between them, without gap or overlap', () => {
+describe('chunks', () => {
+  it('of a digest together cover all names, without gap or overlap', () => {
     const versions = Array.from({ length: 50 }, (_, i) => ({
       owner: `n${String(i).padStart(3, '0')}`,
       epoch: 1,
@@ -449,7 +449,7 @@ describe('pieces', () => {
   });
 });
 
-describe('the wire of metadata', () => {
+describe('the metadata wire format', () => {
   const name = fc.stringMatching(/^[a-z0-9.-]{1,20}$/);
   const u32 = fc.integer({ min: 0, max: 0xffff_ffff });
   const whole = fc.maxSafeNat();
@@ -485,7 +485,7 @@ describe('the wire of metadata', () => {
     }),
   );
 
-  it('gives back what was written', () => {
+  it('round-trips messages', () => {
     fc.assert(
       fc.property(message, (one) => {
         expect(decodeMetadata(encodeMetadata(one))).toEqual(one);
@@ -493,7 +493,7 @@ describe('the wire of metadata', () => {
     );
   });
 
-  it('gives a reason for whatever is cut or flipped, and never throws', () => {
+  it('returns a reason for truncated or bit-flipped input, and never throws', () => {
     fc.assert(
       fc.property(message, fc.nat(), fc.nat({ max: 255 }), (one, at, byte) => {
         const encoded = encodeMetadata(one);
@@ -509,7 +509,7 @@ describe('the wire of metadata', () => {
     ['a key twice', { from: 0, upTo: 3, counters: [1, 2], keys: ['a', 'a'] }],
     ['a write beyond the last', { from: 0, upTo: 1, counters: [2], keys: ['a'] }],
     ['an end before the beginning', { from: 3, upTo: 2, counters: [1], keys: ['a'] }],
-  ])('refuses %s', (_what, { from, upTo, counters, keys }) => {
+  ])('rejects %s', (_what, { from, upTo, counters, keys }) => {
     const entries = keys.map((key, at) => ({ key, value: null, counter: counters[at] ?? 0 }));
     const bad = { owner: 'a', epoch: 1, boot: 1, from, upTo, collectedTo: 0, whole: false, entries };
     expect(decodeMetadata(encodeMetadata({ type: 'deltas', from: 'b', more: false, deltas: [bad] }))).toBe(

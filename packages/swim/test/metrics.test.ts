@@ -1,4 +1,4 @@
-/** The numbers of a member: all that there are stand in the README, and they follow what happens. */
+/** A member's metrics: the README lists all of them, and they track what happens. */
 import { readFileSync } from 'node:fs';
 import { MetricsRegistry } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
@@ -11,7 +11,7 @@ const readme = readFileSync(new URL('../README.md', import.meta.url), 'utf8');
 const section = readme.split(/^## /m).find((part) => part.startsWith('Metrics')) ?? '';
 
 describe('the metrics', () => {
-  it('stand in the README, each with its labels, and no others do', () => {
+  it('match the README exactly, labels included', () => {
     const registry = new MetricsRegistry();
     const metrics = swimMetrics(registry);
     metrics.rejected('packets', 'key');
@@ -32,7 +32,7 @@ describe('the metrics', () => {
       expect(registry.prometheus()).toMatch(new RegExp(`cluster_${name}(_total)?\\{${label}=`));
   });
 
-  it('follow the pool, the queues and the health of the protocol', () => {
+  it('track the pool, the queues and protocol health', () => {
     const pool = new Pool(0, 1);
     const names = ['a', 'b', 'c'];
     for (const name of names) pool.spawn(name);
@@ -50,14 +50,14 @@ describe('the metrics', () => {
     expect(value('refutation_count')).toBe(0);
     pool.engine('a').sendEvent('x', new Uint8Array(1));
     pool.engine('a').setTags({ t: '1' });
-    // Until the next packet, with which the depths are told.
+    // Until the next packet, which updates the depth gauges.
     const depths = (): number[] =>
       ['event', 'claim'].map((queue) => value('broadcast_queue_depth', { queue }));
     expect(pool.world.runWhileNot(() => depths().every((depth) => depth === 1), 1000)).toBe(true);
     pool.world.runFor(5000);
     expect(depths()).toEqual([0, 0]);
     expect(value('incarnation')).toBe(2);
-    // Cut off, a sees the others fail, and knows that it may be the one who is not well.
+    // While partitioned, a sees the other members fail, and knows that it may be the unhealthy one.
     pool.world.partition([['a'], ['b', 'c']]);
     pool.world.runFor(3000);
     expect(value('local_health_score')).toBeGreaterThan(0);

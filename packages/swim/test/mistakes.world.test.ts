@@ -1,4 +1,4 @@
-/** Mistakes of the application and failures of the disk: a member goes on, and leaves nothing open behind it. */
+/** Application errors and disk failures: a member keeps running, and leaks nothing. */
 import { getEventListeners } from 'node:events';
 import { type Disk, type DiskFile, type Done, type Duplex, Tracer } from '@cluster/core';
 import { World } from '@cluster/sim';
@@ -9,7 +9,7 @@ import { Pool } from './pool.ts';
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 describe('a member that stops', () => {
-  it('destroys a stream that is there only afterwards', () => {
+  it('destroys a stream that opens after the stop', () => {
     let dialled: Done<Duplex> | null = null;
     const pool = new Pool(0, 1, {}, {}, (_name, ports) => ({
       delegate: {},
@@ -30,7 +30,7 @@ describe('a member that stops', () => {
     expect(calls).toEqual(['destroy']);
   });
 
-  it('says so only when its incarnation is on disk', () => {
+  it('completes the stop only when its incarnation is on disk', () => {
     let isSlow = false;
     const stored: (() => void)[] = [];
     const pool = new Pool(0, 1, {}, {}, () => ({
@@ -79,7 +79,7 @@ it('a write that fails closes its file', () => {
   expect([outcomes, open]).toEqual([[false], 0]);
 });
 
-it('a listener or a delegate that throws is logged, and the member runs on', () => {
+it('a listener or delegate that throws is logged, and the member keeps running', () => {
   const errors: string[] = [];
   const fail = (): never => {
     throw new Error('oops');
@@ -116,7 +116,7 @@ describe('a caller', () => {
     return starting;
   };
 
-  it('reads events to their end when the member stops on a bug', async () => {
+  it('can drain the remaining events when the member stops on a bug', async () => {
     let isBroken = false;
     const record = (): void => {
       if (isBroken) throw new Error('a bug');
@@ -149,7 +149,7 @@ describe('a caller', () => {
     await swim.stop();
   });
 
-  it('keeps no listener on its signal from a call that is over at once', async () => {
+  it('has no listener left on its signal after a call that completes immediately', async () => {
     const swim = await start();
     const { signal } = new AbortController();
     const open = swim.query('q');

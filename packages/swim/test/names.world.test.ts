@@ -1,4 +1,4 @@
-/** Who is let in, and who keeps a name, in the simulated world. */
+/** Admission and name conflicts, in the simulator. */
 import { describe, expect, it } from 'vitest';
 import { decodeNameAnswer, encodeNameAnswer } from '../src/wire/serf.ts';
 import { Pool } from './pool.ts';
@@ -19,10 +19,10 @@ const namesAt = (pool: Pool, on: string): string[] =>
     .map(({ name }) => name)
     .sort();
 
-describe('a newcomer', () => {
-  it('that does not answer where it says it is, is refused with the reason and known to nobody', () => {
+describe('a joining member', () => {
+  it('that does not respond at its advertised address is rejected with the reason, and stays unknown to the pool', () => {
     const pool = pooled(['a', 'b'], 1);
-    // Its packets leave, but answers go where nobody listens: a wrong advertise, as behind a NAT.
+    // Its packets are sent, but responses go to an address without a listener: a wrong advertise address, as behind a NAT.
     pool.spawn('lost', { advertise: { host: '10.0.0.77', port: 7946 } });
     pool.world.runFor(50);
     const joined = pool.join('lost', 'a');
@@ -33,7 +33,7 @@ describe('a newcomer', () => {
     expect(pool.metrics.get('a')?.value('streams_rejected', { reason: 'unreachable' })).toBe(1);
   });
 
-  it('that is slow to answer is asked again, and let in', () => {
+  it('that responds slowly is pinged again, and admitted', () => {
     const pool = pooled(['a', 'b'], 2);
     pool.spawn('slow');
     pool.world.runFor(50);
@@ -44,7 +44,7 @@ describe('a newcomer', () => {
     expect(pool.world.runWhileNot(() => pool.converged(['a', 'b', 'slow']), 60_000)).toBe(true);
   });
 
-  it('is let in unchecked where that is configured', () => {
+  it('is admitted without verification if so configured', () => {
     const pool = new Pool(0, 3);
     pool.spawn('a', { verifyJoiners: false });
     pool.spawn('lost', { advertise: { host: '10.0.0.77', port: 7946 } });
@@ -54,7 +54,7 @@ describe('a newcomer', () => {
   });
 });
 
-describe('two members of one name', () => {
+describe('two members with the same name', () => {
   const twice = (seed: number, nameConflict: 'resolve' | 'report'): Pool => {
     const pool = pooled(['a', 'b', 'c', 'd'], seed);
     pool.spawn('twin', { name: 'b', nameConflict });
@@ -63,7 +63,7 @@ describe('two members of one name', () => {
     return pool;
   };
 
-  it('are told, and the one that the pool does not know there stops; the other is never in danger', () => {
+  it('are both notified, and the one that the pool does not know stops; the other is never at risk', () => {
     const pool = twice(4, 'resolve');
     expect(pool.world.runWhileNot(() => pool.engine('twin').agentState === 'stopped', 20_000)).toBe(true);
     const conflicts = pool.seen.filter(({ type }) => type === 'Conflict');
@@ -75,7 +75,7 @@ describe('two members of one name', () => {
     expect(pool.seen.filter(({ type }) => type === 'Dead')).toEqual([]);
   });
 
-  it('both stay where conflicts are only reported, and the pool keeps the first', () => {
+  it('both stay when conflicts are only reported, and the pool keeps the first', () => {
     const pool = twice(5, 'report');
     pool.world.runFor(60_000);
     expect(pool.engine('twin').agentState).toBe('running.settled');
@@ -87,7 +87,7 @@ describe('two members of one name', () => {
     expect(host).toBe(pool.world.addressOf('b'));
   });
 
-  it('are told apart by proof: who is vouched for has the name at once, the other is a stranger', () => {
+  it('are resolved by vouching: the vouched member gets the name immediately, and the other is unknown', () => {
     for (const order of ['claim first', 'proof first']) {
       const pool = pooled(['a', 'b', 'c', 'd'], 6);
       const where = (on: string): string | undefined =>
@@ -106,13 +106,13 @@ describe('two members of one name', () => {
       expect(where('a')).toBe(place.host);
       pool.world.runFor(2000);
       expect(['a', 'c', 'd'].map(where)).toEqual([place.host, place.host, place.host]);
-      // A word from the old place does not bring it back.
+      // A message from the old address does not bring it back.
       pool.world.runFor(60_000);
       expect(['a', 'c', 'd'].map(where)).toEqual([place.host, place.host, place.host]);
     }
   });
 
-  it('learn from the pool that it has them elsewhere, also when it has buried who was there', () => {
+  it('learn that the pool has the name at another address, even if that member was declared dead', () => {
     const pool = pooled(['a', 'b', 'c', 'd'], 8);
     const told: string[] = [];
     const listen = (on: string): void =>
@@ -126,19 +126,19 @@ describe('two members of one name', () => {
     for (const on of ['moved', 'new']) listen(on);
     for (const on of ['moved', 'new']) pool.join(on, 'a');
     expect(new Set(told)).toEqual(new Set([`moved: ${former}`]));
-    // Who rejoins while it starts hears it before anybody has asked.
+    // A member that rejoins during its start learns of it before any listener is registered.
     told.length = 0;
     for (const on of ['moved', 'new']) listen(on);
     expect(told).toEqual([`moved: ${former}`]);
   });
 
-  it("answer each other as Serf does: a member's address under Go's names", () => {
+  it('respond to each other as Serf does: with a member’s address in Go’s field names', () => {
     const address = { host: '10.0.0.9', port: 7946 };
     expect(decodeNameAnswer(encodeNameAnswer('b', address, 1))).toEqual(address);
-    // Cut short: no answer.
+    // Truncated: not a valid response.
     const serfs = Buffer.from('068ba4416464727fa40000', 'hex');
     expect(decodeNameAnswer(serfs)).toBeNull();
-    // Serf says nil of a name that it does not know.
+    // Serf responds with nil for a name that it does not know.
     expect(decodeNameAnswer(Uint8Array.of(6, 0xc0))).toBeNull();
     expect(decodeNameAnswer(Uint8Array.of(3, 0x80))).toBeNull();
   });

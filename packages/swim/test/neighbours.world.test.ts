@@ -1,6 +1,6 @@
 /**
- * Members that are not ours, or of our former version, in the simulated world: what they write on a stream and expect there is spoken
- * here by hand, as the sources of memberlist, of Serf and of the former version have it.
+ * Other implementations and our former version, in the simulator: their stream traffic is scripted here, following the sources of
+ * memberlist, of Serf and of the former version.
  */
 import { createCipheriv } from 'node:crypto';
 import { keyring } from '@cluster/swim/node';
@@ -25,7 +25,7 @@ const withLabel = (bytes: Uint8Array): Uint8Array =>
 const ourMeta = encodeTags({ [metadataTag]: metadataTagValue });
 const plainVsn = Uint8Array.of(1, 5, 2, 0, 0, 0);
 
-/** Serf sends its whole ring of events: one has happened. */
+/** Serf sends its whole event ring buffer, which holds one event. */
 function goState(): Uint8Array {
   const writer = new Writer().u8(2).map(6).key('EventLTime').uint(2).key('Events').array(512);
   for (let i = 0; i < 512; i++) {
@@ -44,13 +44,13 @@ const ourState = encodeSerfState({
   queryLTime: 1,
 });
 
-/** A node that speaks by hand: it answers pings over nothing, and push/pulls with what it is told to. */
+/** A scripted node: it does not ack pings, and push/pulls with the content that it is given. */
 class Neighbour {
   readonly logged: string[] = [];
   readonly pool = new Pool(0, 1, {}, {}, () => ({
     logger: { log: (_level, message) => void this.logged.push(message) },
   }));
-  /** What it answers whoever dials it, and what it was asked with. */
+  /** Its response to any peer that dials it, and the requests that it received. */
   answer: (asked: Uint8Array) => Uint8Array = () => noBytes;
   readonly asked: Uint8Array[] = [];
   #ask: ((bytes: Uint8Array, to: string) => void) | null = null;
@@ -88,7 +88,7 @@ class Neighbour {
     return { ...peer('other'), address, meta, vsn: versions };
   }
 
-  /** The first bytes that ours answers. */
+  /** The first bytes of our member's response. */
   ask(bytes: Uint8Array): Uint8Array {
     this.#answers = [];
     this.#ask?.(bytes, this.pool.world.addressOf('ours'));
@@ -105,7 +105,7 @@ describe('in a pool with a label, over TCP', () => {
   it.each([
     ['memberlist, without a label before the answer', false],
     ['our former version, with one', true],
-  ])('ours joins through %s', (_name, isLabelled) => {
+  ])('our member joins through %s', (_name, isLabelled) => {
     const other = new Neighbour({ label });
     const answer = half([other.record()], noBytes);
     other.answer = () => (isLabelled ? withLabel(answer) : answer);
@@ -114,11 +114,11 @@ describe('in a pool with a label, over TCP', () => {
     expect(other.pool.stateOf('ours', 'other')).toBe('Alive');
   });
 
-  it('an encrypted answer of memberlist is bound to the label that it does not carry', () => {
+  it('an encrypted memberlist response is bound to the label, although it does not carry it', () => {
     const key = Buffer.alloc(32, 7);
     const options = { ...wire, cipher: keyring([key.toString('base64')]), label: labelBytes };
     const plain = half([peer('a')], noBytes);
-    // Its version 1: the nonce, what is sealed, the tag; bound to the five bytes before it, then to the label.
+    // Its version 1: nonce, ciphertext, tag; authenticated with the five preceding bytes, then the label.
     const header = Buffer.alloc(5);
     header[0] = 10;
     header.writeUInt32BE(1 + 12 + plain.length + 16, 1);
@@ -132,7 +132,7 @@ describe('in a pool with a label, over TCP', () => {
     expect(new StreamDecoder(other, 'acceptor').push(answer)).toEqual({ kind: 'rejected', content: 'key' });
   });
 
-  it('ours refuses an answer with another label', () => {
+  it('our member rejects a response with a different label', () => {
     const other = new Neighbour({ label: 'west' });
     other.answer = () => withLabel(half([other.record()], noBytes));
     expect(other.pool.join('ours', 'other')).toMatchObject({
@@ -148,7 +148,7 @@ describe('in a pool with a label, over TCP', () => {
     ['our former version', ourMeta, ourState, true],
     ['our former version without metadata', noBytes, ourState, true],
     ['our former version without Serf', ourMeta, noBytes, true],
-  ])('%s gets its answer as it expects it', (_name, meta, userState, isLabelled) => {
+  ])('%s gets its response in the format that it expects', (_name, meta, userState, isLabelled) => {
     const other = new Neighbour({ label });
     const answer = other.ask(withLabel(half([other.record(meta), peer('x')], userState)));
     expect(labelOf(answer)).toBe(isLabelled ? label : '');
@@ -161,7 +161,7 @@ describe('in a pool with a label, over TCP', () => {
     ]);
   });
 
-  it('a ping is answered to each as it expects it', () => {
+  it('each peer’s ping is acked in the format that it expects', () => {
     for (const [meta, expected] of [
       [noBytes, ''],
       [ourMeta, label],
@@ -176,8 +176,8 @@ describe('in a pool with a label, over TCP', () => {
   });
 });
 
-describe('a member whose record cannot be taken', () => {
-  /** As Go writes it: nobody there minds the name. */
+describe('a member with an invalid record', () => {
+  /** As Go writes it, without validating the name. */
   const writeRecord = (writer: Writer, name: string): void => {
     writer
       .map(7)
@@ -189,7 +189,7 @@ describe('a member whose record cannot be taken', () => {
     writer.key('State').uint(0).key('Vsn').raw(vsn);
   };
 
-  it('is passed over and counted, and named in the log once, while the others are merged', () => {
+  it('is skipped, counted and logged once, while the other members are merged', () => {
     const other = new Neighbour();
     const names = ['x', 'a\tb', 'n'.repeat(200), 'y'];
     const writer = new Writer().u8(6).map(3).key('Join').bool(true).key('Nodes').uint(names.length);
@@ -213,7 +213,7 @@ describe('a member whose record cannot be taken', () => {
     expect(other.logged.filter((line) => line.includes('ignoring member'))).toHaveLength(2);
   });
 
-  it('gets its pings answered, so that it does not take ours for dead', () => {
+  it('still gets acks, so that it does not declare our member dead', () => {
     const rig = CoreRig.with([]);
     rig.hear({
       type: 'ping',
@@ -225,7 +225,7 @@ describe('a member whose record cannot be taken', () => {
   });
 });
 
-it('a query whose filter cannot be read is named in the log once', () => {
+it('a query with an unparsable filter is logged once', () => {
   const other = new Neighbour();
   const address = other.record().address;
   const query = (id: number): Uint8Array =>
@@ -280,7 +280,7 @@ describe('without Serf', () => {
     expect(rig.stateOf('s')).toBe('alive');
   });
 
-  it('a join ends though the seed speaks other versions each time', () => {
+  it('a join terminates even if the seed reports different versions each time', () => {
     const rig = new CoreRig({ serf: { enabled: false } });
     rig.start();
     rig.input({ type: 'JOIN', join: 1, seeds: [peer('s').address] });
@@ -293,7 +293,7 @@ describe('without Serf', () => {
     expect(rig.said('joinFinished')).toHaveLength(1);
   });
 
-  it('a member does not leave the pool that it is in for one of other versions', () => {
+  it('a member does not leave its pool for one with other protocol versions', () => {
     const rig = new CoreRig({ serf: { enabled: false } });
     rig.start();
     rig.hear(alive('a', 1, { vsn: plainVsn }));

@@ -1,4 +1,4 @@
-/** Packets as they leave the socket, in the simulated world: their size, their parts, and what becomes of an error in sending. */
+/** Outgoing packets in the simulator: their size, their parts, and the handling of send errors. */
 import { ClusterError, type DatagramPort } from '@cluster/core';
 import type { NodePorts } from '@cluster/sim';
 import type { SwimPorts } from '@cluster/swim';
@@ -15,7 +15,7 @@ const unreachable = new ClusterError({
   advice: 'Wait for it.',
 });
 
-/** Datagrams that are looked at, or not sent, on their way. @param pass false: sending fails. */
+/** Intercepts outgoing datagrams to inspect or drop them. @param pass false: sending fails. */
 const through =
   (pass: (bytes: Uint8Array, to: string) => boolean) =>
   (_name: string, ports: NodePorts): Partial<SwimPorts> => {
@@ -35,7 +35,7 @@ const through =
   };
 
 describe('a packet', () => {
-  it('is never larger than configured, with a label and encryption counted, and is filled to it', () => {
+  it('fills but never exceeds the configured size, label and encryption included', () => {
     const sizes: number[] = [];
     const gossipKeys = [Buffer.alloc(32, 5).toString('base64')];
     const look = through((bytes) => sizes.push(bytes.length) > 0);
@@ -53,7 +53,7 @@ describe('a packet', () => {
     expect(Math.max(...sizes)).toBeGreaterThan(1050);
   });
 
-  it('is encrypted with a nonce of its own', () => {
+  it('is encrypted with a unique nonce', () => {
     const cipher = keyring([Buffer.alloc(32, 5).toString('base64')]);
     const nonces = Array.from({ length: 1000 }, () =>
       Buffer.from(cipher.seal(noBytes, noBytes).subarray(1, 13)).toString('hex'),
@@ -61,7 +61,7 @@ describe('a packet', () => {
     expect(new Set(nonces).size).toBe(1000);
   });
 
-  it('has at most 255 parts; what is more goes into others', () => {
+  it('has at most 255 parts; the rest go into further packets', () => {
     const rig = CoreRig.with(['a', 'b', 'c'], { packetBytesMax: 65_507, broadcastsMax: 20_000 });
     for (let i = 0; i < 400; i++) rig.hear(alive(`m${i}`));
     rig.take();
@@ -71,9 +71,9 @@ describe('a packet', () => {
     expect(new Set(rig.sent('alive').map(({ message }) => message.node)).size).toBe(400);
   });
 
-  it('that cannot be sent counts as one without an answer', () => {
+  it('that cannot be sent is treated as unanswered', () => {
     const pool = new Pool(0, 2, {}, {}, (name, ports) =>
-      // All of its own packets to the victim, TCP not being tried.
+      // Drops all its own packets to the victim; TCP is not tried.
       name === 'a' ? through((_bytes, to) => to !== victim)(name, ports) : {},
     );
     let victim = '';
@@ -88,7 +88,7 @@ describe('a packet', () => {
     expect(pool.engine('a').agentState).toBe('running.settled');
   });
 
-  it('of more parts than it says, or fewer, gives those that are whole', () => {
+  it('with a wrong part count yields its complete parts', () => {
     const options = { label: noBytes, cipher: undefined, inflateBytesMax: 1000 };
     const whole = decodePacket(Uint8Array.of(7, 2, 0, 1, 0, 9, 99), options);
     expect(whole.messages).toEqual([]);

@@ -59,7 +59,7 @@ const downed = (): Partition => {
 const rostered = { entering, whole, suspected, deciding, deferring, asking, upheld };
 
 describe('a node', () => {
-  it('is joining until it is on the roster, and counts for nothing', () => {
+  it('is joining, and does not count, until it is on the roster', () => {
     const rig = Rig.instance(partitionMachine);
     expect(rig.state).toBe('joining');
     expect(rig.send({ type: 'QUORUM_REGAINED', missing: 0 })).toEqual([]);
@@ -68,25 +68,25 @@ describe('a node', () => {
     expect(rig.state).toBe('rostered.entering');
   });
 
-  it('enters when a quorum lets it in, into a whole cluster', () => {
+  it('enters a fully connected cluster when a quorum admits it', () => {
     const rig = entering();
     expect(rig.send({ type: 'QUORUM_REGAINED', missing: 0 })).toEqual(['reportHealed']);
     expect(rig.state).toBe('rostered.whole');
   });
 
-  it('or into one that is cut already', () => {
+  it('can enter a cluster that is already partitioned', () => {
     const rig = entering();
     expect(rig.send({ type: 'QUORUM_REGAINED', missing: 1 })).toEqual(['reportPartition']);
     expect(rig.state).toBe('rostered.suspected.settling');
   });
 
-  it('that has not been let in yet does not mind who is missing', () => {
+  it('that has not been admitted yet ignores missing members', () => {
     const rig = entering();
     expect(rig.send(changed(2))).toEqual([]);
     expect(rig.state).toBe('rostered.entering');
   });
 
-  it('that is told of a larger roster waits longer from then on', () => {
+  it('waits longer after it learns of a larger roster', () => {
     const rig = whole();
     expect(rig.send({ type: 'ROSTERED', timings: { ...timings, stableMs: 8000 } })).toEqual([]);
     expect(rig.state).toBe('rostered.whole');
@@ -104,7 +104,7 @@ describe.each(Object.entries(rostered))('a node that is %s', (_name, make) => {
     expect(rig.timers).toEqual([]);
   });
 
-  it('stands down when the other side lives on without it', () => {
+  it('stands down when the other side continues without it', () => {
     const rig = make();
     expect(rig.send({ type: 'FENCED' })).toEqual(['standDown']);
     expect(reasonOf(rig)).toEqual({ reason: 'fenced' });
@@ -123,25 +123,25 @@ describe('a partition', () => {
     expect(rig.timers.toSorted((a, b) => a - b)).toEqual([7000, 12_250]);
   });
 
-  it('is over when all are back before it was decided', () => {
+  it('ends when all members are back before the decision', () => {
     const rig = suspected();
     expect(rig.send(changed(0))).toEqual(['reportHealed']);
     expect(rig.state).toBe('rostered.whole');
     expect(rig.timers).toEqual([]);
   });
 
-  it('is decided when reachability has stood still', () => {
+  it('is decided once reachability is stable', () => {
     const rig = suspected();
     expect(rig.elapseAfter(7000)).toEqual(['weigh']);
     expect(rig.state).toBe('rostered.deciding');
     expect(rig.timers).toEqual([]);
   });
 
-  // Another roster arms other timers, which shows what is armed anew.
+  // Another roster sets different timers, which shows which ones are restarted.
   const later = { type: 'ROSTERED', timings: { ...timings, stableMs: 8000, unstableMs: 14_000 } } as const;
   const timersOf = (rig: Partition): number[] => rig.timers.toSorted((a, b) => a - b);
 
-  it('that only grows is one whose members are found dead one after another: window and deadline begin anew', () => {
+  it('that only grows, as members are declared dead one by one, restarts both the window and the deadline', () => {
     const rig = suspected();
     rig.send(later);
     expect(timersOf(rig)).toEqual([7000, 12_250]);
@@ -150,7 +150,7 @@ describe('a partition', () => {
     expect(timersOf(rig)).toEqual([8000, 14_000]);
   });
 
-  it('from which some come back starts the window anew, but not the deadline, and so does every change after it', () => {
+  it('from which some members return restarts the window but not the deadline, as does every later change', () => {
     const rig = suspected();
     rig.send(later);
     expect(rig.send(changed(2, 1, 1))).toEqual([]);
@@ -164,14 +164,14 @@ describe('a partition', () => {
     expect(rig.state).toBe('rostered.deciding');
   });
 
-  it('that has wavered is over when all are back', () => {
+  it('that has flapped ends when all members are back', () => {
     const rig = suspected();
     rig.send(changed(1, 0, 1));
     expect(rig.send(changed(0, 0, 1))).toEqual(['reportHealed']);
     expect(rig.state).toBe('rostered.whole');
   });
 
-  it('that never stands still downs the node', () => {
+  it('that never stabilises downs the node', () => {
     const rig = suspected();
     expect(rig.elapseAfter(12_250)).toEqual(['standDown']);
     expect(reasonOf(rig)).toEqual({ reason: 'unstable' });
@@ -180,7 +180,7 @@ describe('a partition', () => {
 });
 
 describe('the verdict', () => {
-  it('gives up an indirectly connected node first, whatever else holds', () => {
+  it('downs an indirectly connected node first, regardless of other conditions', () => {
     const rig = deciding();
     rig.send(judged({ expendable: true, quorate: true, needsLease: true, majority: true }));
     expect(reasonOf(rig)).toEqual({ reason: 'expendable' });
@@ -193,20 +193,20 @@ describe('the verdict', () => {
     expect(rig.state).toBe('rostered.upheld');
   });
 
-  it('downs a side without', () => {
+  it('downs a side without quorum', () => {
     const rig = deciding();
     expect(rig.send(judged({}))).toEqual(['standDown']);
     expect(reasonOf(rig)).toEqual({ reason: 'minority' });
     expect(rig.state).toBe('downed');
   });
 
-  it('lets a majority ask for the lease at once', () => {
+  it('lets a majority request the lease immediately', () => {
     const rig = deciding();
     expect(rig.send(judged({ needsLease: true, majority: true, quorate: true }))).toEqual(['askLease']);
     expect(rig.state).toBe('rostered.asking');
   });
 
-  it('lets a minority ask later, quorate by the old lease or not', () => {
+  it('delays a minority’s lease request, whether or not the old lease makes it quorate', () => {
     const rig = deciding();
     expect(rig.send(judged({ needsLease: true, quorate: true }))).toEqual([]);
     expect(rig.state).toBe('rostered.deferring');
@@ -216,14 +216,14 @@ describe('the verdict', () => {
 });
 
 describe('the lease', () => {
-  it('won, upholds the side', () => {
+  it('upholds the side that acquires it', () => {
     const rig = asking();
     expect(rig.send({ type: 'LEASE_WON' })).toEqual(['fenceMissing']);
     expect(rig.state).toBe('rostered.upheld');
     expect(rig.timers).toEqual([10_000]);
   });
 
-  it('not won in time, downs it', () => {
+  it('downs the side that does not acquire it in time', () => {
     const rig = asking();
     expect(rig.timers).toEqual([9000]);
     expect(rig.elapse()).toEqual(['standDown']);
@@ -231,7 +231,7 @@ describe('the lease', () => {
     expect(rig.state).toBe('downed');
   });
 
-  it.each([deferring, asking])('is not needed once all are back', (make) => {
+  it.each([deferring, asking])('is not needed once all members are back', (make) => {
     const rig = make();
     expect(rig.send(changed(1, 0))).toEqual([]);
     expect(rig.send(changed(0))).toEqual(['reportHealed']);
@@ -239,7 +239,7 @@ describe('the lease', () => {
     expect(rig.timers).toEqual([]);
   });
 
-  it('is of no use to who has not asked for it', () => {
+  it('is ignored by a node that has not requested it', () => {
     const rig = deferring();
     expect(rig.send({ type: 'LEASE_WON' })).toEqual([]);
     expect(rig.state).toBe('rostered.deferring');
@@ -247,19 +247,19 @@ describe('the lease', () => {
 });
 
 describe('an upheld side', () => {
-  it('is whole again when all are back', () => {
+  it('is whole again when all members are back', () => {
     const rig = upheld();
     expect(rig.send(changed(0))).toEqual(['reportHealed']);
     expect(rig.state).toBe('rostered.whole');
   });
 
-  it('goes on when some are', () => {
+  it('stays upheld when only some members are back', () => {
     const rig = upheld();
     expect(rig.send(changed(1, 0))).toEqual([]);
     expect(rig.state).toBe('rostered.upheld');
   });
 
-  it('is uncertain again when it loses more', () => {
+  it('is uncertain again when it loses more members', () => {
     const rig = upheld();
     expect(rig.send(changed(3, 1))).toEqual([]);
     expect(rig.state).toBe('rostered.suspected.settling');
@@ -276,7 +276,7 @@ describe('an upheld side', () => {
 });
 
 describe('a downed node', () => {
-  it('comes back as a new life only', () => {
+  it('comes back only as a new process instance', () => {
     const rig = downed();
     expect(rig.send({ type: 'QUORUM_REGAINED', missing: 0 })).toEqual([]);
     expect(rig.send(changed(0))).toEqual([]);
@@ -285,7 +285,7 @@ describe('a downed node', () => {
     expect(rig.state).toBe('rostered.entering');
   });
 
-  it('comes back as a stranger when it is off the roster', () => {
+  it('comes back as a non-member when it is off the roster', () => {
     const rig = downed();
     rig.send({ type: 'REJOIN', rostered: false });
     expect(rig.state).toBe('joining');

@@ -18,8 +18,8 @@ function measure(pool: Pool, member: string, count: number): readonly Outcome<Pi
   return outcomes;
 }
 
-describe('a train of pings', () => {
-  it('tells the round trip, and ends with the last answer', () => {
+describe('a ping train', () => {
+  it('reports the round-trip time, and completes with the last ack', () => {
     const pool = new Pool(2, 1);
     expect(pool.world.runWhileNot(() => pool.converged(), 30_000)).toBe(true);
     const before = pool.metrics.get('n1')?.value('ping_count');
@@ -30,11 +30,11 @@ describe('a train of pings', () => {
     expect(roundTripsMs).toHaveLength(20);
     expect(Math.min(...roundTripsMs)).toBeGreaterThan(0);
     expect(pool.world.nowMs - startedMs).toBeLessThan(60 + Math.max(...roundTripsMs) + 1);
-    // These are no pings of the failure detector.
+    // These are not failure detector pings.
     expect(pool.metrics.get('n1')?.value('ping_count')).toBe(before);
   });
 
-  it('to who does not answer ends with its time, and to nobody at once', () => {
+  it('times out for a silent member, and ends immediately for an unknown one', () => {
     const pool = new Pool(2, 2);
     expect(pool.world.runWhileNot(() => pool.converged(), 30_000)).toBe(true);
     expect(measure(pool, 'n2', 1)).toMatchObject([{ ok: true, value: { sent: 1 } }]);
@@ -43,7 +43,7 @@ describe('a train of pings', () => {
     expect(measure(pool, 'n9', 7)).toMatchObject([{ ok: false, error: { code: 'SWIM_MEMBER_UNKNOWN' } }]);
   });
 
-  it('shows the other end that its packets arrive, also where answers do not', () => {
+  it('shows the receiver that packets arrive, even when acks are lost', () => {
     const pool = new Pool(2, 3);
     expect(pool.world.runWhileNot(() => pool.converged(), 30_000)).toBe(true);
     expect(pool.engine('n1').heardMsAgo('n9')).toBeNull();
@@ -55,7 +55,7 @@ describe('a train of pings', () => {
     expect(pool.engine('n1').heardMsAgo('n2')).toBeGreaterThan(3000);
   });
 
-  /** A pool in which the packets for one member are seen first. @param pass whether it gets them. */
+  /** A pool in which one member's incoming packets are intercepted. @param pass whether it receives them. */
   const watched = (seed: number, whose: string, pass: (bytes: Uint8Array) => boolean): Pool =>
     new Pool(2, seed, {}, {}, (name, ports) => ({
       datagrams: {
@@ -68,7 +68,7 @@ describe('a train of pings', () => {
       },
     }));
 
-  it('has no gossip sent with its answers, which would then be sent to nobody else', () => {
+  it('gets acks without piggybacked gossip, which would then reach no other member', () => {
     const answers: (readonly Message[])[] = [];
     let isMeasuring = false;
     const pool = watched(4, 'n1', (bytes) => {
@@ -82,11 +82,11 @@ describe('a train of pings', () => {
     isMeasuring = true;
     measure(pool, 'n2', 50);
     expect(answers.length).toBeGreaterThanOrEqual(50);
-    // But for an answer to the failure detector.
+    // Except for an ack to the failure detector.
     expect(answers.filter(({ length }) => length > 1).length).toBeLessThanOrEqual(1);
   });
 
-  it('that names nobody who could be on record is answered, and not remembered', () => {
+  it('with an invalid sender name is acked, but not remembered', () => {
     const sent: Message[] = [];
     const pings = new PathPings({
       clock: new VirtualClock(),
@@ -104,7 +104,7 @@ describe('a train of pings', () => {
     expect([pings.heardMs('n2'), pings.heardMs('n'.repeat(60_000))]).toEqual([0, undefined]);
   });
 
-  it('to other software is a single ping, and tells no loss', () => {
+  it('to another implementation is a single ping, and reports no loss', () => {
     const pool = watched(5, 'n2', (bytes) => !new TextDecoder('latin1').decode(bytes).includes('path? '));
     expect(pool.world.runWhileNot(() => pool.converged(), 30_000)).toBe(true);
     expect(measure(pool, 'n2', 20)).toEqual([

@@ -1,4 +1,4 @@
-/** Whole members in the simulated world, joining through the first of them. */
+/** Complete members in the simulator, joining through the first of them. */
 import { type Address, MetricsRegistry, type Outcome } from '@cluster/core';
 import { type NodePorts, World, type WorldOptions } from '@cluster/sim';
 import {

@@ -24,7 +24,7 @@ const indirect = (): Probe => {
 };
 
 describe('the start of probing', () => {
-  it('waits for its moment, then chooses a target', () => {
+  it('waits for its start offset, then chooses a target', () => {
     const rig = Rig.instance(probeMachine);
     expect(rig.state).toBe('off');
     expect(rig.timers).toEqual([]);
@@ -35,7 +35,7 @@ describe('the start of probing', () => {
     expect(rig.state).toBe('choosing');
   });
 
-  it('waits a whole period when there is nobody to probe', () => {
+  it('waits a full period when there is no member to probe', () => {
     const rig = choosing();
     rig.send({ type: 'NOBODY_TO_PROBE', periodMs: 1000 });
     expect(rig.state).toBe('waiting');
@@ -52,7 +52,7 @@ describe('a probe round', () => {
     expect(rig.timers).toEqual([300]);
   });
 
-  it('ends with the answer and rests for what is left of the period', () => {
+  it('ends with the ack, and idles for the rest of the period', () => {
     const rig = direct();
     rig.send({ type: 'ACK_RECEIVED', seqNo: 7, atMs: 5020 });
     expect(rig.acts).toContainEqual({ type: 'reportAnswer', params: { target: 'x', roundTripMs: 20 } });
@@ -60,13 +60,13 @@ describe('a probe round', () => {
     expect(rig.timers).toEqual([980]);
   });
 
-  it('takes no answer of another round for its own', () => {
+  it('ignores an ack from another round', () => {
     const rig = direct();
     expect(rig.send({ type: 'ACK_RECEIVED', seqNo: 6, atMs: 5020 })).toEqual([]);
     expect(rig.state).toBe('direct');
   });
 
-  it('asks others when there is no answer in time', () => {
+  it('requests indirect probes when the ping times out', () => {
     const rig = direct();
     expect(rig.elapse()).toEqual(['askOthers']);
     expect(rig.acts[0]?.params).toEqual({ target: 'x', seqNo: 7 });
@@ -74,7 +74,7 @@ describe('a probe round', () => {
     expect(rig.timers).toEqual([700]);
   });
 
-  it('counts an answer by way of others, until the period ends', () => {
+  it('accepts an indirect ack until the period ends', () => {
     const rig = indirect();
     expect(rig.send({ type: 'ACK_RECEIVED', seqNo: 6, atMs: 5400 })).toEqual([]);
     expect(rig.state).toBe('indirect');
@@ -84,13 +84,13 @@ describe('a probe round', () => {
     expect(rig.timers).toEqual([400]);
   });
 
-  it('rests not at all when the answer came with the end of the period', () => {
+  it('does not idle when the ack arrives at the end of the period', () => {
     const rig = indirect();
     rig.send({ type: 'ACK_RECEIVED', seqNo: 7, atMs: 6100 });
     expect(rig.timers).toEqual([0]);
   });
 
-  it('fails at the end of the period, says how many relays have spoken, and the next begins', () => {
+  it('fails at the end of the period, reports how many relays responded, and starts the next round', () => {
     const rig = indirect();
     rig.send({ type: 'NACK_RECEIVED', seqNo: 7 });
     rig.send({ type: 'NACK_RECEIVED', seqNo: 7 });
@@ -100,7 +100,7 @@ describe('a probe round', () => {
     expect(rig.state).toBe('choosing');
   });
 
-  it('does not fail a target that answered over TCP', () => {
+  it('does not fail a target that responded over TCP', () => {
     const rig = indirect();
     expect(rig.send({ type: 'STREAM_ANSWERED', seqNo: 6 })).toEqual([]);
     rig.send({ type: 'STREAM_ANSWERED', seqNo: 7 });
@@ -109,7 +109,7 @@ describe('a probe round', () => {
     expect(rig.state).toBe('choosing');
   });
 
-  it('forgets nacks and TCP answers of the round before', () => {
+  it('discards nacks and TCP acks from the previous round', () => {
     const rig = indirect();
     rig.send({ type: 'NACK_RECEIVED', seqNo: 7 });
     rig.send({ type: 'STREAM_ANSWERED', seqNo: 7 });
@@ -120,7 +120,7 @@ describe('a probe round', () => {
     expect(rig.acts[0]?.params).toEqual({ target: 'x', nacks: 0 });
   });
 
-  it('ignores a late answer once it is over', () => {
+  it('ignores a late ack once it has ended', () => {
     const rig = direct();
     rig.send({ type: 'ACK_RECEIVED', seqNo: 7, atMs: 5020 });
     expect(rig.send({ type: 'ACK_RECEIVED', seqNo: 7, atMs: 5030 })).toEqual([]);
@@ -141,7 +141,7 @@ describe('the end of probing', () => {
     ['choosing', choosing],
     ['direct', direct],
     ['indirect', indirect],
-  ] as const)('stops at once while %s', (state, make) => {
+  ] as const)('stops immediately while %s', (state, make) => {
     const rig = make();
     expect(rig.state).toBe(state);
     rig.send({ type: 'STOP' });

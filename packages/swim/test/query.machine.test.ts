@@ -12,21 +12,21 @@ const asked = (): Rig<typeof queryMachine> => {
 };
 
 describe('a query', () => {
-  it('delivers every answer once while it is open', () => {
+  it('delivers every response once while it is open', () => {
     const rig = asked();
     expect(rig.send({ type: 'ANSWERED', isNew: true })).toEqual(['deliverAnswer']);
     expect(rig.send({ type: 'ANSWERED', isNew: false })).toEqual([]);
     expect(rig.state).toBe('open');
   });
 
-  it('is over after its time', () => {
+  it('closes when it times out', () => {
     const rig = asked();
     expect(rig.timers).toEqual([700]);
     expect(rig.elapse()).toEqual(['finish']);
     expect(rig.state).toBe('closed');
   });
 
-  it('is over when it is given up', () => {
+  it('closes when it is cancelled', () => {
     const rig = asked();
     expect(rig.send({ type: 'CANCELLED' })).toEqual(['finish']);
     expect(rig.state).toBe('closed');

@@ -1,4 +1,4 @@
-/** Whole members with quorum on top, under the strategies that ask gossip who is there. */
+/** Complete members with quorum on top, under the strategies that use the gossip view. */
 import type { Clock } from '@cluster/core';
 import { World } from '@cluster/sim';
 import {
@@ -16,7 +16,7 @@ import { describe, expect, it } from 'vitest';
 const port = 7946;
 const outlastMs = 5500;
 
-/** Lets promises that are due settle: the world's time stands still meanwhile. */
+/** Lets pending promises settle without advancing simulated time. */
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 class Members {
@@ -24,7 +24,7 @@ class Members {
   readonly names: readonly string[];
   readonly quorums = new Map<string, QuorumEngine>();
   readonly acts: string[] = [];
-  /** What each member's stream of events says, in its order. */
+  /** Each member's events, in order. */
   readonly told = new Map<string, string[]>();
   readonly #swims: Swim[] = [];
 
@@ -89,7 +89,7 @@ class Members {
     await this.#until(swim.join([`${this.world.addressOf('n1')}:${port}`]));
   }
 
-  /** Lets time pass until it is there. */
+  /** Advances time until the promise settles. */
   async #until<T>(promise: Promise<T>): Promise<T> {
     const state = { isDone: false };
     const done = promise.finally(() => (state.isDone = true));
@@ -107,7 +107,7 @@ const show = (event: MembershipEvent): string => {
   return 'member' in event && event.member !== null ? `${event.type} ${event.member.name}` : event.type;
 };
 
-/** One place that both sides of every cut reach. */
+/** An arbiter that both sides of every partition can reach. */
 const outside = ({ world, names }: Members): Partial<QuorumPorts> => {
   const ledger = new LeaseLedger();
   const lease: LeasePort = {
@@ -118,7 +118,7 @@ const outside = ({ world, names }: Members): Partial<QuorumPorts> => {
 };
 
 describe('keep-majority over gossip', () => {
-  it('upholds three of five and downs the two others, and all are whole again once the link is back', async () => {
+  it('upholds three of five and downs the other two, and all recover once the link is back', async () => {
     const members = await Members.start(5, { strategy: 'keep-majority' });
     const { world } = members;
     expect(members.states()).toEqual(['whole', 'whole', 'whole', 'whole', 'whole']);
@@ -145,7 +145,7 @@ describe('keep-majority over gossip', () => {
     await members.stop();
   });
 
-  it('waits for a larger side to be found dead one by one, and does not take that for unrest', async () => {
+  it('waits while a larger side is declared dead one by one, and does not treat that as instability', async () => {
     const members = await Members.start(14, { strategy: 'keep-majority' });
     const near = members.names.slice(0, 8);
     members.world.partition([near, members.names.slice(8)]);
@@ -155,7 +155,7 @@ describe('keep-majority over gossip', () => {
     await members.stop();
   });
 
-  it('gives an even split to the side of the lowest name', async () => {
+  it('resolves an even split in favour of the side with the lowest name', async () => {
     const members = await Members.start(4, { strategy: 'keep-majority' });
     members.world.partition([
       ['n2', 'n3'],
@@ -168,8 +168,8 @@ describe('keep-majority over gossip', () => {
   });
 });
 
-describe('lease-majority over gossip, with an arbiter that everybody reaches', () => {
-  it('upholds the majority, because the minority waits before it asks', async () => {
+describe('lease-majority over gossip, with an arbiter reachable from all members', () => {
+  it('upholds the majority, because the minority delays its request', async () => {
     const members = await Members.start(5, { strategy: 'lease-majority' }, outside);
     members.world.partition([
       ['n1', 'n2'],
@@ -184,7 +184,7 @@ describe('lease-majority over gossip, with an arbiter that everybody reaches', (
     await members.stop();
   });
 
-  it('upholds the minority where the majority has died', async () => {
+  it('upholds the minority when the majority has died', async () => {
     const members = await Members.start(5, { strategy: 'lease-majority' }, outside);
     for (const name of ['n3', 'n4', 'n5']) members.world.crash(name);
     await members.runFor(60_000);
@@ -194,8 +194,8 @@ describe('lease-majority over gossip, with an arbiter that everybody reaches', (
   });
 });
 
-describe('the stream of events of a member', () => {
-  it('has the partition and quorum in it, in order with what happens to members', async () => {
+describe('a member’s event stream', () => {
+  it('includes partition and quorum events, in order with membership events', async () => {
     const members = await Members.start(3, { strategy: 'keep-majority' });
     members.world.partition([['n1', 'n2'], ['n3']]);
     await members.runFor(25_000);
@@ -209,7 +209,7 @@ describe('the stream of events of a member', () => {
       'Joined n3',
       'PartitionHealed without nobody',
     ]);
-    // Which of the two n3 finds dead first is chance.
+    // Which of the two n3 declares dead first is random.
     const told = members.told.get('n3')?.filter((event) => !event.startsWith('Suspect')) ?? [];
     expect(told.map((event) => event.split(' ')[0])).toEqual([
       'Dead',

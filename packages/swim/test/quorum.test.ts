@@ -1,4 +1,4 @@
-/** Quorum in the simulated world: engines that talk to each other, and what they promise. */
+/** Quorum in the simulator: communicating engines, and their guarantees. */
 import { type Clock, ClusterError } from '@cluster/core';
 import { World } from '@cluster/sim';
 import {
@@ -53,7 +53,7 @@ class Cluster {
     }
   }
 
-  /** Beyond the silence of those that have just started. */
+  /** Runs past the startup period, in which nodes grant nothing. */
   begin(): void {
     this.world.runFor(outlastMs + 2000);
     this.events.length = 0;
@@ -73,7 +73,7 @@ class Cluster {
 }
 
 describe('a process that has just started', () => {
-  it('grants nothing until nothing can count that the one before it granted', () => {
+  it('grants nothing until all grants of the previous process have expired', () => {
     const cluster = new Cluster(3);
     cluster.world.runFor(outlastMs - 500);
     expect(cluster.holders).toEqual([]);
@@ -94,13 +94,13 @@ describe('a partition of three and two under roster-majority', () => {
     return cluster;
   };
 
-  it('leaves the minority its quorum for no longer than a grant counts', () => {
+  it('leaves the minority its quorum no longer than a grant is valid', () => {
     const cluster = cut();
     cluster.world.runFor(ttlMs + 1);
     expect(cluster.holders).toEqual(['n1', 'n2', 'n3']);
   });
 
-  it('is decided after the window, downs the minority, and is taken over from only then', () => {
+  it('is decided after the window, downs the minority, and only then allows a takeover', () => {
     const cluster = cut();
     cluster.world.runFor(ttlMs + 5500);
     expect(cluster.acts).toEqual([]);
@@ -112,7 +112,7 @@ describe('a partition of three and two under roster-majority', () => {
     expect(cluster.acts.toSorted()).toEqual(['n1', 'n2', 'n3'].map((name) => `${name} takes n4,n5 null`));
   });
 
-  it('is told to those who listen, in order', () => {
+  it('is reported to listeners, in order', () => {
     const cluster = cut();
     cluster.world.runFor(15_000);
     expect(cluster.events.filter((event) => event.startsWith('n4'))).toEqual([
@@ -141,7 +141,7 @@ describe('a partition of three and two under roster-majority', () => {
     expect(cluster.acts).toEqual([]);
   });
 
-  it('downs a node that comes back not knowing that it has been fenced off', () => {
+  it('downs a node that comes back unaware that it has been fenced', () => {
     const cluster = cut();
     cluster.world.pause('n4');
     cluster.world.runFor(14_000);
@@ -152,7 +152,7 @@ describe('a partition of three and two under roster-majority', () => {
     expect(cluster.engine('n4').holdsQuorum).toBe(false);
   });
 
-  it('that keeps moving downs those that never see it settle', () => {
+  it('that keeps changing downs the nodes that never see it stabilise', () => {
     const cluster = cut();
     for (let turn = 0; turn < 8; turn++) {
       cluster.world.runFor(4500);
@@ -163,7 +163,7 @@ describe('a partition of three and two under roster-majority', () => {
     expect(cluster.acts.some((act) => act.endsWith('down unstable'))).toBe(true);
   });
 
-  it('refuses what the mode of the data says', () => {
+  it('rejects operations according to the data’s mode', () => {
     const cluster = cut();
     cluster.world.runFor(ttlMs + 1000);
     expect(cluster.engine('n4').permits('strict', 'read')).toEqual({ allowed: false, reason: 'no_quorum' });
@@ -220,7 +220,7 @@ describe('the other strategies', () => {
     ]);
   });
 
-  it('keep-oldest gives up an oldest that is alone', () => {
+  it('keep-oldest downs an oldest node that is alone', () => {
     const alone = [['n1'], ['n2', 'n3', 'n4', 'n5']];
     expect(after({ strategy: 'keep-oldest' }, alone)).toEqual([
       'downed',
@@ -232,11 +232,11 @@ describe('the other strategies', () => {
     expect(after({ strategy: 'keep-oldest', downIfAlone: false }, alone)[0]).toBe('upheld');
   });
 
-  it('down-all upholds nobody', () => {
+  it('down-all upholds no side', () => {
     expect(new Set(after({ strategy: 'down-all' }, twoThree))).toEqual(new Set(['downed']));
   });
 
-  it('static-quorum upholds the side that has it', () => {
+  it('static-quorum upholds the side that has the quorum', () => {
     expect(after({ strategy: 'static-quorum', staticQuorum: 3 }, twoThree)).toEqual([
       'downed',
       'downed',
@@ -246,13 +246,13 @@ describe('the other strategies', () => {
     ]);
   });
 
-  it('static-quorum holds nothing on a roster of more than 2q - 1', () => {
+  it('static-quorum holds no quorum on a roster of more than 2q - 1', () => {
     const cluster = new Cluster(5, { strategy: 'static-quorum', staticQuorum: 2 });
     cluster.begin();
     expect(cluster.holders).toEqual([]);
   });
 
-  it('gives up one end of a broken link, the younger, and upholds the rest', () => {
+  it('downs the younger end of a broken link, and upholds the rest', () => {
     const cluster = new Cluster(5);
     cluster.begin();
     cluster.world.cut('n2', 'n4');
@@ -285,7 +285,7 @@ describe('a roster that changes by agreement', () => {
     return { port, proposals, roster: () => roster };
   };
 
-  it('shrinks one at a time, by those who hold quorum, after the window, and not below the floor', () => {
+  it('is shrunk by the quorum holders after the window, one member at a time, and not below the floor', () => {
     const names = ['n1', 'n2', 'n3', 'n4', 'n5'];
     const { port, proposals } = agreed(names);
     const cluster = new Cluster(5, { shrink: true, rosterFloor: 4 }, port);
@@ -300,7 +300,7 @@ describe('a roster that changes by agreement', () => {
     expect(proposals).toEqual(['remove n5']);
   });
 
-  it('leaves a node that is off it joining, and takes it in as a new life', () => {
+  it('leaves a removed node in joining, and readmits it as a new process instance', () => {
     const { port } = agreed(['n1', 'n2', 'n3']);
     const cluster = new Cluster(4, { rosterFloor: 1 }, port);
     cluster.begin();
@@ -316,12 +316,12 @@ describe('a roster that changes by agreement', () => {
 
 describe('the lease', () => {
   const ask = (node: string, without: string[] = [], boot = '1') => ({ node, boot, without });
-  /** One process, by its clock. */
+  /** A single-process arbiter that uses its own clock. */
   const arbiter = (ledger = new LeaseLedger()) => ({
     take: (request: LeaseRequest, nowMs: number) => ledger.take(request, nowMs, nowMs - outlastMs),
   });
 
-  it('is shared by all until a side asks to be rid of the others, and is theirs once it must have run out', () => {
+  it('is shared by all until one side claims it exclusively, and goes to that side once it must have expired', () => {
     const { take } = arbiter();
     for (const node of ['a', 'b', 'c']) expect(take(ask(node), 0)).toMatchObject({ granted: true, epoch: 1 });
     expect(take(ask('a', ['c']), 1000)).toMatchObject({ granted: true, epoch: 1, pending: true });
@@ -331,24 +331,24 @@ describe('the lease', () => {
     expect(take(ask('c'), 6000)).toMatchObject({ granted: false, reason: 'fenced' });
   });
 
-  it('does not let a new life in on the other side of a partition, but does when it sees all', () => {
+  it('rejects a new process instance on the other side of a partition, but admits one that sees all members', () => {
     const { take } = arbiter();
     take(ask('a'), 0);
     expect(take(ask('c', ['a'], '2'), 100)).toMatchObject({ granted: false, reason: 'outside' });
     expect(take(ask('c', [], '2'), 200)).toMatchObject({ granted: true, epoch: 1 });
   });
 
-  it('goes to a new life of a holder, under a higher epoch, once the one before must have run out', () => {
+  it('goes to a holder’s new process instance, with a higher epoch, once the previous one must have expired', () => {
     const { take } = arbiter();
     take(ask('a'), 0);
     expect(take(ask('a', [], '2'), 10)).toMatchObject({ granted: false, reason: 'outside', epoch: 1 });
-    // It may have been late, and the life at work is the other one.
+    // The request may have been delayed, and the other process instance may be the active one.
     expect(take(ask('a'), 20)).toMatchObject({ granted: true, epoch: 1 });
     expect(take(ask('a', [], '2'), 5520)).toMatchObject({ granted: true, epoch: 2 });
     expect(take(ask('a'), 5530)).toMatchObject({ granted: false, reason: 'fenced' });
   });
 
-  it('gives a claim up that nobody has repeated', () => {
+  it('drops a claim that is not repeated', () => {
     const { take } = arbiter();
     for (const node of ['a', 'c']) take(ask(node), 0);
     take(ask('a', ['c']), 1000);
@@ -356,7 +356,7 @@ describe('the lease', () => {
     expect(take(ask('c'), 6500)).toMatchObject({ granted: true });
   });
 
-  it('has room for so many holders: beyond them one that has run out is forgotten, and may come back', () => {
+  it('limits the number of holders: above the limit, an expired one is evicted, and may come back', () => {
     const { take } = arbiter(new LeaseLedger(16, 2));
     for (const node of ['a', 'b']) take(ask(node), 0);
     take(ask('b'), 3000);
@@ -366,14 +366,14 @@ describe('the lease', () => {
     expect(take(ask('a'), 11_100)).toMatchObject({ granted: true, epoch: 1 });
   });
 
-  it('remembers so many lives that are fenced', () => {
+  it('remembers a bounded number of fenced process instances', () => {
     const { take } = arbiter(new LeaseLedger(1));
     for (const node of ['a', 'b', 'c']) take(ask(node), 0);
     take(ask('a', ['b', 'c']), 1000);
     expect(take(ask('a', ['b', 'c']), 6000)).toMatchObject({ pending: false, fenced: ['c/1'] });
   });
 
-  it('is the same after it was written down and read again, at every point', () => {
+  it('survives serialisation unchanged at every point', () => {
     const steps = [
       ask('a'),
       ask('b'),
@@ -400,8 +400,8 @@ describe('the lease', () => {
   });
 });
 
-describe('the stream of events of a member', () => {
-  it('has partitions and quorum in it, in order with what happens to members', async () => {
+describe('a member’s event stream', () => {
+  it('includes partition and quorum events, in order with membership events', async () => {
     const world = new World({ seed: 1 });
     let starting: Promise<Swim> | undefined;
     let clock: Clock | undefined;
@@ -422,7 +422,7 @@ describe('the stream of events of a member', () => {
   });
 });
 
-describe('the leaves', () => {
+describe('the leaf functions', () => {
   it('any two quorums share a member, for every set of up to six members', () => {
     const rules: [Strategy, number, boolean][] = [
       ['roster-majority', 1, true],
@@ -459,14 +459,14 @@ describe('the leaves', () => {
     expect(stabilityWindowMs(7)).toBeLessThan(10_000);
   });
 
-  it('available data is never refused, and says when it has to be merged', () => {
+  it('available data is never refused, and reports when it must be merged', () => {
     const standing = { holdsQuorum: false, withoutQuorumMs: Infinity };
     expect(permits('available', 'write', standing)).toEqual({ allowed: true, stale: true, merges: true });
     expect(permits('available', 'read', standing)).toEqual({ allowed: true, stale: true, merges: false });
     expect(permits('read-only-stale', 'write', standing)).toEqual({ allowed: false, reason: 'no_quorum' });
   });
 
-  it('a side is of members that all reach each other', () => {
+  it('a side consists of members that all reach each other', () => {
     const members = ['a', 'b', 'c', 'd'];
     const rows: Record<string, string[]> = {
       b: ['a', 'b', 'c', 'd'],
@@ -478,7 +478,7 @@ describe('the leaves', () => {
     expect(side.isExpendable).toBe(false);
   });
 
-  it('hostile bytes are no message', () => {
+  it('hostile bytes do not decode as a message', () => {
     const ask = { type: 'ask', seq: 1, epoch: 1, boot: 'x', excluding: [], reach: ['a'] } as const;
     expect(decodeQuorumMessage(encodeQuorumMessage(ask))).toEqual(ask);
     const text = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
@@ -497,11 +497,11 @@ describe('the leaves', () => {
     [{ strategy: 'static-quorum' as const }, /staticQuorum: is required/],
     [{ quorumTtlMs: 1500 }, /quorumTtlMs: must be at least twice/],
     [{ leaseTimeoutMs: 5500 }, /leaseTimeoutMs: must be above/],
-  ])('the configuration refuses %j', (config, why) => {
+  ])('the configuration rejects %j', (config, why) => {
     expect(() => parseQuorumConfig({ name: 'a', ...config })).toThrow(why);
   });
 
-  it('a strategy without its port is refused', () => {
+  it('a strategy without its port is rejected', () => {
     const config = parseQuorumConfig({ name: 'a', strategy: 'lease-majority' });
     const make = () =>
       new QuorumEngine(config, {

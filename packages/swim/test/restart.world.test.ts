@@ -1,4 +1,4 @@
-/** What outlives a restart, in the simulated world: the members known, the keys, and who may come back under a name. */
+/** What survives a restart, in the simulator: known members, keys, and the right to a name. */
 import { type Disk, type Outcome, toPromise } from '@cluster/core';
 import { diskPeers, type KeyStore, type SavedPeer } from '@cluster/swim';
 import { keyring } from '@cluster/swim/node';
@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { GossipKeys } from '../src/engine/gossip-keys.ts';
 import { Pool } from './pool.ts';
 
-/** Members that keep who they know, and never join by seeds after their first life. */
+/** Members that persist their peers, and join through seeds only on their first start. */
 function keeping(count: number, seed: number, config: ConstructorParameters<typeof Pool>[2] = {}): Pool {
   const pool = new Pool(0, seed, {}, {}, (_name, ports) => ({ peers: diskPeers(ports.disk, 'swim') }));
   const names = Array.from({ length: count }, (_, i) => `m${i + 1}`);
@@ -14,13 +14,13 @@ function keeping(count: number, seed: number, config: ConstructorParameters<type
   pool.world.runFor(50);
   for (const name of names.slice(1)) pool.join(name, 'm1');
   expect(pool.world.runWhileNot(() => pool.converged(names), 40_000)).toBe(true);
-  // The memory of the last arrival is written.
+  // The last join is written to disk.
   pool.world.runFor(2000);
   return pool;
 }
 
 describe('a member that restarts', () => {
-  it('finds the pool by those it knew, without seeds', () => {
+  it('rejoins through remembered peers, without seeds', () => {
     const pool = keeping(4, 1);
     pool.world.crash('m3');
     pool.world.runFor(20_000);
@@ -29,7 +29,7 @@ describe('a member that restarts', () => {
     expect(pool.world.runWhileNot(() => pool.converged(['m1', 'm2', 'm3', 'm4']), 3000)).toBe(true);
   });
 
-  it('finds the pool also when all that it knew had failed in its eyes, and when the whole pool was down', () => {
+  it('rejoins even if it had declared all its peers dead, or the whole pool was down', () => {
     const names = ['m1', 'm2', 'm3', 'm4'];
     const pool = keeping(4, 2);
     // Cut off, m4 sees the others fail; then all go down.
@@ -40,13 +40,13 @@ describe('a member that restarts', () => {
     pool.world.heal();
     pool.world.runFor(5000);
     pool.world.restart('m4');
-    // Alone for a while: it goes on trying.
+    // Alone for a while: it keeps retrying.
     pool.world.runFor(17_000);
     for (const name of names.slice(0, 3)) pool.world.restart(name);
     expect(pool.world.runWhileNot(() => pool.converged(names), 60_000)).toBe(true);
   });
 
-  it('again and again while it is alone forgets nobody', () => {
+  it('repeatedly while alone forgets no peer', () => {
     const pool = keeping(2, 12);
     for (const name of ['m1', 'm2']) pool.world.crash(name);
     for (const name of ['m1', 'm2', 'm1', 'm2']) {
@@ -59,7 +59,7 @@ describe('a member that restarts', () => {
     expect(pool.world.runWhileNot(() => pool.converged(['m1', 'm2']), 10_000)).toBe(true);
   });
 
-  it('within a partition finds the other side again, also when all of both sides have, one by one', () => {
+  it('during a partition finds the other side again, even if all members of both sides restart one by one', () => {
     const [left, right] = [
       ['m1', 'm2', 'm3'],
       ['m4', 'm5', 'm6'],
@@ -75,17 +75,17 @@ describe('a member that restarts', () => {
       expect(pool.world.runWhileNot(() => pool.converged(side), 40_000)).toBe(true);
       pool.world.runFor(2000);
     }
-    // Once more: whom it has not met since is remembered over the next restart too.
+    // Once more: peers that it has not reached since are remembered across the next restart too.
     for (const name of left) pool.world.crash(name);
     for (const name of left) pool.world.restart(name);
     expect(pool.world.runWhileNot(() => pool.converged(left), 40_000)).toBe(true);
-    // Attempts of the search that are still under way must not be what brings them together.
+    // Rejoin attempts that are still in flight must not be what reconnects them.
     pool.world.runFor(15_000);
     pool.world.heal();
     expect(pool.world.runWhileNot(() => pool.converged([...left, ...right]), 60_000)).toBe(true);
   });
 
-  it('does not look for those that left while it was down', () => {
+  it('does not redial members that left while it was down', () => {
     const pool = keeping(3, 10, { reconnectPeriodMs: 1000 });
     pool.world.crash('m3');
     pool.world.runFor(10_000);
@@ -98,11 +98,11 @@ describe('a member that restarts', () => {
     const exchanges = (): number => pool.metrics.get('m3')?.value('push_pull_count') ?? 0;
     const before = exchanges();
     pool.world.runFor(20_000);
-    // No more than the period's with m1, and what comes of being found dead.
+    // No more than the periodic exchanges with m1, and those caused by being declared dead.
     expect(exchanges() - before).toBeLessThanOrEqual(2);
   });
 
-  it('is not told again what was said before it went', () => {
+  it('does not receive events from before the restart again', () => {
     const names = ['m1', 'm2', 'm3'];
     const pool = keeping(3, 11);
     const heard: string[] = [];
@@ -119,7 +119,7 @@ describe('a member that restarts', () => {
     expect(heard).toEqual(['m3 after']);
   });
 
-  it('that was stopped knows also whom it met last', () => {
+  it('after a stop also remembers its most recent peers', () => {
     const pool = new Pool(0, 4, {}, {}, (_name, ports) => ({ peers: diskPeers(ports.disk, 'swim') }));
     for (const name of ['m1', 'm2']) pool.spawn(name);
     pool.world.runFor(50);
@@ -135,7 +135,7 @@ describe('a member that restarts', () => {
     expect(pool.world.runWhileNot(() => pool.converged(['m1', 'm2']), 3000)).toBe(true);
   });
 
-  it('survives power cuts while it writes: what it knows is the old or the new', () => {
+  it('survives power loss during a write, with either the old or the new peer list', () => {
     const names = ['m1', 'm2', 'm3'];
     const pool = keeping(3, 3);
     for (let i = 0; i < 20; i++) {
@@ -169,7 +169,7 @@ describe('a member that restarts', () => {
     expect(pool.world.runWhileNot(() => pool.converged(['m1', 'm2', 'm3']), 40_000)).toBe(true);
   });
 
-  it('goes on without a memory that is damaged', () => {
+  it('starts without its peer list if that is corrupt', () => {
     const pool = new Pool(0, 5);
     let disk: Disk | null = null;
     pool.world.spawn('host', (ports) => {
@@ -208,14 +208,14 @@ describe('a member that restarts', () => {
     expect(alone.engine('alone').agentState).toBe('running.settled');
   });
 
-  it('by another address is taken back once the old one has been dead for a while', () => {
+  it('at another address is readmitted once the old one has been dead for a while', () => {
     const pool = new Pool(0, 7);
     for (const name of ['m1', 'm2', 'old']) pool.spawn(name, name === 'old' ? { name: 'mover' } : {});
     pool.world.runFor(50);
     for (const name of ['m2', 'old']) pool.join(name, 'm1');
     pool.world.runFor(3000);
     pool.world.crash('old');
-    // At a new address under the old name, at once, and with no record of its former incarnation.
+    // At a new address under the old name, immediately, and with no record of its former incarnation.
     pool.spawn('new', { name: 'mover' });
     pool.world.runFor(50);
     pool.join('new', 'm1');
@@ -228,13 +228,13 @@ describe('a member that restarts', () => {
     expect(pool.world.runWhileNot(() => ['m1', 'm2'].every((on) => addressAt(on) === moved), 90_000)).toBe(
       true,
     );
-    // It was never in danger of its name: nobody answers at the old address.
+    // Its name was never at risk: nothing responds at the old address.
     expect(pool.engine('new').agentState).toBe('running.settled');
   });
 });
 
 describe('a member that is left alone', () => {
-  /** Two that were both replaced at other addresses, and were told the old ones by a third, which is gone. */
+  /** Two members that both moved to new addresses, and learned the old ones from a third, which is gone. */
   function replaced(rejoinPeriodMs: number): Pool {
     const pool = new Pool(0, 13);
     const names = { x1: 'x', y1: 'y', x2: 'x', y2: 'y' };
@@ -261,7 +261,7 @@ describe('a member that is left alone', () => {
   const isAlone = (pool: Pool, host: string): boolean =>
     pool.engine(host).counts.alive + pool.engine(host).counts.suspect === 0;
 
-  it('tries the seeds of its join again, where all that it knows are dead at addresses of before', () => {
+  it('retries its join seeds when all known peers are dead at their old addresses', () => {
     const without = replaced(0);
     without.world.runFor(60_000);
     expect([isAlone(without, 'x2'), isAlone(without, 'y2'), meet(without)]).toEqual([true, true, false]);
@@ -270,7 +270,7 @@ describe('a member that is left alone', () => {
     expect(meet(pool)).toBe(true);
   });
 
-  it('asks again where the name of its seed points', () => {
+  it('resolves its seed’s host name again', () => {
     let host = 'x1';
     const pool: Pool = new Pool(0, 14, {}, {}, () => ({
       resolver: { resolve: (_name, done) => done({ ok: true, value: [pool.world.addressOf(host)] }) },
@@ -290,7 +290,7 @@ describe('a member that is left alone', () => {
     expect(pool.world.runWhileNot(both, 120_000)).toBe(true);
   });
 
-  it('does not look for a seed that has left', () => {
+  it('does not redial a seed that has left', () => {
     const pool = new Pool(0, 15);
     for (const name of ['seed', 'victim', 'last']) pool.spawn(name);
     pool.world.runFor(50);
@@ -302,7 +302,7 @@ describe('a member that is left alone', () => {
     pool.world.crash('seed');
     pool.world.crash('victim');
     pool.world.runFor(1000);
-    // Alone by choice: it joins nobody.
+    // Alone by choice: it joins no pool.
     pool.world.restart('seed');
     pool.world.runFor(120_000);
     expect(pool.stateOf('last', 'victim')).toBe('Dead');
@@ -312,7 +312,7 @@ describe('a member that is left alone', () => {
 });
 
 describe('a member that left', () => {
-  it('is taken back at another address as soon as nobody answers at the old one', () => {
+  it('is readmitted at another address as soon as the old one does not respond', () => {
     const others = Array.from({ length: 7 }, (_, i) => `m${i + 1}`);
     const pool = new Pool(0, 8);
     for (const name of others) pool.spawn(name);
@@ -342,7 +342,7 @@ describe('a member that left', () => {
   });
 });
 
-describe('keys that were changed', () => {
+describe('rotated keys', () => {
   const [one, two, three] = [1, 2, 3].map((n) => Buffer.alloc(32, n).toString('base64')) as [
     string,
     string,
@@ -350,7 +350,7 @@ describe('keys that were changed', () => {
   ];
   const bytes = (key: string): Uint8Array => Buffer.from(key, 'base64');
 
-  it('are in force again after a restart, in their order, unless others are configured by then', async () => {
+  it('are restored in order after a restart, unless different keys are configured by then', async () => {
     let saved: Parameters<KeyStore['store']>[0] | null = null;
     const store = {
       load: () => undefined,
@@ -377,7 +377,7 @@ describe('keys that were changed', () => {
     expect(restarted([one, two])).toEqual([one, two]);
   });
 
-  it('that cannot be stored are in force, and say so', async () => {
+  it('that cannot be stored still take effect, and the failure is reported', async () => {
     const full = { ok: false, error: { line: 'no room' } } as unknown as Outcome<void>;
     const keys = new GossipKeys([one], keyring([one]).keys, {
       load: () => undefined,

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { Rows } from '../src/core/rows.ts';
 
 describe('rows', () => {
-  it('are found by name as a Map finds them, through arrivals and removals, in the order they came', () => {
+  it('are looked up by name like a Map, across insertions and removals, in insertion order', () => {
     const prng = Prng.fromSeed(3);
     const values: number[] = [];
     const rows = new Rows(prng.u32(), [values]);
@@ -30,7 +30,7 @@ describe('rows', () => {
     expect([...rows.codes.entries()]).toEqual([...model].map(([name, i]) => [name, i % 5]));
   });
 
-  it('keep their place when a machine ends, and lose all with clear', () => {
+  it('keep their position when a machine ends, and are all removed by clear', () => {
     const rows = new Rows(1, []);
     for (const name of ['a', 'b']) {
       rows.add(name);

@@ -16,7 +16,7 @@ export interface Agent {
   readonly address: string;
   readonly rpc: string;
   readonly process: ChildProcess;
-  /** What it has written. */
+  /** Its log output. */
   readonly log: string[];
 }
 
@@ -41,7 +41,7 @@ const freePort = (host: string): Promise<number> =>
     });
   });
 
-/** Runs Serf's command line against an agent; gives what it printed, also where it failed. */
+/** Runs Serf's command line against an agent, and returns its output, even if it failed. */
 export const serf = ({ rpc }: Agent, command: string, ...args: string[]): Promise<string> =>
   new Promise((resolve) => {
     execFile('serf', [command, `-rpc-addr=${rpc}`, ...args], { timeout: 20_000 }, (_error, out, err) =>

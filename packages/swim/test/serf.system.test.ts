@@ -10,7 +10,7 @@ afterAll(stopAll);
 const keyA = Buffer.alloc(32, 1).toString('base64');
 const keyB = Buffer.alloc(32, 2).toString('base64');
 
-/** Status of a member as an agent has it. */
+/** A member's status as an agent sees it. */
 const statusAt = async (agent: Agent, name: string): Promise<string | undefined> => {
   const line = (await serf(agent, 'members')).split('\n').find((text) => text.startsWith(`${name} `));
   return line?.split(/\s+/)[2];
@@ -29,7 +29,7 @@ const readEvents = (swim: Swim): MembershipEvent[] => {
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
-/** @param net the pools run beside each other, each in a part of loopback of its own. */
+/** @param net the pools run concurrently, each in its own loopback subnet. */
 async function pool(net: number, keys: readonly string[]) {
   const [s1, s2] = await Promise.all([
     startAgent('s1', `127.0.${net}.1`, keys),
@@ -64,7 +64,7 @@ describe.skipIf(skipsSerf).concurrent('a pool with Serf', () => {
       expect(await serf(s1, 'members')).toMatch(/o1 .*role=ours/);
       const read = readEvents(o2);
 
-      // Through a pool in which neither of ours has met the other but through theirs, which notice nothing.
+      // In a pool where our members know each other only through the Serf agents, which notice nothing.
       o1.metadata.set('short', 'v1');
       o1.metadata.set('long', 'x'.repeat(10_000));
       await until(
@@ -107,7 +107,7 @@ describe.skipIf(skipsSerf).concurrent('a pool with Serf', () => {
         return theirs && (o1.estimateRttMs('s1', 's2') ?? 0) > 0;
       }, 'Serf estimates the way to ours, and ours the way to Serf');
 
-      // Without a word: failed. One after the other, for two silent at once have nobody to confirm a suspicion early.
+      // Unannounced: failed. One after the other, because with two silent members none is left to confirm a suspicion early.
       await quit(s2);
       await until(
         async () => (await statusAt(s1, 's2')) === 'failed' && stateAt(o1, 's2') === 'Dead',
@@ -119,14 +119,14 @@ describe.skipIf(skipsSerf).concurrent('a pool with Serf', () => {
         'ours has failed for both',
       );
 
-      // An operator's word: what failed has left.
+      // An operator declares that the failed member has left.
       await serf(s1, 'force-leave', 'o2');
       await until(
         async () => (await statusAt(s1, 'o2')) === 'left' && stateAt(o1, 'o2') === 'Left',
         'the operator is believed',
       );
 
-      // In good order: left.
+      // Graceful: left.
       const o3 = await startOurs('o3', `127.0.${net}.5`, keys);
       expect(await o3.join([s1.address])).toBe(1);
       await o1.leave();
@@ -140,7 +140,7 @@ describe.skipIf(skipsSerf).concurrent('a pool with Serf', () => {
     60_000,
   );
 
-  it('its key rotation reaches ours', async () => {
+  it('its key rotation reaches our members', async () => {
     const net = 23;
     const { s1, o1, o2 } = await pool(net, [keyA]);
     expect(await serf(s1, 'keys', `-install=${keyB}`)).toMatch(/Successfully installed/);
@@ -149,7 +149,7 @@ describe.skipIf(skipsSerf).concurrent('a pool with Serf', () => {
     const list = await serf(s1, 'keys', '-list');
     expect(list.replaceAll(/\s+/g, ' ')).toContain(`${keyB} [4/4]`);
     expect(list).not.toContain(keyA);
-    // What only the old key opens is no longer taken, and all still hear each other.
+    // Traffic encrypted with the old key is no longer accepted, and all members still reach each other.
     const late = await startOurs('late', `127.0.${net}.6`, [keyB]);
     expect(await late.join([formatAddress(o1.self.address)])).toBe(1);
     await until(

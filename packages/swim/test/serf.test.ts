@@ -1,4 +1,4 @@
-/** Serf's layer: one core driven by hand, its wire, and whole pools of ours in the simulated world. */
+/** Serf's layer: one manually driven core, its wire format, and complete pools of our members in the simulator. */
 import { Prng, type Sink, type TimerEffect, type TimerInput } from '@cluster/core';
 import { World } from '@cluster/sim';
 import { parseSwimConfig, type SwimConfigInput } from '@cluster/swim';
@@ -59,7 +59,7 @@ class SerfRig {
     return this.#said.filter((effect): effect is Extract<Effect, { type: T }> => effect.type === type);
   }
 
-  /** What was said since the last look, by type. */
+  /** The effects since the last call, by type. */
   take(): string[] {
     const types = this.#said.map(({ type }) => type);
     this.#said = [];
@@ -100,14 +100,14 @@ const state = (more: Partial<SerfState> = {}): SerfState => ({
 });
 
 describe('user events', () => {
-  it('are delivered and passed on once, however often they come', () => {
+  it('are delivered and rebroadcast once, however often they arrive', () => {
     const rig = new SerfRig();
     expect(rig.hear(event(5)).map(({ type }) => type)).toEqual(['deliverEvent', 'broadcast']);
     expect(rig.hear(event(5))).toEqual([]);
     expect(rig.hear(event(5, 'other')).map(({ type }) => type)).toEqual(['deliverEvent', 'broadcast']);
   });
 
-  it('bear a later time than anything heard before', () => {
+  it('carry a later Lamport time than any seen before', () => {
     const rig = new SerfRig();
     rig.hear(event(40));
     rig.take();
@@ -122,7 +122,7 @@ describe('user events', () => {
     });
   });
 
-  it('older than the buffer are taken for known', () => {
+  it('older than the buffer are treated as duplicates', () => {
     const rig = new SerfRig({ serf: { eventBuffer: 16 } });
     rig.hear(event(100));
     expect(rig.hear(event(85)).map(({ type }) => type)).toEqual(['deliverEvent', 'broadcast']);
@@ -144,7 +144,7 @@ describe('user events', () => {
     expect(rig.hear(event(21, 'other'))[0]?.type).toBe('deliverEvent');
   });
 
-  it('of an absurd time or size are refused and counted', () => {
+  it('with an implausible time or size are rejected and counted', () => {
     const rig = new SerfRig();
     expect(rig.hear(event(2 ** 40))).toEqual([{ type: 'countRefused', reason: 'lamport' }]);
     expect(rig.hear(event(5, 'e', 'x'.repeat(10_000)))).toEqual([
@@ -153,7 +153,7 @@ describe('user events', () => {
     expect(rig.hear(event(6)).map(({ type }) => type)).toEqual(['deliverEvent', 'broadcast']);
   });
 
-  it('missed before come with push/pull, but not to a member that has just joined', () => {
+  it('that were missed arrive by push/pull, but not at a member that has just joined', () => {
     const past = state({
       eventLTime: 9,
       events: [{ lTime: 8, events: [{ name: 'missed', payload: bytes('') }] }],
@@ -169,8 +169,8 @@ describe('user events', () => {
   });
 });
 
-describe('queries to us', () => {
-  it('are delivered and passed on once, acknowledged where asked, and answered to the asker', () => {
+describe('incoming queries', () => {
+  it('are delivered and rebroadcast once, acknowledged on request, and responded to at their origin', () => {
     const rig = new SerfRig();
     const said = rig.hear(query({ acks: true }));
     expect(said.map(({ type }) => type)).toEqual(['sendTo', 'deliverQuery', 'broadcast']);
@@ -188,12 +188,12 @@ describe('queries to us', () => {
     });
   });
 
-  it('not to be broadcast are not', () => {
+  it('with the no-broadcast flag are not rebroadcast', () => {
     const rig = new SerfRig();
     expect(rig.hear(query({ noBroadcast: true })).map(({ type }) => type)).toEqual(['deliverQuery']);
   });
 
-  it('for others are only passed on', () => {
+  it('for other members are only rebroadcast', () => {
     const rig = new SerfRig({ tags: { role: 'db-1' } });
     const forNodes = query({ filters: [{ kind: 'nodes', nodes: ['you'] }], acks: true });
     expect(rig.hear(forNodes).map(({ type }) => type)).toEqual(['broadcast']);
@@ -215,7 +215,7 @@ describe('queries to us', () => {
     expect(rig.hear(forTags(10, '^web')).map(({ type }) => type)).toEqual(['deliverQuery', 'broadcast']);
   });
 
-  it('are answered through others too where the asker wants it', () => {
+  it('also get relayed responses if the origin requests them', () => {
     const rig = new SerfRig();
     for (const [i, name] of ['a', 'b', 'c', 'asker'].entries()) rig.member('Joined', name, i + 2);
     rig.member('Dead', 'c');
@@ -230,7 +230,7 @@ describe('queries to us', () => {
     expect(passed).toEqual([{ type: 'sendTo', to: at(1), payload: direct?.payload }]);
   });
 
-  it('have a last moment, bounded by ours', () => {
+  it('have a deadline, capped by the local limit', () => {
     const rig = new SerfRig({ serf: { queryTimeoutMaxMs: 5000 } });
     rig.nowMs = 10;
     rig.hear(query({ timeoutMs: 300 }));
@@ -240,7 +240,7 @@ describe('queries to us', () => {
   });
 });
 
-describe('our own queries', () => {
+describe('outgoing queries', () => {
   const ask = (rig: SerfRig, timeoutMs: number | null = 500): QueryMessage => {
     rig.take();
     const request = { name: 'q', payload: bytes('?'), filters: [], acks: true, relayFactor: 0, timeoutMs };
@@ -256,14 +256,14 @@ describe('our own queries', () => {
     payload: bytes('!'),
   });
 
-  it('take answers of as many names as there may be members', () => {
+  it('accept responses from as many names as the member limit allows', () => {
     const rig = new SerfRig({ membersMax: 3 });
     const asked = ask(rig);
     const delivered = ['a', 'b', 'c', 'd', 'e'].filter((from) => rig.hear(answer(asked, from)).length > 0);
     expect(delivered).toEqual(['a', 'b', 'c']);
   });
 
-  it('get one answer and one ack of each member, our own among them, until their time is over', () => {
+  it('get one response and one ack per member, the local one included, until they time out', () => {
     const rig = new SerfRig();
     const asked = ask(rig);
     expect(asked).toMatchObject({ sourceNode: 'me', address: at(254), timeoutMs: 500, acks: true });
@@ -287,7 +287,7 @@ describe('our own queries', () => {
     expect(rig.hear(answer(asked, 'b'))).toEqual([{ type: 'countRefused', reason: 'late' }]);
   });
 
-  it('end when they are given up', () => {
+  it('end when they are cancelled', () => {
     const rig = new SerfRig();
     ask(rig);
     rig.take();
@@ -308,7 +308,7 @@ describe('our own queries', () => {
 });
 
 describe('intents', () => {
-  it('make a silence a leave, and membership is told', () => {
+  it('turn a failure into a leave, and notify membership', () => {
     const rig = new SerfRig();
     rig.member('Joined', 'a');
     expect(rig.hear({ type: 'leave', lTime: 4, node: 'a' }).map(({ type }) => type)).toEqual(['broadcast']);
@@ -319,7 +319,7 @@ describe('intents', () => {
     expect(rig.core.intentOf('a')).toBe('left');
   });
 
-  it('heard before the member itself still count', () => {
+  it('received before the member is known still apply', () => {
     const rig = new SerfRig();
     expect(rig.hear({ type: 'leave', lTime: 4, node: 'a' }).map(({ type }) => type)).toEqual(['broadcast']);
     expect(rig.hear({ type: 'join', lTime: 3, node: 'a' })).toEqual([]);
@@ -330,16 +330,16 @@ describe('intents', () => {
     expect(rig.core.intentOf('a')).toBeUndefined();
   });
 
-  it('to leave that we do not have are contradicted, later than they were', () => {
+  it('that falsely announce our leave are refuted with a later Lamport time', () => {
     const rig = new SerfRig();
     const said = rig.hear({ type: 'leave', lTime: 20, node: 'me' });
     const [sent] = said.filter((effect) => effect.type === 'broadcast');
     expect(decodeSerf(sent?.payload ?? bytes(''))).toEqual({ type: 'join', lTime: 21, node: 'me' });
-    // The same again is older than what we have said.
+    // The same intent again is older than our refutation.
     expect(rig.hear({ type: 'leave', lTime: 20, node: 'me' })).toEqual([]);
   });
 
-  it('of ours: a join when we have joined, a leave before we leave, sent often enough first', () => {
+  it('are broadcast after our join and before our leave, which waits for enough transmissions', () => {
     const rig = new SerfRig();
     rig.member('Joined', 'a');
     rig.take();
@@ -354,7 +354,7 @@ describe('intents', () => {
       type: 'leave',
       lTime: 2,
     });
-    // One other member, four sends, the first of them at once.
+    // One other member, four sends, the first of them immediately.
     expect(rig.said('broadcast')).toMatchObject([{ isUrgent: true }]);
     expect(rig.said('setTimer')).toEqual([{ type: 'setTimer', timer: 'leave', delayMs: 600 }]);
     rig.take();
@@ -364,14 +364,14 @@ describe('intents', () => {
     expect(rig.take()).toEqual(['leaveAnnounced']);
   });
 
-  it('are not needed where nobody is left to hear them', () => {
+  it('are skipped when no other member is left', () => {
     const rig = new SerfRig();
     rig.take();
     rig.input({ type: 'LEAVE' });
     expect(rig.take()).toEqual(['leaveAnnounced']);
   });
 
-  it('travel with push/pull, a leave for those that said so', () => {
+  it('are included in push/pull, as a leave for members that announced one', () => {
     const rig = new SerfRig();
     rig.member('Joined', 'a');
     rig.member('Joined', 'b');
@@ -395,7 +395,7 @@ describe('intents', () => {
     expect(other.core.state().lTime).toBe(6);
   });
 
-  it('of absurd times are refused, in push/pull too', () => {
+  it('with implausible times are rejected, in push/pull too', () => {
     const rig = new SerfRig();
     rig.member('Joined', 'a');
     expect(rig.hear({ type: 'leave', lTime: 2 ** 50, node: 'a' })).toEqual([
@@ -410,7 +410,7 @@ describe('intents', () => {
   });
 });
 
-it('a restored core goes on as the one it was taken from', () => {
+it('a restored core behaves like the original', () => {
   const rig = new SerfRig();
   rig.member('Joined', 'a');
   rig.hear({ type: 'leave', lTime: 4, node: 'a' });
@@ -437,7 +437,7 @@ it('a restored core goes on as the one it was taken from', () => {
   expect(rig.core.openQueries).toBe(1);
 });
 
-describe("Serf's wire", () => {
+describe('Serf’s wire format', () => {
   const messages: SerfMessage[] = [
     { type: 'leave', lTime: 2 ** 40, node: 'a' },
     { type: 'join', lTime: 1, node: 'b' },
@@ -459,7 +459,7 @@ describe("Serf's wire", () => {
     expect(decodeSerf(encodeSerf(message))).toEqual(message);
   });
 
-  it('carries the state, also with the empty places of a Go ring', () => {
+  it('carries the state, including the empty slots of a Go ring buffer', () => {
     const full = state({
       lTime: 9,
       statusLTimes: [
@@ -479,7 +479,7 @@ describe("Serf's wire", () => {
     );
   });
 
-  it('gives a reason for what it cannot read, and never throws', () => {
+  it('returns a reason for input that it cannot decode, and never throws', () => {
     expect(decodeSerf(bytes(''))).toBe('type');
     expect(decodeSerf(Uint8Array.of(99))).toBe('type');
     expect(decodeSerf(encodeSerf(event(5)).subarray(0, 9))).toBe('truncated');
@@ -505,7 +505,7 @@ describe("Serf's wire", () => {
   });
 });
 
-describe('the patterns of tag filters', () => {
+describe('tag filter patterns', () => {
   it.each([
     ['^db', 'db-1', true],
     ['^db', 'a-db', false],
@@ -535,7 +535,7 @@ describe('the patterns of tag filters', () => {
     ['^\\pL+$', 'Zürich', true],
     ['^([0-9]{1,3}\\.){3}[0-9]{1,3}$', '10.0.0.12', true],
     ['^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$', '0d9c3f0e-0000-4000-8000-0123456789ab', true],
-    // Of one line, as Go has it.
+    // Single-line mode, as in Go.
     ['^b$', 'a\nb', false],
   ])('%s on %s: %s', (pattern, text, expected) => {
     expect(compilePattern(pattern).matches?.(text)).toBe(expected);
@@ -550,14 +550,14 @@ describe('the patterns of tag filters', () => {
     ['a{1001}', /repeat/],
     ['((.?.?){50}){50}', /repeats too much/],
     ['x'.repeat(513), /longer than 512/],
-  ])('what cannot be taken is refused with a reason: %s', (pattern, reason) => {
+  ])('an unsupported pattern is rejected with a reason: %s', (pattern, reason) => {
     expect(compilePattern(pattern)).toMatchObject({
       matches: null,
       refusal: expect.stringMatching(reason) as string,
     });
   });
 
-  it('never throw, whatever a peer has put together', () => {
+  it('never throw, whatever a peer sends', () => {
     const parts = [
       'a',
       '(',
@@ -586,7 +586,7 @@ describe('the patterns of tag filters', () => {
     expect(taken).toBeGreaterThan(100);
   });
 
-  it('take time linear in the text, where backtracking would never end', () => {
+  it('match in linear time where backtracking would never end', () => {
     expect(compilePattern('^(a+)+$').matches?.(`${'a'.repeat(5000)}!`)).toBe(false);
     expect(compilePattern('(a*)*b').matches?.('a'.repeat(5000))).toBe(false);
   });
@@ -595,8 +595,8 @@ describe('the patterns of tag filters', () => {
 describe('network coordinates', () => {
   const far = { vec: [0.1, 0, 0, 0, 0, 0, 0, 0], error: 0.5, adjustment: 0, height: 0.001 };
 
-  it('come to estimate round trips between members that never measured each other', () => {
-    // Places on a plane, a millisecond's access each: the truth that is to be found.
+  it('converge to estimate round-trip times between members that never measured each other', () => {
+    // The ground truth: points on a plane, each with a 1 ms access link.
     const places = Array.from(
       { length: 12 },
       (_, i) => [Math.cos(i) * 0.04, Math.sin(i * 2) * 0.04] as const,
@@ -607,7 +607,7 @@ describe('network coordinates', () => {
     };
     const nodes = places.map((_, i) => new Vivaldi(Prng.fromSeed(i)));
     const prng = Prng.fromSeed(99);
-    // Of every pair whose numbers add up to a multiple of three nothing is ever measured.
+    // Pairs whose numbers add up to a multiple of three are never measured.
     for (let round = 0; round < 6000; round++) {
       const [a, b] = [prng.below(12), prng.below(12)];
       if (a === b || (a + b) % 3 === 0) continue;
@@ -625,19 +625,19 @@ describe('network coordinates', () => {
     for (const { own } of nodes) expect(own.error).toBeLessThan(0.5);
   });
 
-  it('are not moved by what cannot be', () => {
+  it('ignore invalid samples', () => {
     const vivaldi = new Vivaldi(Prng.fromSeed(1));
     expect(vivaldi.measured('a', { ...far, error: NaN }, 0.01)).toBe(false);
     expect(vivaldi.measured('a', { ...far, vec: [1] }, 0.01)).toBe(false);
     for (const seconds of [-1, 11, NaN]) expect(vivaldi.measured('a', far, seconds)).toBe(false);
     expect(vivaldi.own).toEqual(origin);
-    // Values whose sums overflow throw us back to the origin, not out of it.
+    // Values whose sums overflow reset our coordinate to the origin, instead of invalidating it.
     const huge = { vec: Array<number>(8).fill(1.7e308), error: 1, adjustment: 0, height: 1 };
     vivaldi.measured('a', huge, 1);
     expect(isValid(vivaldi.own)).toBe(true);
   });
 
-  it('are not moved by a single delayed answer', () => {
+  it('are not moved by a single delayed ack', () => {
     const vivaldi = new Vivaldi(Prng.fromSeed(1));
     for (let i = 0; i < 50; i++) vivaldi.measured('a', far, 0.1);
     const before = distance(vivaldi.own, far);
@@ -645,7 +645,7 @@ describe('network coordinates', () => {
     expect(Math.abs(distance(vivaldi.own, far) - before)).toBeLessThan(0.01);
   });
 
-  it('travel with our answers to pings, and theirs come back with ours', () => {
+  it('are piggybacked on acks in both directions', () => {
     const rig = new SerfRig();
     expect(rig.said('coordinateMoved')[0]?.coordinate).toEqual(origin);
     rig.member('Joined', 'a');
@@ -668,7 +668,7 @@ describe('network coordinates', () => {
     expect(rig.take()).toEqual([]);
   });
 
-  it('have their form on the wire, and anything else is no coordinate', () => {
+  it('have a fixed wire format, and other payloads are not treated as coordinates', () => {
     expect(decodeCoordinate(encodeCoordinate(far))).toEqual(far);
     const encoded = encodeCoordinate(far);
     expect(decodeCoordinate(bytes(''))).toBeNull();
@@ -677,7 +677,7 @@ describe('network coordinates', () => {
     expect(decodeCoordinate(encodeCoordinate({ ...far, vec: [1, 2] }))).toBeNull();
   });
 
-  it('go with an ack, and come with one', () => {
+  it('are sent with an ack, and read from one', () => {
     const rig = CoreRig.with(['a', 'b']);
     rig.input({ type: 'ACK_PAYLOAD_SET', payload: bytes('here') });
     rig.hear({ type: 'ping', seqNo: 5, node: 'me', source: null });
@@ -694,11 +694,11 @@ describe('network coordinates', () => {
 });
 
 describe('user broadcasts', () => {
-  it('are not starved by a flood of membership news, nor membership by them', () => {
+  it('are not starved by a flood of membership updates, nor the reverse', () => {
     const rig = CoreRig.with(['a', 'b', 'c'], { gossipFanout: 1 });
     const payload = new Uint8Array(900);
     const tick = (i: number): void => {
-      // More news than the packets have room for.
+      // More updates than the packets have room for.
       rig.hear(
         ...Array.from({ length: 40 }, (_, k) => ({
           type: 'alive' as const,
@@ -720,7 +720,7 @@ describe('user broadcasts', () => {
     for (const { messages } of rig.said('send')) expect(messages.length).toBeLessThanOrEqual(255);
   });
 
-  it('leave in the order intent, query, event, and end after their transmissions', () => {
+  it('are sent in the order intent, query, event, and expire at the retransmit limit', () => {
     const rig = CoreRig.with(['a', 'b', 'c'], { gossipFanout: 1 });
     for (const rank of ['event', 'query', 'intent'] as const)
       rig.input({ type: 'USER_BROADCAST', rank, name: 'x', payload: bytes(rank) });
@@ -735,7 +735,7 @@ describe('user broadcasts', () => {
     expect(rig.core.queued).toBe(0);
   });
 
-  it('are dropped at the bound, and that is counted', () => {
+  it('are dropped and counted when the queue is full', () => {
     const rig = CoreRig.with(['a'], { serf: { broadcastsMax: 16 } });
     for (let i = 0; i < 20; i++)
       rig.input({ type: 'USER_BROADCAST', rank: 'event', name: `e${i}`, payload: bytes('') });
@@ -744,7 +744,7 @@ describe('user broadcasts', () => {
   });
 });
 
-describe('key changes asked for by the pool', () => {
+describe('remote key changes', () => {
   const [one, two] = [Buffer.alloc(32, 1), Buffer.alloc(16, 2)];
   const request = (key: Uint8Array): Uint8Array => new Writer().u8(7).map(1).key('Key').raw(key).take();
   const make = (acceptRemoteKeys: boolean) => {
@@ -767,7 +767,7 @@ describe('key changes asked for by the pool', () => {
     return { keys, changes, ask, result };
   };
 
-  it('are refused unless configured', () => {
+  it('are rejected unless enabled', () => {
     const { keys, changes, ask } = make(false);
     expect(ask('install-key', request(two))).toContain('keyring.acceptRemote');
     expect(keys.list()).toHaveLength(1);
@@ -775,7 +775,7 @@ describe('key changes asked for by the pool', () => {
     expect(ask('list-keys', bytes(''))).toContain(one.toString('base64'));
   });
 
-  it('install, use and remove, each with what it refuses', () => {
+  it('support install, use and remove, each with its error cases', () => {
     const { keys, changes, ask, result } = make(true);
     expect(ask('use-key', request(two))).toContain('not in the keyring');
     expect(ask('install-key', request(bytes('short')))).toContain('16, 24 or 32');
@@ -793,7 +793,7 @@ describe('key changes asked for by the pool', () => {
   });
 });
 
-describe('a pool of ours in the simulated world', () => {
+describe('a simulated pool of our members', () => {
   const pool = (size: number, seed: number, config: Partial<SwimConfigInput> = {}) => {
     const world = new World({ seed });
     const engines: SwimEngine[] = [];
@@ -819,7 +819,7 @@ describe('a pool of ours in the simulated world', () => {
     return { world, engines, heard };
   };
 
-  it('hears every event once', () => {
+  it('delivers every event once', () => {
     const { world, engines, heard } = pool(8, 3);
     engines[3]?.sendEvent('deploy', bytes('v1'));
     engines[4]?.sendEvent('deploy', bytes('v2'));
@@ -827,7 +827,7 @@ describe('a pool of ours in the simulated world', () => {
     for (const mine of heard) expect(mine.slice().sort()).toEqual(['deploy v1', 'deploy v2']);
   });
 
-  it('answers a query, each member once, and only those that pass the filters', () => {
+  it('responds to a query once per member, and only from members that pass the filters', () => {
     const { world, engines } = pool(8, 4);
     for (const [i, engine] of engines.entries())
       engine.onQuery('who', (_query, respond) => {
@@ -857,7 +857,7 @@ describe('a pool of ours in the simulated world', () => {
     expect(finished).toBe(1);
   });
 
-  it('refuses what is too large or too much, and says so', () => {
+  it('rejects oversized or excess requests with an error', () => {
     const { engines } = pool(1, 5, { serf: { queriesMax: 1 } });
     const [engine] = engines;
     const request = {
@@ -877,7 +877,7 @@ describe('a pool of ours in the simulated world', () => {
     expect(() => engine?.query(request, sink)).toThrow(/open queries/);
   });
 
-  it('hears what happened in the pool of a joiner, also while it joins elsewhere itself', () => {
+  it('receives the past events of a joiner’s pool, even while it is joining elsewhere itself', () => {
     const { world, engines, heard } = pool(1, 6);
     const late: string[] = [];
     world.spawn('late', ({ host, clock, datagrams, streams, seed }) => {
@@ -899,7 +899,7 @@ describe('a pool of ours in the simulated world', () => {
     expect(late).toEqual(['of the joiner']);
   });
 
-  it('estimates the round trip between any two members', () => {
+  it('estimates the round-trip time between any two members', () => {
     const { world, engines } = pool(4, 7);
     world.runFor(30_000);
     const [first] = engines;
@@ -911,7 +911,7 @@ describe('a pool of ours in the simulated world', () => {
     expect(first?.estimateRttMs('stranger')).toBeUndefined();
   });
 
-  it('has lazy coordinates only once a member joins that uses them', () => {
+  it('enables lazy coordinates only once a member that uses them joins', () => {
     const { world, engines } = pool(2, 7, { lazyCoordinates: true });
     world.runFor(10_000);
     expect(engines.map((engine) => engine.estimateRttMs('n0', 'n1'))).toEqual([undefined, undefined]);
@@ -927,7 +927,7 @@ describe('a pool of ours in the simulated world', () => {
     expect(joiner?.estimateRttMs('n0', 'n1')).toBeGreaterThan(0);
   });
 
-  it('has no Serf layer where it is switched off', () => {
+  it('has no Serf layer when it is disabled', () => {
     const { engines } = pool(2, 6, { serf: { enabled: false } });
     expect(engines[0]?.members()).toHaveLength(2);
     expect(() => engines[0]?.sendEvent('e', bytes(''))).toThrow(/is disabled/);

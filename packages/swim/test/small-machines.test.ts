@@ -1,17 +1,17 @@
-/** The small machines, edge by edge: a check of an address, the search for a pool after a restart, a conflict of names. */
+/** The small machines, transition by transition: address check, rejoin after a restart, and name conflict. */
 import { describe, expect, it } from 'vitest';
 import { checkMachine, conflictMachine, rejoinMachine } from '../src/machines.ts';
 import { Rig } from './machine-rig.ts';
 
-describe('an address that is being checked', () => {
-  it('is there with the first answer', () => {
+describe('an address check', () => {
+  it('succeeds with the first ack', () => {
     const rig = Rig.entity(checkMachine);
     expect(rig.state).toBe('asking');
     expect(rig.send({ type: 'ANSWERED' })).toEqual(['confirm']);
     expect(rig.state).toBe('there');
   });
 
-  it('is asked again while attempts are left, and silent after the last', () => {
+  it('retries while attempts are left, and reports silence after the last', () => {
     const rig = Rig.entity(checkMachine);
     expect(rig.send({ type: 'UNANSWERED', attemptsLeft: 1 })).toEqual(['ask']);
     expect(rig.state).toBe('asking');
@@ -20,7 +20,7 @@ describe('an address that is being checked', () => {
   });
 });
 
-describe('the search for those known before', () => {
+describe('rejoining through remembered peers', () => {
   const searching = (): Rig<typeof rejoinMachine> => {
     const rig = Rig.instance(rejoinMachine);
     expect(rig.state).toBe('settled');
@@ -29,7 +29,7 @@ describe('the search for those known before', () => {
     return rig;
   };
 
-  it('tries again in every period', () => {
+  it('retries in every period', () => {
     const rig = searching();
     for (let i = 0; i < 3; i++) {
       expect(rig.timers).toEqual([700]);
@@ -49,7 +49,7 @@ describe('the search for those known before', () => {
   });
 });
 
-describe('the search when all others have gone', () => {
+describe('rejoining when all other members are gone', () => {
   const deserted = (): Rig<typeof rejoinMachine> => {
     const rig = Rig.instance(rejoinMachine);
     expect(rig.send({ type: 'DESERTED', periodMs: 500 })).not.toContain('contactLost');
@@ -57,7 +57,7 @@ describe('the search when all others have gone', () => {
     return rig;
   };
 
-  it('waits twice as long after each attempt, up to twelve periods', () => {
+  it('doubles its backoff after each attempt, up to twelve periods', () => {
     const rig = deserted();
     for (const waitMs of [500, 1000, 2000, 4000, 6000, 6000]) {
       expect(rig.timers).toEqual([waitMs]);
@@ -73,7 +73,7 @@ describe('the search when all others have gone', () => {
   });
 });
 
-describe('a conflict of names', () => {
+describe('a name conflict', () => {
   const voting = (): Rig<typeof conflictMachine> => {
     const rig = Rig.instance(conflictMachine);
     expect(rig.send({ type: 'RIVAL_ANSWERED', resolve: true })).toEqual(['askPool']);
@@ -83,7 +83,7 @@ describe('a conflict of names', () => {
   const count = (voters: number, votes: number, ours: number) =>
     ({ type: 'VOTE_COUNTED', voters, votes, ours }) as const;
 
-  it('is put to the pool only where that is configured, and once at a time', () => {
+  it('is put to a vote only if so configured, and one at a time', () => {
     const rig = Rig.instance(conflictMachine);
     expect(rig.send({ type: 'RIVAL_ANSWERED', resolve: false })).toEqual([]);
     expect(rig.state).toBe('undisputed');
@@ -95,7 +95,7 @@ describe('a conflict of names', () => {
     ['there is nobody to ask', count(0, 0, 0)],
     ['half of the members have answered, all against us', count(4, 2, 0)],
     ['more have us at our address', count(5, 5, 3)],
-  ])('leaves us the name when %s', (_name, votes) => {
+  ])('keeps our name when %s', (_name, votes) => {
     const rig = voting();
     expect(rig.send(votes)).toEqual([]);
     expect(rig.state).toBe('undisputed');
@@ -106,7 +106,7 @@ describe('a conflict of names', () => {
     ['most have it elsewhere', count(5, 5, 2)],
     ['it is even', count(4, 4, 2)],
     ['most have answered, all against us', count(4, 3, 0)],
-  ])('costs us the name when %s', (_name, votes) => {
+  ])('loses our name when %s', (_name, votes) => {
     const rig = voting();
     expect(rig.send(votes)).toEqual(['giveUpName']);
     expect(rig.state).toBe('lost');

@@ -55,7 +55,7 @@ describe.each([
   ['encrypted', [keyA], ''],
   ['encrypted and labelled', [keyA], 'east'],
 ])('three members on loopback, %s', (_name, gossipKeys, label) => {
-  it('find each other with their tags, see one killed and one leave', async () => {
+  it('discover each other with their tags, and detect one crash and one leave', async () => {
     const make = (name: string): Promise<Swim> =>
       start({
         name,
@@ -90,7 +90,7 @@ describe('a join with the wrong key', () => {
     ['another key', [keyA], [keyB]],
     ['a key against none', [], [keyB]],
     ['none against a key', [keyA], []],
-  ])('by %s says that the key is probably wrong, and changes nothing', async (_name, theirs, ours) => {
+  ])('by %s reports that the key is probably wrong, and changes nothing', async (_name, theirs, ours) => {
     const metrics = new MetricsRegistry();
     const seed = await start({ name: 'seed', gossipKeys: theirs }, { metrics });
     const joiner = await start({ name: 'joiner', gossipKeys: ours });
@@ -104,7 +104,7 @@ describe('a join with the wrong key', () => {
     );
   });
 
-  it('does not show where the other has it among its older keys: rotation overlaps', async () => {
+  it('succeeds if the peer has it among its older keys, since rotation overlaps', async () => {
     const old = await start({ name: 'old', gossipKeys: [keyA, keyB] });
     const young = await start({ name: 'young', gossipKeys: [keyB, keyA] });
     expect(await young.join([at(old)])).toBe(1);
@@ -131,7 +131,7 @@ describe('a join with the wrong key', () => {
     await expect(plain.changeKey('install', keyA)).rejects.toThrow(/not enabled/);
   });
 
-  it('does not happen while a member rotates the keys of the whole pool, and keys outlive a restart', async () => {
+  it('does not happen while a member rotates the keys of the whole pool, and keys survive a restart', async () => {
     const dataDir = mkdtempSync(join(tmpdir(), 'swim-'));
     folders.push(dataDir);
     const config = { gossipKeys: [keyA], keyring: { acceptRemote: true } };
@@ -204,14 +204,14 @@ describe('garbage', () => {
 });
 
 describe('starting', () => {
-  it('on a port in use says so', async () => {
+  it('on a port in use reports the error', async () => {
     const first = await start({ name: 'first' });
     const error = await failure(start({ name: 'second', bind: first.self.address }));
     expect(error.code).toBe('SWIM_PORT_IN_USE');
     expect(error.line).toContain(at(first));
   });
 
-  it('again from the same folder begins above the old incarnation; a damaged file is named', async () => {
+  it('again from the same directory begins above the old incarnation; a corrupt file is named in the error', async () => {
     const dataDir = mkdtempSync(join(tmpdir(), 'swim-'));
     folders.push(dataDir);
     const first = await start({ name: 'n', dataDir });
@@ -225,7 +225,7 @@ describe('starting', () => {
     expect((await failure(start({ name: 'n', dataDir }))).code).toBe('SWIM_INCARNATION_DAMAGED');
   });
 
-  it('in a folder that cannot be written says so', async () => {
+  it('in an unwritable directory reports the error', async () => {
     const file = join(mkdtempSync(join(tmpdir(), 'swim-')), 'file');
     folders.push(join(file, '..'));
     writeFileSync(file, '');
@@ -244,7 +244,7 @@ describe('starting', () => {
 });
 
 describe('a join', () => {
-  it('to nobody names the seed; with a malformed seed it does not begin', async () => {
+  it('to an unreachable seed names the seed; with a malformed seed it does not start', async () => {
     const alone = await start({ name: 'alone' });
     const error = await failure(alone.join(['127.0.0.1:1']));
     expect(error.code).toBe('SWIM_JOIN_FAILED');
@@ -255,7 +255,7 @@ describe('a join', () => {
     );
   });
 
-  it('can be aborted by its signal, and joins run one after another', async () => {
+  it('can be aborted by its signal, and joins run sequentially', async () => {
     const [alone, other] = [await start({ name: 'alone' }), await start({ name: 'other' })];
     const controller = new AbortController();
     const joining = alone.join([at(other)], { signal: controller.signal });
@@ -297,7 +297,7 @@ describe('the keyring', () => {
   const text = new TextEncoder().encode('gossip');
   const aad = new TextEncoder().encode('label');
 
-  it('adds 29 bytes, opens with every key, and with none that is not its own', () => {
+  it('adds 29 bytes, decrypts with each of its keys, and with no other key', () => {
     const sealed = keyring([keyA]).seal(text, aad);
     expect(sealed.length).toBe(text.length + 29);
     expect(sealed[0]).toBe(1);
@@ -315,7 +315,7 @@ describe('the keyring', () => {
   it.each([
     ['not base64!', /is not base64/],
     [Buffer.alloc(20).toString('base64'), /has 20 bytes/],
-  ])('refuses the key %j without repeating it', (key, why) => {
+  ])('rejects the key %j without echoing it', (key, why) => {
     const refuse = (): unknown => keyring([keyA, key]);
     expect(refuse).toThrow(why);
     expect(refuse).toThrow(/^Gossip key 2/);
@@ -323,7 +323,7 @@ describe('the keyring', () => {
   });
 });
 
-it('datacenters on real sockets meet through one join, and read each other’s members by datacenter', async () => {
+it('datacenters on real sockets connect through one join, and list each other’s members by datacenter', async () => {
   const running = await Promise.all(
     (
       [

@@ -54,7 +54,7 @@ it('a crashed member is declared dead within 3 s of probeNext, and no other memb
   expect([...accused(pool)]).toEqual(['n5']);
 });
 
-it('metadata never goes back and converges, also when its owner restarts', () => {
+it('metadata is monotonic and converges, even when its owner restarts', () => {
   const test = loadedPool(2);
   const { pool } = test;
   const rounds: number[] = [];

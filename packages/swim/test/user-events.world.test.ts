@@ -64,7 +64,7 @@ describe('a burst of user events', () => {
     expect(new Set(test.heard('n3')).size).toBe(1001);
   });
 
-  it('is refused at the sender beyond the queue, and what was accepted arrives', () => {
+  it('is rejected at the sender when the queue is full, and accepted events arrive', () => {
     const test = new Listening(3, 3, { serf: { broadcastsMax: 200 } });
     // 128 go to gossip immediately, and 200 wait.
     const accepted = test.send('n1', 328);

@@ -38,7 +38,7 @@ function cutOff({ world, names }: Pool, place: string): void {
 
 const count = ({ seen }: Pool, type: string): number => seen.filter((event) => event.type === type).length;
 
-/** From the crash of a member until these hold it dead. */
+/** Time from a member's crash until these members declare it dead. */
 function foundAfterMs(pool: Pool, name: string, by = pool.names): number {
   const { world } = pool;
   const fromMs = world.nowMs;
@@ -50,7 +50,7 @@ function foundAfterMs(pool: Pool, name: string, by = pool.names): number {
 const meanOf = (measure: (seed: number) => number): number =>
   [1, 2, 3, 4, 5, 6].reduce((sum, seed) => sum + measure(seed), 0) / 6;
 
-test('nobody is suspected while a round trip between datacenters takes two seconds', () => {
+test('no member is suspected with a two-second round trip between datacenters', () => {
   const suspicions = (config: Partial<SwimConfigInput>): number => {
     const pool = poolOf(twoEach, 1, config);
     setRoundTrip(pool, 2000);
@@ -62,7 +62,7 @@ test('nobody is suspected while a round trip between datacenters takes two secon
 });
 
 test.each([2, 3])(
-  'with %i members in a datacenter, all learn of a death there as fast as with one profile',
+  'with %i members in a datacenter, all detect a failure there as fast as with a single timing profile',
   (size) => {
     const names = ['east', 'west'].flatMap((place) => Array.from({ length: size }, (_, i) => `${place}${i}`));
     const foundMs = (config: Partial<SwimConfigInput>): number =>
@@ -71,7 +71,7 @@ test.each([2, 3])(
   },
 );
 
-test('a datacenter that is cut off is found dead, and finds its own dead as fast as ever', () => {
+test('a partitioned datacenter is declared dead, and detects its local failures as fast as before', () => {
   const foundMs = meanOf((seed) => {
     const pool = poolOf(twoEach, seed);
     cutOff(pool, 'east');
@@ -85,7 +85,7 @@ test('a datacenter that is cut off is found dead, and finds its own dead as fast
   expect(foundMs).toBeLessThanOrEqual(3000);
 });
 
-test('when a cut heals, nobody takes the news from the other side for the death of a neighbour', () => {
+test('when a partition heals, updates from the other side do not get a local member declared dead', () => {
   const deaths = meanOf((seed) => {
     const pool = poolOf(twoEach, seed);
     cutOff(pool, 'east');
@@ -99,7 +99,7 @@ test('when a cut heals, nobody takes the news from the other side for the death 
   expect(deaths).toBe(0);
 });
 
-test('the death of the only member of a datacenter is found from afar, again after its return', () => {
+test('the failure of a datacenter’s only member is detected remotely, and again after its return', () => {
   const pool = poolOf(['east1', 'east2', 'west1'], 1);
   expect(foundAfterMs(pool, 'west1')).toBeGreaterThan(6000);
   pool.world.runFor(10_000);
@@ -109,7 +109,7 @@ test('the death of the only member of a datacenter is found from afar, again aft
   expect(foundAfterMs(pool, 'west1')).toBeLessThan(10_000);
 });
 
-test('a member without a datacenter is near to all', () => {
+test('a member without a datacenter is local to all', () => {
   expect(foundAfterMs(poolOf(['east1', 'west1', 'none1'], 1), 'none1')).toBeLessThan(3500);
 });
 

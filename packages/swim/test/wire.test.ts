@@ -25,7 +25,7 @@ const plain: StreamOptions = {
   streamBytesMax: 1 << 20,
   userBytesMax: 1 << 16,
 };
-// Sealing that shows its associated data: enough for layering, the real one is tested on its own.
+// A fake cipher that exposes its associated data: enough to test layering; the real one is tested separately.
 const sealing: PacketCipher = {
   overheadBytes: 4,
   seal: (bytes, aad) => {
@@ -106,12 +106,12 @@ const golden: readonly (readonly [string, Message, string])[] = [
 ];
 
 describe('messages on the wire', () => {
-  it.each(golden)('%s stands byte by byte as memberlist has it', (_name, message, bytes) => {
+  it.each(golden)('%s matches memberlist byte for byte', (_name, message, bytes) => {
     expect(hex(encodeMessage(message))).toBe(hex(unhex(bytes)));
     expect(decodeMessage(unhex(bytes))).toEqual(message);
   });
 
-  it('bytes and long text in the newer msgpack types are read too', () => {
+  it('bytes and long strings in the newer msgpack types are decoded too', () => {
     const bytes = `04 86 a4${ascii('Addr')} c404 7f000001 ab${ascii('Incarnation')} cf0000000000000001 a4${ascii('Meta')} c0
       a4${ascii('Node')} d902${ascii('n1')} a4${ascii('Port')} d11f0a a3${ascii('Vsn')} c406010502020505`;
     expect(decodeMessage(unhex(bytes))).toEqual(
@@ -133,7 +133,7 @@ describe('messages on the wire', () => {
     }
   });
 
-  it("others' meta and versions come through byte by byte, unread", () => {
+  it('other members’ meta and versions pass through byte for byte, unparsed', () => {
     const meta = Uint8Array.from({ length: 512 }, (_, i) => (i * 7) & 0xff);
     const odd = Uint8Array.of(1, 9, 3, 0, 200, 17);
     const message = alive('n', 7, { meta, vsn: odd });
@@ -145,7 +145,7 @@ const rejection = (bytes: Uint8Array, options = plain): string[] => [
   ...decodePacket(bytes, options).rejected,
 ];
 
-describe('a message that cannot be', () => {
+describe('a malformed message', () => {
   const ping = (fields: string): Uint8Array => unhex(`00 ${fields}`);
   it.each([
     ['an unknown type', unhex('c8 80'), 'type'],
@@ -195,7 +195,7 @@ describe('packets', () => {
   const messages = [suspect('a'), dead('b')];
   const parts = messages.map(encodeMessage);
 
-  it('of one message are the message; of several, a compound with a length for each', () => {
+  it('with one message are that message; with several, a compound with a length for each', () => {
     expect(encodePacket([parts[0] as Uint8Array], false, plain)).toEqual(parts[0]);
     const [a, b] = parts as [Uint8Array, Uint8Array];
     const expected = `07 02 00${a.length.toString(16)} 00${b.length.toString(16)} ${hex(a)} ${hex(b)}`;
@@ -215,7 +215,7 @@ describe('packets', () => {
     expect(crc32(new TextEncoder().encode('123456789'))).toBe(0xcbf43926);
   });
 
-  it('of another label are dropped, and so are those without the label, and with one where there is none', () => {
+  it('are dropped if their label is different, missing or unexpected', () => {
     const labelled = { ...plain, label: new TextEncoder().encode('east') };
     const packet = encodePacket(parts, false, labelled);
     expect(hex(packet.subarray(0, 6))).toBe(`f404${ascii('east')}`);
@@ -225,7 +225,7 @@ describe('packets', () => {
     expect(rejection(encodePacket(parts, false, plain), labelled)).toEqual(['label']);
   });
 
-  it('are sealed with the label bound to them', () => {
+  it('are encrypted with the label bound to them', () => {
     const sealed = { ...plain, cipher: sealing, label: new TextEncoder().encode('east') };
     const packet = encodePacket(parts, true, sealed);
     expect(decodePacket(packet, sealed).messages).toEqual(messages);
@@ -235,13 +235,13 @@ describe('packets', () => {
     expect(rejection(moved, { ...sealed, label: new TextEncoder().encode('west') })).toEqual(['key']);
   });
 
-  it('with a damaged part keep the others, and say so', () => {
+  it('with a corrupt part keep the other parts, and report it', () => {
     const [a] = parts as [Uint8Array];
     const packet = encodePacket([a, unhex('c880'), a], false, plain);
     expect(decodePacket(packet, plain)).toEqual({ messages: [messages[0], messages[0]], rejected: ['type'] });
   });
 
-  it('cut short keep the whole parts, and say so', () => {
+  it('that are truncated keep the complete parts, and report it', () => {
     const packet = encodePacket(parts, false, plain);
     expect(decodePacket(packet.subarray(0, -1), plain)).toEqual({
       messages: [messages[0]],
@@ -250,7 +250,7 @@ describe('packets', () => {
     expect(rejection(packet.subarray(0, 4))).toEqual(['truncated']);
   });
 
-  it('with layers in each other are refused', () => {
+  it('with nested layers are rejected', () => {
     const compound = encodePacket(parts, false, plain);
     expect(rejection(encodePacket([compound, compound], false, plain))).toEqual(['nesting', 'nesting']);
     const checked = encodePacket(parts, true, plain);
@@ -274,25 +274,25 @@ const lzwOf = (codes: readonly number[]): Uint8Array => {
 const codesOf = (text: string): number[] => [...Buffer.from(text)];
 
 describe('compressed content', () => {
-  it('unfolds', () => {
+  it('decompresses', () => {
     const packed = lzwOf([256, ...codesOf('TOBEORNOT'), 258, 260, 262, 267, 261, 263, 265, 257]);
     expect(Buffer.from(inflateLzw(packed, 1000)).toString()).toBe('TOBEORNOTTOBEORTOBEORNOT');
   });
 
-  it('unfolds a word that begins with the word being defined', () => {
+  it('decompresses a code that refers to the table entry being defined', () => {
     expect(Buffer.from(inflateLzw(lzwOf([256, 97, 258, 259, 260, 257]), 1000)).toString()).toBe(
       'a'.repeat(10),
     );
   });
 
-  it('unfolds beyond a full table', () => {
+  it('decompresses beyond a full table', () => {
     const codes = [256];
     for (let i = 0; i < 4500; i++) codes.push(i & 0xff);
     codes.push(257);
     expect(inflateLzw(lzwOf(codes), 10_000)).toEqual(Uint8Array.from({ length: 4500 }, (_, i) => i & 0xff));
   });
 
-  it('is refused above its limit, for a code that cannot be, and without its end', () => {
+  it('is rejected above its limit, with an invalid code, or without its end code', () => {
     const bomb = [256, 0];
     for (let code = 258; code < 1500; code++) bomb.push(code);
     expect(() => inflateLzw(lzwOf([...bomb, 257]), 100_000)).toThrow('too_large');
@@ -306,7 +306,7 @@ describe('compressed content', () => {
     return unhex(`09 82 a4${ascii('Algo')} ${algorithm} a3${ascii('Buf')} da${length} ${hex(packed)}`);
   };
 
-  it('in a packet is read, bounded, and refused when the algorithm is unknown or it is nested', () => {
+  it('in a packet is decoded, bounded, and rejected if it is nested or the algorithm is unknown', () => {
     const body = encodeMessage(suspect('a'));
     expect(decodePacket(compressed(body), plain)).toEqual({ messages: [suspect('a')], rejected: [] });
     expect(rejection(compressed(body), { ...plain, inflateBytesMax: 10 })).toEqual(['too_large']);
@@ -314,7 +314,7 @@ describe('compressed content', () => {
     expect(rejection(compressed(compressed(body)))).toEqual(['nesting']);
   });
 
-  it('in a stream is read, however it arrives', () => {
+  it('in a stream is decoded, however it is split', () => {
     const half: PushPull = { join: false, members: [peer('a')], userState: noBytes };
     const bytes = compressed(encodePushPull(half));
     const decoder = new StreamDecoder(plain);
@@ -339,7 +339,7 @@ describe('a push/pull stream', () => {
   };
   const body = encodePushPull(half);
 
-  it('begins as memberlist has it', () => {
+  it('has the same header as in memberlist', () => {
     const head = `06 83 a4${ascii('Join')} c3 a5${ascii('Nodes')} 40 ac${ascii('UserStateLen')} 03
       87 a4${ascii('Addr')} a4`;
     expect(hex(body).startsWith(hex(unhex(head)))).toBe(true);
@@ -361,7 +361,7 @@ describe('a push/pull stream', () => {
   const first = (bytes: Uint8Array, options = plain): unknown =>
     new StreamDecoder(options).push(bytes)?.content;
 
-  it('is refused when it is larger than allowed, before it is all there', () => {
+  it('is rejected when oversized, before it has fully arrived', () => {
     const small = { ...plain, streamBytesMax: 2000 };
     expect(first(new Uint8Array(4000), small)).toBe('too_large');
     expect(
@@ -380,7 +380,7 @@ describe('a push/pull stream', () => {
     expect(first(unhex(`08 81 aa${ascii('UserMsgLen')} ce7fffffff`), small)).toBe('too_large');
   });
 
-  it('is refused when most of its records are none, before each has taken its time', () => {
+  it('is rejected early when most of its records are invalid', () => {
     const records = unhex(
       `06 83 a4${ascii('Join')} c2 a5${ascii('Nodes')} cd ffff ac${ascii('UserStateLen')} 00`,
     );
@@ -390,7 +390,7 @@ describe('a push/pull stream', () => {
     expect(message).toEqual({ kind: 'rejected', content: 'field' });
   });
 
-  it('is refused in the clear where it must be sealed, sealed where there is no key, and under another label', () => {
+  it('is rejected in plaintext if encryption is required, encrypted if there is no key, and with another label', () => {
     const sealed = { ...plain, cipher: sealing };
     expect(first(body, sealed)).toBe('plaintext');
     expect(first(sealStream(body, sealed))).toBe('encrypted');
@@ -399,7 +399,7 @@ describe('a push/pull stream', () => {
     expect(first(sealStream(body, { ...plain, label: Uint8Array.of(65) }))).toBe('label');
   });
 
-  it('that is sealed whole but cut short is refused, not waited for', () => {
+  it('that decrypts but is truncated is rejected without waiting for more', () => {
     const sealed = { ...plain, cipher: sealing };
     expect(first(sealStream(body.subarray(0, -1), sealed), sealed)).toBe('truncated');
   });
@@ -416,7 +416,7 @@ describe('a push/pull stream', () => {
 });
 
 describe('tags', () => {
-  it('are 0xFF and a map of text, sorted', () => {
+  it('are 0xFF followed by a sorted map of strings', () => {
     expect(hex(encodeTags({ ta: 'h:1', dc: 'eu' }))).toBe(
       `ff82a2${ascii('dc')}a2${ascii('eu')}a2${ascii('ta')}a3${ascii('h:1')}`,
     );
@@ -424,14 +424,14 @@ describe('tags', () => {
     expect(encodeTags({})).toEqual(noBytes);
   });
 
-  it('of an old peer are its role; of a strange one, none', () => {
+  it('of an old peer become its role, and unrecognised ones are empty', () => {
     expect(decodeTags(new TextEncoder().encode('web'))).toEqual({ role: 'web' });
     expect(decodeTags(noBytes)).toEqual({});
     expect(decodeTags(unhex('ff 82 a1'))).toEqual({});
     expect(decodeTags(unhex('c3 28'))).toEqual({});
   });
 
-  it('cannot reach into objects', () => {
+  it('cannot pollute object prototypes', () => {
     const tags = decodeTags(encodeTags(JSON.parse('{"__proto__":"x","a":"b"}') as Record<string, string>));
     expect(Object.getPrototypeOf(tags)).toBe(Object.prototype);
     expect(Object.keys(tags).sort()).toEqual(['__proto__', 'a']);

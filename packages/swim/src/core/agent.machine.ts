@@ -1,8 +1,8 @@
 /**
- * The life of this member in the pool: it starts, joins, defends itself against accusations, and leaves.
+ * The lifecycle of this member in the pool: it starts, joins, refutes accusations, and leaves.
  *
  * Only a running member refutes (SWIM 4.2). Once it leaves, claims of its death are true and are not refuted, and late claims that
- * it is alive are not repeated.
+ * it is alive are not rebroadcast.
  */
 import { type Address, effect } from '@cluster/core';
 import { setup } from 'xstate';
@@ -10,7 +10,7 @@ import { setup } from 'xstate';
 export type AgentEvent =
   | { readonly type: 'START' }
   | { readonly type: 'JOIN' }
-  /** One seed has answered or failed; `remaining` seeds have done neither yet. */
+  /** One seed has responded or failed; `remaining` seeds have done neither yet. */
   | { readonly type: 'SEED_SETTLED'; readonly remaining: number }
   | { readonly type: 'JOIN_ABORTED' }
   /** Another member claims that this one is suspect or dead. */
@@ -29,7 +29,7 @@ export type AgentEvent =
   | { readonly type: 'LEAVE_SPREAD' }
   | { readonly type: 'STOP' };
 
-/** A member from its start to its end. */
+/** The lifecycle of a member. */
 export const agentMachine = setup({
   types: { events: {} as AgentEvent },
   actions: {

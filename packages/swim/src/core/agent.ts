@@ -114,7 +114,7 @@ export class Agent {
     if (this.#attempt?.join === join) this.#machine.send({ type: 'JOIN_ABORTED' }, nowMs, out);
   }
 
-  /** @param failure null when the seed has answered. */
+  /** @param failure null when the seed has responded. */
   seedSettled(failure: SeedFailure | null, nowMs: number, out: Out): void {
     const attempt = this.#attempt;
     if (attempt === null) return;
@@ -129,7 +129,7 @@ export class Agent {
   handleClaim(claim: Claim, nowMs: number, out: Out): RejectReason | undefined {
     const known = this.#incarnation.current;
     const { incarnation } = claim;
-    // At the end of the range nobody could refute any more, so a claim must stay below it.
+    // A claim at the end of the range could not be refuted, so it must stay below that.
     const ceiling = Math.min(known + this.#context.options.config.incarnationJumpMax, incarnationMax - 1);
     if (incarnation > ceiling) return 'incarnation';
     if (claim.type === 'alive') {
@@ -166,7 +166,7 @@ export class Agent {
     this.#machine.send({ type: 'STOP' }, nowMs, out);
   }
 
-  /** Ends the leave once its news has been sent often enough. Called after each input. */
+  /** Completes the leave once its broadcast has been sent often enough. Called after each input. */
   checkLeaving(nowMs: number, out: Out): void {
     const isSpread = this.#machine.in('leaving') && !this.#parts.gossip.has(this.#context.self.name);
     if (isSpread) this.#machine.send({ type: 'LEAVE_SPREAD' }, nowMs, out);
@@ -271,7 +271,7 @@ export class Agent {
     }
   }
 
-  /** Reports each address once per `nameReclaimMs`. A ping then finds out whether a member answers there, one address at a time. */
+  /** Reports each address once per `nameReclaimMs`. A ping then checks whether a member responds there, one address at a time. */
   #reportConflict(address: Address, nowMs: number, out: Out): void {
     const { nameReclaimMs } = this.#context.options.config;
     const known = this.#rival;
@@ -316,7 +316,7 @@ export class Agent {
     this.#parts.gossip.spread(this.#claim(), out);
   }
 
-  /** Reserves the next block of incarnations when half of this one is used, or at once when a refutation waits for it. */
+  /** Reserves the next block of incarnations when half of this one is used, or immediately when a refutation waits for it. */
   #reserveAhead(out: Out): void {
     const { current, reserved, wanted } = this.#incarnation.checkpoint();
     const isLow = reserved < incarnationMax && reserved - current < incarnationBlock / 2;

@@ -1,7 +1,7 @@
 /**
- * The queue of messages to gossip. The order is: fewest transmissions, then largest, then newest, so that fresh news goes first and
- * packets are filled. A claim about a member replaces the older claim about it. When the queue is full, it drops the message that was
- * sent most often.
+ * The gossip broadcast queue. The order is: fewest transmissions, then largest, then newest, so that fresh updates go first and
+ * packets are filled. A claim about a member replaces the older claim about it. When the queue is full, it drops the message that
+ * was sent most often.
  *
  * Deviation: user events go oldest first instead of largest first. They expire when newer ones overtake them, so none may starve.
  */

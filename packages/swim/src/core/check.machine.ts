@@ -1,8 +1,8 @@
 /**
- * Checks whether a member answers at an address: the address is pinged a few times before this member relies on it.
+ * Checks whether a member responds at an address: the address is pinged a few times before this member relies on it.
  *
- * memberlist admits every member that reaches it over TCP, and finds out later that the newcomer's UDP address is blocked, wrong or
- * another member's. The newcomer then flaps between alive and dead in every table of the pool (memberlist #45).
+ * memberlist admits every member that reaches it over TCP, and finds out later that the joiner's UDP address is blocked, wrong or
+ * another member's. The joiner then flaps between alive and dead in every member table of the pool (memberlist #45).
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
@@ -11,7 +11,7 @@ export type CheckEvent =
   | { readonly type: 'ANSWERED' }
   | { readonly type: 'UNANSWERED'; readonly attemptsLeft: number };
 
-/** Checks whether one member answers at an address. */
+/** Checks whether one member responds at an address. */
 export const checkMachine = setup({
   types: { events: {} as CheckEvent },
   actions: {

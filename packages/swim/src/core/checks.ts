@@ -1,4 +1,4 @@
-/** Checks of addresses: of newcomers, of other processes with our name, and of members that left and are claimed to be elsewhere. */
+/** Address checks: of joining members, of other processes with our name, and of members that left and are claimed to be elsewhere. */
 import {
   type ActionOf,
   type Address,
@@ -66,7 +66,7 @@ export class Checks {
   }
 
   /**
-   * Checks whether a member that left still answers at its old address. Among several claims that it is elsewhere, only the newest
+   * Checks whether a member that left still responds at its old address. Among several claims that it is elsewhere, only the newest
    * waits for the result. @returns whether a new check began.
    */
   beginOldPlace(place: OldPlace, nowMs: number, out: Out): boolean {
@@ -90,7 +90,7 @@ export class Checks {
     this.#states.add(String(seqNo), nowMs, out);
   }
 
-  /** @returns whether the ack answered a check. */
+  /** @returns whether the ack belonged to a check. */
   ackReceived(seqNo: number, nowMs: number, out: Out): boolean {
     if (!this.#rows.has(String(seqNo))) return false;
     this.#states.send(String(seqNo), { type: 'ANSWERED' }, nowMs, out);

@@ -5,12 +5,13 @@ import type { Alive, Claim, PeerRecord } from './messages.ts';
 const aliveClaims = new WeakMap<PeerRecord, Alive>();
 
 /**
- * The claim that a peer's record makes. A member that is dead for the peer becomes only suspect here: the peer may have been wrong or
- * cut off, and the accused member can refute.
+ * The claim that a peer's record makes. A member that is dead for the peer becomes only suspect here: the peer may have been wrong
+ * or partitioned, and the accused member can refute.
  *
- * Deviation: memberlist accuses in the name of the member that reads the record. After a partition, many members read the same list at
- * once. They would count as independent accusers, and all suspicions would end before the refutations arrive. None of these readers has
- * probed the accused, so the accusation carries the name of the accused itself: it counts once, however often it is repeated.
+ * Deviation: memberlist accuses in the name of the member that reads the record. After a partition, many members read the same list
+ * concurrently. They would count as independent accusers, and all suspicions would expire before the refutations arrive. None of
+ * these readers has probed the accused, so the accusation carries the name of the accused itself: it counts once, however often it
+ * is repeated.
  */
 export function claimOf(record: PeerRecord): Claim {
   const { name: node, incarnation, state } = record;

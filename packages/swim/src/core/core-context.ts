@@ -16,7 +16,7 @@ export interface CoreOptions {
   readonly bytesOf: (message: Message) => number;
   /** Bytes that label, encryption and checksum add to a packet. */
   readonly envelopeBytes: number;
-  /** Whether packets have checksums. Encrypted ones do not need them, because the cipher's tag detects damage. */
+  /** Whether packets have checksums. Encrypted ones do not need them, because the cipher's tag detects corruption. */
   readonly checksums: boolean;
 }
 

@@ -1,11 +1,11 @@
 /**
- * Tells dead members that they are held dead, so that they refute if they are alive.
+ * Notifies dead members that they were declared dead, so that they refute if they are alive.
  *
- * When one dead member comes back, the network to other dead members may work again as well. So for a while, one random dead member gets
- * the claim of its death in every probe period.
+ * When one dead member comes back, the network to other dead members may work again as well. So for a while, one random dead member
+ * is sent its dead claim in every probe period.
  *
- * Deviation: memberlist does not do this. When a partition heals, there are hundreds of refutations, and a member that misses one of them
- * holds a living member dead until the next push/pull. In a pool of a hundred that takes a minute and a half.
+ * Deviation: memberlist does not do this. When a partition heals, there are hundreds of refutations, and a member that misses one
+ * considers a live member dead until the next push/pull. In a pool of a hundred that takes a minute and a half.
  */
 import type { CheckpointOf, Sink } from '@cluster/core';
 import type { SwimEffect } from './effects.ts';
@@ -15,7 +15,7 @@ import type { CoreContext } from './core-context.ts';
 import { checksumVersion } from './prober.ts';
 import { protocolMax } from './versions.ts';
 
-/** Probe periods for which this goes on after a dead member came back. */
+/** Probe periods for which this continues after a dead member came back. */
 const periods = 30;
 
 export class DeathNotifier {

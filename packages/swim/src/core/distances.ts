@@ -1,8 +1,9 @@
 /**
- * Tells which members are in different datacenters, by the tag `datacenterTag`. Between them, the times of probes and suspicions are `wanTimes`
- * as long. A member without the tag is near to all.
+ * Determines which members are in different datacenters, by the tag `datacenterTag`. Between them, probe and suspicion timeouts are
+ * multiplied by `wanTimes`. A member without the tag is local to all.
  *
- * Deviation: Consul has a second pool for the WAN, with a second socket and a second list of members. Here there is one pool (decision 0034).
+ * Deviation: Consul has a second pool for the WAN, with a second socket and a second member list. Here there is one pool (decision
+ * 0034).
  */
 import type { SwimConfig } from '../config.ts';
 import { decodeTags } from '../wire/meta.ts';

@@ -3,7 +3,7 @@ import type { Address } from '@cluster/core';
 import type { MemberEventType, SavedPeer } from '../member.ts';
 import type { Message, PeerRecord, Ping, PushPull, RejectReason } from './messages.ts';
 
-/** The kind of a broadcast of the layer above. Intents are sent before queries, and queries before events. */
+/** The kind of an upper-layer broadcast. Intents are sent before queries, and queries before events. */
 export type UserRank = 'intent' | 'query' | 'event';
 
 /** An input of the core, as data. */
@@ -24,7 +24,7 @@ export type SwimInput =
     }
   | { readonly type: 'JOIN'; readonly join: number; readonly seeds: readonly Address[] }
   | { readonly type: 'JOIN_ABORTED'; readonly join: number }
-  /** A peer has opened a push/pull; `stream` is how it is answered. */
+  /** A peer has opened a push/pull; `stream` carries the response. */
   | {
       readonly type: 'EXCHANGE_ASKED';
       readonly stream: number;
@@ -41,7 +41,7 @@ export type SwimInput =
   | { readonly type: 'STREAM_PING'; readonly stream: number; readonly ping: Ping }
   | { readonly type: 'STREAM_PING_ANSWERED'; readonly seqNo: number }
   | { readonly type: 'STREAM_REJECTED'; readonly from: Address; readonly reason: RejectReason }
-  /** Members to put on record without gossip: see `SwimEngine.introduce`. */
+  /** Members to add to the table without gossip: see `SwimEngine.introduce`. */
   | { readonly type: 'INTRODUCED'; readonly members: readonly PeerRecord[] }
   /** The application has proof that a member is at this address. */
   | { readonly type: 'VOUCHED'; readonly name: string; readonly address: Address }
@@ -51,11 +51,11 @@ export type SwimInput =
   | { readonly type: 'DOUBTED'; readonly name: string }
   /** Members known before the last restart. */
   | { readonly type: 'REMEMBERED'; readonly peers: readonly SavedPeer[] }
-  /** Answers the effect `resolveSeeds`. */
+  /** The result of the effect `resolveSeeds`. */
   | { readonly type: 'SEEDS_RESOLVED'; readonly seeds: readonly Address[] }
   | { readonly type: 'TAGS_SET'; readonly meta: Uint8Array }
   | { readonly type: 'INCARNATION_STORED'; readonly reserved: number }
-  /** The layer above broadcasts a payload to all members. */
+  /** The upper layer broadcasts a payload to all members. */
   | {
       readonly type: 'USER_BROADCAST';
       readonly rank: UserRank;
@@ -65,13 +65,13 @@ export type SwimInput =
       /** Starts a gossip round now, instead of waiting for the next one. */
       readonly isUrgent?: boolean;
     }
-  /** The layer above sets the payload of every ack. */
+  /** The upper layer sets the payload of every ack. */
   | { readonly type: 'ACK_PAYLOAD_SET'; readonly payload: Uint8Array }
-  /** The layer above sends a payload to one member. */
+  /** The upper layer sends a payload to one member. */
   | { readonly type: 'USER_SEND'; readonly to: Address; readonly payload: Uint8Array }
-  /** The layer above knows that a member did not die, but left. */
+  /** The upper layer knows that a member did not die, but left. */
   | { readonly type: 'DECLARED_LEFT'; readonly name: string }
-  /** The layer above needs a push/pull before the next periodic one. */
+  /** The upper layer needs a push/pull before the next periodic one. */
   | { readonly type: 'SYNC_REQUESTED' }
   | { readonly type: 'LEAVE' }
   | { readonly type: 'STOP' };
@@ -89,7 +89,7 @@ export interface MemberRecord extends Omit<PeerRecord, 'vsn'> {
   readonly stateChangedMs: number;
 }
 
-/** An effect that the core asks for, as data. */
+/** An effect that the core requests, as data. */
 export type SwimEffect =
   /** Send one packet. The messages fit into it. */
   | {
@@ -124,15 +124,15 @@ export type SwimEffect =
       readonly failures: readonly SeedFailure[];
       readonly aborted: boolean;
     }
-  /** This member has left, or another join is under way. */
+  /** This member has left, or another join is in progress. */
   | { readonly type: 'joinRefused'; readonly join: number; readonly hasLeft: boolean }
   /** This member is back in its pool, through a member that it knew before the restart. */
   | { readonly type: 'rejoined' }
-  /** All other members have gone. Resolve the seeds of our last join anew. */
+  /** All other members are gone. Resolve the seeds of our last join again. */
   | { readonly type: 'resolveSeeds' }
   /** Other members have our name on record at another address, possibly our own from before a restart. */
   | { readonly type: 'knownElsewhere'; readonly address: Address }
-  /** Another process answers to our name at this address. */
+  /** Another process responds under our name at this address. */
   | { readonly type: 'rivalAnswered'; readonly address: Address }
   | { readonly type: 'leaveFinished' }
   | {

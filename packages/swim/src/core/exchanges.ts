@@ -17,9 +17,9 @@ export interface Exchange {
   readonly purpose: ExchangePurpose;
   /** The protocol versions that we announced in this exchange. */
   readonly vsn: Uint8Array;
-  /** Whether this exchange repeats an earlier one with other versions. */
+  /** Whether this exchange retries an earlier one with other versions. */
   readonly isRepeated: boolean;
-  /** Whether this member knew no other when it began the exchange. So the peer was told of no other. */
+  /** Whether this member knew no other member when it began the exchange, and so sent the peer none. */
   readonly wasAlone: boolean;
 }
 
@@ -40,7 +40,7 @@ export class Exchanges {
     const records = this.#records();
     const wasAlone = records.length === 1;
     this.#open.set(exchange, { to, purpose, vsn: this.#self.vsn, isRepeated, wasAlone });
-    // A member for which all others are dead was probably cut off itself. It accuses only the peer, which refutes at once.
+    // A member that sees all others as dead was probably partitioned itself. It accuses only the peer, which refutes immediately.
     const members =
       purpose === 'search'
         ? records.filter(({ name, address }) => name === this.#self.name || sameAddress(address, to))

@@ -1,4 +1,4 @@
-/** Dissemination: queued claims are added to every packet that has room (SWIM 4.1), and are sent in gossip rounds of their own. */
+/** Dissemination: queued claims are piggybacked on every packet that has room (SWIM 4.1), and are sent in dedicated gossip rounds. */
 import type { Address, CheckpointOf, Sink } from '@cluster/core';
 import { type Broadcast, Broadcasts } from './broadcasts.ts';
 import type { SwimEffect, UserRank } from './effects.ts';
@@ -14,7 +14,7 @@ const partsMax = 255;
 /** In the order in which their broadcasts are sent. */
 const ranks: readonly UserRank[] = ['intent', 'query', 'event'];
 
-/** The queue of membership claims, and the queues of the layer above, by rank. */
+/** The queue of membership claims, and the upper layer's queues, by rank. */
 export type QueueName = 'claim' | UserRank;
 
 export class Gossip {
@@ -56,7 +56,7 @@ export class Gossip {
     if (dropped) out.emit({ type: 'countDroppedBroadcast' });
   }
 
-  /** Queues a payload of the layer above. */
+  /** Queues an upper-layer payload. */
   spreadUser(rank: UserRank, name: string, payload: Uint8Array, out: Sink<SwimEffect>): void {
     const { config, bytesOf, envelopeBytes } = this.#context.options;
     const message = { type: 'user', payload } as const;

@@ -1,7 +1,7 @@
 import type { CheckpointOf } from '@cluster/core';
 
 export const incarnationMax = 0xffff_ffff;
-// A node refutes only a few times in its life, and rarely several times in a minute.
+// A node refutes only a few times in its lifetime, and rarely several times in a minute.
 export const incarnationBlock = 64;
 
 /** The last number of the block to reserve when `next` is to be used. */
@@ -34,7 +34,7 @@ export class OwnIncarnation {
     return true;
   }
 
-  /** Incarnations up to `end` are reserved now. @returns whether the wanted incarnation is in use thereby. */
+  /** Incarnations up to `end` are reserved now. @returns whether that put the wanted incarnation into use. */
   reserve(end: number): boolean {
     this.#reserved = Math.max(this.#reserved, end);
     if (this.#wanted === null || this.#wanted > this.#reserved) return false;

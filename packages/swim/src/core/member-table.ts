@@ -118,7 +118,7 @@ export class MemberRow implements MemberData {
     this.#columns.incarnations[this.#at] = incarnation;
   }
 
-  /** A copy of the machine's state, so that members can be counted without asking the machine. */
+  /** A copy of the machine's state, so that members can be counted without querying the machine. */
   get state(): PeerState {
     return this.#columns.states[this.#at] as PeerState;
   }
@@ -164,7 +164,7 @@ export class MemberRow implements MemberData {
     else this.#columns.vouchedAddresses.set(this.name, address);
   }
 
-  /** Takes over the member's own description. */
+  /** Adopts the member's own description. */
   describe(address: Address, meta: Uint8Array, vsn: Uint8Array): void {
     this.#columns.addresses[this.#at] = address;
     this.#columns.metas[this.#at] = meta;

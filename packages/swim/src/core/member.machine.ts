@@ -1,9 +1,9 @@
 /**
- * What we believe of one other member (SWIM 4.2: the suspicion subprotocol and its incarnation numbers).
+ * The local view of one other member (SWIM 4.2: the suspicion subprotocol and its incarnation numbers).
  *
- * The machine has no context: incarnation, address and accusers are columns of the member table, and each event carries the few facts
- * that a decision needs. Only the incarnation decides whether a claim is believed: `alive` must be newer than the known incarnation,
- * `suspect` and `dead` at least as new. So the order in which gossip arrives does not matter.
+ * The machine has no context: incarnation, address and accusers are columns of the member table, and each event carries the few
+ * facts that a decision needs. Only the incarnation decides whether a claim is accepted: `alive` must be newer than the known
+ * incarnation, `suspect` and `dead` at least as new. So the order in which gossip arrives does not matter.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
@@ -24,7 +24,7 @@ export type MemberEvent =
       /** The claimed address differs, and the application has proof that the member is there. */
       readonly vouched: boolean;
     }
-  /** The member has left, yet a process still answers to its name at the address on record. `claim` names another address. */
+  /** The member has left, yet a process still responds under its name at the recorded address. `claim` names another address. */
   | { readonly type: 'OLD_PLACE_ANSWERED'; readonly claim: Alive }
   | { readonly type: 'OLD_PLACE_SILENT'; readonly claim: Alive }
   | {
@@ -60,20 +60,20 @@ const acceptAlive = (notice: MemberNotice) => ({
   params: ({ event }: { event: { claim: Alive } }) => ({ claim: event.claim, notice }),
 });
 
-/** The state of another member as this one believes it: alive, suspect, dead or left. */
+/** The local view of another member's state: alive, suspect, dead or left. */
 export const memberMachine = setup({
   types: { events: {} as MemberEvent },
   actions: {
-    /** Takes over the claim's record and gossips it. `notice` is the event to report if the record differs. */
+    /** Adopts the claim's record and gossips it. `notice` is the event to report if the record differs. */
     acceptAlive: effect<{ claim: Alive; notice: MemberNotice }>(),
     reportConflict: effect<{ claim: Alive }>(),
-    /** Pings the old address. Answered by OLD_PLACE_ANSWERED or OLD_PLACE_SILENT, or not at all when too many checks are open. */
+    /** Pings the old address. Results in OLD_PLACE_ANSWERED or OLD_PLACE_SILENT, or in neither when too many checks are open. */
     askOldPlace: effect<{ claim: Alive }>(),
     startSuspicion: effect<{ claim: Suspect }>(),
     confirmSuspicion: effect<{ claim: Suspect }>(),
     acceptDeath: effect<{ claim: Dead }>(),
     acceptLeave: effect<{ claim: Dead }>(),
-    /** The suspicion has run out, so this member declares the death itself. */
+    /** The suspicion has timed out, so this member declares the suspect dead itself. */
     declareDead: effect(),
     forget: effect(),
   },
@@ -140,7 +140,8 @@ export const memberMachine = setup({
           { guard: 'nameIsTaken', actions: withClaim('reportConflict') },
           { guard: 'claimIsNewerOrAddressDiffers', target: 'alive', actions: acceptAlive('Joined') },
         ],
-        // Members that missed the leave took the silence for a death. The leave wins, so that all members end in the same state.
+        // Members that missed the leave mistook the silence for a failure. The leave wins, so that all members end in the same
+        // state.
         LEFT_HEARD: { guard: 'claimIsNotOlder', target: 'left', actions: withClaim('acceptLeave') },
         REAP_DUE: { target: 'reaped', actions: 'forget' },
         // SUSPECT_HEARD, DEAD_HEARD: the member is dead already.
@@ -151,8 +152,8 @@ export const memberMachine = setup({
         'It has left. Its name is free for another address as soon as the old one stops responding.',
       on: {
         ALIVE_HEARD: [
-          // Deviation: memberlist believes the new address at once. One packet with a forged leave and a forged address would then take
-          // over the name, and the true member's claims would come from an address that differs from the one on record.
+          // Deviation: memberlist accepts the new address immediately. One packet with a forged leave and a forged address would
+          // then take over the name, and the true member's claims would come from an address that differs from the recorded one.
           { guard: 'nameIsTaken', actions: withClaim('askOldPlace') },
           { guard: 'claimIsNewerOrAddressDiffers', target: 'alive', actions: acceptAlive('Joined') },
         ],

@@ -1,4 +1,4 @@
-/** The other members. Each has a row in the member table, and a state machine that decides which claims are believed. */
+/** The other members. Each has a row in the member table, and a state machine that decides which claims are accepted. */
 import {
   type ActionOf,
   type Address,
@@ -110,16 +110,17 @@ export class Membership {
     if (reason !== undefined) return reason;
     if (row === undefined) {
       if (claim.type === 'alive') return this.#admit(claim, nowMs, out, isNews);
-      // The death of an unknown member is no news: recording it would only bring forgotten members back. But a forgotten member that
+      // Ignores the death of an unknown member: recording it would only bring forgotten members back. But a forgotten member that
       // has left need not be searched for any more.
       if (claim.type === 'dead' && claim.from === claim.node) this.forgotten.remove(claim.node);
       return undefined;
     }
-    if (!isOldNews(row, claim)) this.#states.send(claim.node, this.#eventOf(row, claim, nowMs), nowMs, out);
+    if (!isStaleClaim(row, claim))
+      this.#states.send(claim.node, this.#eventOf(row, claim, nowMs), nowMs, out);
     return undefined;
   }
 
-  /** Puts a member on record without gossip. A member that is on record stays as it is. @returns why the claim was refused, if it was. */
+  /** Adds a member to the table without gossip. A known member stays unchanged. @returns why the claim was refused, if it was. */
   introduce(claim: Alive, nowMs: number, out: Out): RejectReason | undefined {
     if (this.#rows.find(claim.node) !== undefined) return undefined;
     return this.#refusalOf(claim, undefined) ?? this.#admit(claim, nowMs, out, false);
@@ -130,22 +131,25 @@ export class Membership {
     this.handleClaim({ type: 'suspect', incarnation, node, from: this.#context.self.name }, nowMs, out);
   }
 
-  /** The layer above knows that the member did not die, but left. */
+  /** The upper layer knows that the member did not die, but left. */
   declareLeft(name: string, nowMs: number, out: Out): void {
     const incarnation = this.#rows.find(name)?.incarnation ?? 0;
     this.handleClaim({ type: 'dead', incarnation, node: name, from: name }, nowMs, out);
   }
 
-  /** Somebody has decided that this member will not come back. Only a member that is dead, or has left, is forgotten. */
+  /** The application has decided that this member will not come back. Only a member that is dead, or has left, is forgotten. */
   forgetNow(name: string, nowMs: number, out: Out): void {
     this.forgotten.remove(name);
     if (!this.isIn(name, 'dead', 'left')) return;
-    // Nobody searches for a member that has left.
+    // A member that has left is never searched for.
     this.declareLeft(name, nowMs, out);
     this.#states.send(name, { type: 'REAP_DUE' }, nowMs, out);
   }
 
-  /** The application has proof of this address. The member's claim from there is believed at once, whether it has arrived or is yet to. */
+  /**
+   * The application has proof of this address. The member's claim from there is accepted immediately, whether it has already arrived
+   * or comes later.
+   */
   vouch(name: string, address: Address, nowMs: number, out: Out): void {
     const row = this.#rows.find(name);
     if (row === undefined || sameAddress(row.address, address)) return;
@@ -155,7 +159,7 @@ export class Membership {
       this.#states.send(name, this.#eventOf(row, rival, nowMs), nowMs, out);
   }
 
-  /** The check of the old address is over. @param isThere whether a process answered to the member's name. */
+  /** The check of the old address has ended. @param isThere whether a process responded under the member's name. */
   oldPlaceChecked({ incarnation, claim }: OldPlace, isThere: boolean, nowMs: number, out: Out): void {
     if (this.#rows.find(claim.node)?.incarnation !== incarnation) return;
     const type = isThere ? 'OLD_PLACE_ANSWERED' : 'OLD_PLACE_SILENT';
@@ -282,9 +286,9 @@ export class Membership {
    * Whether a death is reported before the member had time to refute, as far as this member knows. The report then only counts as an
    * accusation.
    *
-   * Deviation: memberlist believes such a report at once. But a member whose packets get lost suspects others without their knowledge, and
-   * has declared them dead by the time its packets arrive again. With packets lost for 20 s at a time, the whole pool declared
-   * some healthy members dead each time (Rapid, ATC 2018, section 7).
+   * Deviation: memberlist accepts such a report immediately. But a member whose packets get lost suspects others without their
+   * knowledge, and has declared them dead by the time its packets arrive again. With packets lost for 20 s at a time, the whole pool
+   * declared some healthy members dead each time (Rapid, ATC 2018, section 7).
    */
   #isTooEarly(row: MemberRow, { incarnation, node, from }: Dead, nowMs: number): boolean {
     if (this.#context.options.config.deathNeedsSuspicion === false) return false;
@@ -292,12 +296,15 @@ export class Membership {
     if (suspicion === null || incarnation > row.incarnation) return true;
     // An accusation in the name of the accused does not come from a probe: see `claimOf`.
     const isAlone = suspicion.accusers.every((accuser) => accuser === from || accuser === node);
-    // Accusers afar may all be behind one broken link, and their claims arrive together when it works again.
+    // Accusers in other datacenters may all be behind one broken link, and their claims arrive together when it recovers.
     const needsTime = isAlone || suspicion.isFromAfar === true;
     return needsTime && nowMs - suspicion.startedAtMs < suspicion.bounds.minMs;
   }
 
-  /** Its length depends on how far the accuser is from the accused, not on where we are. So all members agree on a death at the same time. */
+  /**
+   * Its timeout depends on the distance between accuser and accused, not on our location. So all members agree on a death at the
+   * same time.
+   */
   #suspicionOf(row: MemberRow, { from }: Suspect, nowMs: number): Suspicion {
     const { distances, options, self } = this.#context;
     const begun = { startedAtMs: nowMs, accusers: [from] };
@@ -331,7 +338,7 @@ export class Membership {
       case 'askOldPlace': {
         const { claim } = action.params;
         const isKnownRival = row.rival !== null && sameAddress(row.rival.address, claim.address);
-        // Gossiped before it is believed, so that all members check the old address at the same time.
+        // Gossiped before it is accepted, so that all members check the old address at the same time.
         const { address, incarnation } = row;
         const isAsked = this.#parts.askOldPlace({ address, incarnation, claim }, nowMs, out);
         if (isAsked && !isKnownRival) this.#parts.spread(claim, out);
@@ -432,14 +439,14 @@ export class Membership {
   }
 }
 
-/** The first accuser near the accused begins the suspicion anew, with the shorter times of a datacenter. */
+/** The first accuser near the accused restarts the suspicion, with the shorter timeouts used within a datacenter. */
 const withAccuser = (known: Suspicion | null, fresh: Suspicion): Suspicion =>
   known === null || (known.isFromAfar === true && fresh.isFromAfar !== true)
     ? fresh
     : confirm(known, fresh.accusers[0] as string);
 
 /** Most claims only repeat the record on file. No state of the machine acts on such a claim, so the machine is skipped. */
-const isOldNews = (row: MemberRow, claim: Claim): boolean =>
+const isStaleClaim = (row: MemberRow, claim: Claim): boolean =>
   claim.type === 'alive' && claim.incarnation <= row.incarnation && sameAddress(row.address, claim.address);
 
 export const recordOf = ({

@@ -1,7 +1,7 @@
 /** The decoded messages of memberlist's protocol, version 5. */
 import type { Address } from '@cluster/core';
 
-/** The sender of a ping, and the address for the answer. Very old peers do not send it; they are answered at the packet's source. */
+/** The sender of a ping, and the address for the ack. Very old peers do not send it; their acks go to the packet's source. */
 export interface PingSource {
   readonly address: Address;
   readonly node: string;
@@ -20,7 +20,7 @@ export interface IndirectPing {
   readonly seqNo: number;
   readonly target: Address;
   readonly node: string;
-  /** Whether the sender wants a nack when the target does not answer (Lifeguard). */
+  /** Whether the sender wants a nack when the target does not respond (Lifeguard). */
   readonly nack: boolean;
   readonly source: PingSource | null;
 }

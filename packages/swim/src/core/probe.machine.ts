@@ -1,8 +1,9 @@
 /**
  * The failure detector: one member is probed in each protocol period (SWIM 3.1).
  *
- * A round pings the target directly. When no answer comes in time, a few other members are asked to ping it, and this member tries TCP.
- * Any answer before the end of the period counts. The period grows while this member is slow itself (Lifeguard, LHA-Probe).
+ * A round pings the target directly. If no ack arrives in time, a few other members are asked to ping it (indirect probes), and this
+ * member tries TCP. Any ack before the end of the period counts. The period grows while this member is slow itself (Lifeguard,
+ * LHA-Probe).
  */
 import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';
@@ -18,7 +19,7 @@ export interface ProbeRound {
 interface ProbeContext extends ProbeRound {
   /** Time to wait until the next period begins. */
   readonly restMs: number;
-  /** Number of relays that reported no answer either. */
+  /** Number of relays that sent a nack. */
   readonly nacks: number;
   readonly answeredOverStream: boolean;
 }
@@ -34,7 +35,7 @@ export type ProbeEvent =
 
 const pingOfRound = ({ context: { target, seqNo } }: { context: ProbeContext }) => ({ target, seqNo });
 
-/** An answer ends the round, whether it came directly or through another member. */
+/** An ack ends the round, whether it came directly or through another member. */
 const answered = {
   guard: 'isOfThisRound',
   target: 'waiting',
@@ -50,11 +51,11 @@ const answered = {
   ],
 } as const;
 
-/** One probe: direct, then through others. */
+/** One probe: direct, then indirect. */
 export const probeMachine = setup({
   types: { context: {} as ProbeContext, events: {} as ProbeEvent },
   actions: {
-    /** Answered by TARGET_CHOSEN or NOBODY_TO_PROBE. */
+    /** Results in TARGET_CHOSEN or NOBODY_TO_PROBE. */
     chooseTarget: effect(),
     sendPing: effect<{ target: string; seqNo: number }>(),
     askOthers: effect<{ target: string; seqNo: number }>(),
@@ -108,7 +109,7 @@ export const probeMachine = setup({
     waiting: {
       description: 'No probe is in flight, and the next period has not started.',
       after: { restOfPeriod: 'choosing' },
-      // ACK_RECEIVED: a late answer to a round that is over.
+      // ACK_RECEIVED: a late ack for a finished round.
     },
     choosing: {
       description: 'A period begins; the next member of the round-robin is being chosen (SWIM 4.3).',

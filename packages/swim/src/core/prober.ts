@@ -1,7 +1,7 @@
 /**
- * Probing: this member's own rounds, its answers to the probes of others, and its probes on behalf of others.
+ * Probing: this member's own rounds, its acks to other members' probes, and its indirect probes on their behalf.
  *
- * Members of other datacenters are probed in slower rounds of their own. So a slow or broken link to them delays no probe of a neighbour.
+ * Members of other datacenters are probed in separate, slower rounds. So a slow or broken link to them delays no local probe.
  */
 import {
   type ActionOf,
@@ -34,7 +34,7 @@ type Out = Sink<SwimEffect>;
 interface Relay {
   readonly seqNo: number;
   readonly replyTo: Address;
-  /** Whether the requester still has to get a nack when no answer comes. */
+  /** Whether the requester still has to get a nack if no ack arrives. */
   nack: boolean;
   /** The target is in another datacenter. */
   readonly isFar: boolean;
@@ -50,11 +50,11 @@ interface Rounds {
 
 const relayTimer = 'relay/';
 const farName = 'farProbe';
-// A nack is sent after this share of the time that the requester has left. A nack that arrives after the end of the requester's period
-// counts as missing, and the requester would take itself for slow whenever it probes a dead member (Lifeguard, LHA-Probe).
-// Deviation: memberlist waits for a whole ping timeout, which is all the time left by its defaults and ours.
+// A nack is sent after this fraction of the requester's remaining time. A nack that arrives after the end of the requester's period
+// counts as missing, and the requester would consider itself slow whenever it probes a dead member (Lifeguard, LHA-Probe).
+// Deviation: memberlist waits for a full ping timeout, which is all the time left by its defaults and ours.
 const nackShare = 0.8;
-// Protocol versions from which a peer answers TCP pings, sends nacks and reads checksums.
+// Minimum protocol versions for TCP pings, nacks and checksums.
 const streamPingVersion = 3;
 const nackVersion = 4;
 export const checksumVersion = 5;
@@ -74,14 +74,14 @@ export class Prober {
   #nextSeqNo: number;
   #health = 0;
   #answerPayload = noBytes;
-  /** Payload of every ack that this member sends, set by the layer above. */
+  /** Payload of every ack that this member sends, set by the upper layer. */
   ackPayload = noBytes;
 
   constructor(context: CoreContext, members: Membership, gossip: Gossip) {
     this.#context = context;
     this.#members = members;
     this.#gossip = gossip;
-    // A random start, so that an answer to a ping from before a restart does not match a new one.
+    // A random start, so that an ack for a ping from before a restart does not match a new one.
     this.#nextSeqNo = context.prng.u32();
     this.#near = this.#makeRounds('probe');
   }
@@ -97,7 +97,7 @@ export class Prober {
     return rounds;
   }
 
-  /** Local health score: 0 is well; the probe period grows by one period for each point. */
+  /** Local health score: 0 is healthy; the probe period grows by one period for each point. */
   get health(): number {
     return this.#health;
   }
@@ -121,7 +121,7 @@ export class Prober {
   }
 
   stop(nowMs: number, out: Out): void {
-    this.#tell({ type: 'STOP' }, nowMs, out);
+    this.#sendToMachines({ type: 'STOP' }, nowMs, out);
     this.#far = null;
   }
 
@@ -131,8 +131,8 @@ export class Prober {
     else this.#members.order.bringForward(name);
   }
 
-  /** Each machine knows the answers to its own round by their number. */
-  #tell(event: ProbeEvent, nowMs: number, out: Out): void {
+  /** Each machine recognises the acks for its own round by their sequence number. */
+  #sendToMachines(event: ProbeEvent, nowMs: number, out: Out): void {
     this.#near.machine.send(event, nowMs, out);
     this.#far?.machine.send(event, nowMs, out);
   }
@@ -151,11 +151,11 @@ export class Prober {
       return (
         this.#near.machine.fire(timer, nowMs, out) || this.#far?.machine.fire(timer, nowMs, out) === true
       );
-    this.#relayUnanswered(Number(timer.slice(relayTimer.length)), out);
+    this.#relayTimedOut(Number(timer.slice(relayTimer.length)), out);
     return true;
   }
 
-  /** Answers a ping. A ping for another name gets no answer, because that member is not here. */
+  /** Acks a ping. A ping for another name gets no ack, because that member is not here. */
   answer(ping: Ping, from: Address, out: Out): void {
     if (!this.isForUs(ping)) return;
     const ack: Message = { type: 'ack', seqNo: ping.seqNo, payload: this.ackPayload };
@@ -163,8 +163,8 @@ export class Prober {
   }
 
   /**
-   * A member that pings us, and is dead or left on our record, gets that claim with the answer, so that it can refute (foca's TurnUndead).
-   * Gossip alone reaches only members that died recently, and no member that left.
+   * A member that pings us while we record it as dead or left gets that claim with the ack, so that it can refute (foca's
+   * TurnUndead). Gossip alone reaches only members that died recently, and no member that left.
    */
   #deathOf(source: PingSource | null): readonly Message[] {
     const row = source === null ? undefined : this.#members.find(source.node);
@@ -192,7 +192,7 @@ export class Prober {
   }
 
   /**
-   * Pings a member at an address; the caller of `takeSeqNo` handles the answer. The packet carries no gossip, because the process there
+   * Pings a member at an address; the caller of `takeSeqNo` handles the ack. The packet carries no gossip, because the process there
    * may not be a member.
    */
   ping(to: Address, node: string, seqNo: number, out: Out): void {
@@ -203,7 +203,7 @@ export class Prober {
     const relay = this.#relays.get(seqNo);
     if (relay === undefined) {
       this.#answerPayload = payload;
-      return this.#tell({ type: 'ACK_RECEIVED', seqNo, atMs: nowMs }, nowMs, out);
+      return this.#sendToMachines({ type: 'ACK_RECEIVED', seqNo, atMs: nowMs }, nowMs, out);
     }
     this.#relays.delete(seqNo);
     out.emit({ type: 'cancelTimer', timer: `${relayTimer}${seqNo}` });
@@ -211,11 +211,11 @@ export class Prober {
   }
 
   nackReceived(seqNo: number, nowMs: number, out: Out): void {
-    this.#tell({ type: 'NACK_RECEIVED', seqNo }, nowMs, out);
+    this.#sendToMachines({ type: 'NACK_RECEIVED', seqNo }, nowMs, out);
   }
 
   answeredOverStream(seqNo: number, nowMs: number, out: Out): void {
-    this.#tell({ type: 'STREAM_ANSWERED', seqNo }, nowMs, out);
+    this.#sendToMachines({ type: 'STREAM_ANSWERED', seqNo }, nowMs, out);
   }
 
   checkpoint() {
@@ -250,7 +250,7 @@ export class Prober {
   }
 
   #perform(rounds: Rounds, action: ActionOf<typeof probeMachine>, nowMs: number, out: Out): void {
-    // Silence from afar does not mean that this member is slow.
+    // Silence from another datacenter does not mean that this member is slow.
     const isNear = rounds === this.#near;
     switch (action.type) {
       case 'chooseTarget':
@@ -258,7 +258,7 @@ export class Prober {
       case 'sendPing':
         return this.#sendPing(rounds, action.params.target, action.params.seqNo, out);
       case 'askOthers':
-        return this.#askOthers(rounds, action.params.target, action.params.seqNo, out);
+        return this.#probeIndirectly(rounds, action.params.target, action.params.seqNo, out);
       case 'reportAnswer': {
         const { target, roundTripMs } = action.params;
         this.adjustHealth(-1);
@@ -352,7 +352,7 @@ export class Prober {
     const row = this.#members.row(target);
     rounds.incarnation = row.incarnation;
     const messages: Message[] = [this.#ping(seqNo, target)];
-    // A suspected member learns of the suspicion with the ping, so that it can refute at once (Lifeguard, buddy system).
+    // A suspected member learns of the suspicion with the ping, so that it can refute immediately (Lifeguard, buddy system).
     if (row.state === 'suspect' && this.#context.options.config.buddySystem)
       messages.push({
         type: 'suspect',
@@ -363,13 +363,13 @@ export class Prober {
     this.#gossip.send(row.address, messages, false, out);
   }
 
-  #askOthers(rounds: Rounds, target: string, seqNo: number, out: Out): void {
+  #probeIndirectly(rounds: Rounds, target: string, seqNo: number, out: Out): void {
     const { config } = this.#context.options;
     // The target may have been reaped since the ping.
     const row = this.#members.find(target);
     rounds.expectedNacks = 0;
     if (row === undefined) return;
-    for (const name of this.#helpersFor(row)) {
+    for (const name of this.#relaysFor(row)) {
       const helper = this.#members.row(name);
       const nack = protocolMax(helper) >= nackVersion;
       if (nack && !this.#isFar(name)) rounds.expectedNacks++;
@@ -388,8 +388,8 @@ export class Prober {
       out.emit({ type: 'streamPing', to: row.address, ping: this.#ping(seqNo, target) });
   }
 
-  /** Members near the target are asked first, because they have its answer soonest. */
-  #helpersFor(target: MemberRow): readonly string[] {
+  /** Members near the target are preferred, because they get its ack soonest. */
+  #relaysFor(target: MemberRow): readonly string[] {
     const { distances, options, prng } = this.#context;
     const members = this.#members;
     const sample = (count: number, isFar: boolean): string[] =>
@@ -406,8 +406,8 @@ export class Prober {
     return missing === 0 || this.#far === null ? near : [...near, ...sample(missing, true)];
   }
 
-  /** Sends a nack, and waits for the rest of the ping timeout: a late answer still helps the requester. */
-  #relayUnanswered(relaySeqNo: number, out: Out): void {
+  /** Sends a nack, and waits for the rest of the ping timeout: a late ack still helps the requester. */
+  #relayTimedOut(relaySeqNo: number, out: Out): void {
     const relay = this.#relays.get(relaySeqNo);
     if (!relay?.nack) return void this.#relays.delete(relaySeqNo);
     relay.nack = false;

@@ -25,7 +25,7 @@ export const rejoinMachine = setup({
     events: {} as RejoinEvent,
   },
   actions: {
-    /** Tries a few members known before the restart. Answered by FOUND when this member is not alone any more. */
+    /** Tries a few members known before the restart. Results in FOUND when this member is no longer alone. */
     contactSome: effect(),
     /** Counts the members that were not found as forgotten. They are tried every `reconnectPeriodMs`: a partition may hide them. */
     keepMissing: effect(),

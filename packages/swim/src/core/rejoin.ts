@@ -80,7 +80,7 @@ export class Rejoin {
     this.#machine.send({ type: 'REMEMBERED', periodMs }, nowMs, out);
   }
 
-  /** One of the remembered members has answered. */
+  /** One of the remembered members has responded. */
   found(nowMs: number, out: Out): void {
     if (this.isSearching) out.emit({ type: 'rejoined' });
     this.#machine.send({ type: 'FOUND' }, nowMs, out);

@@ -1,6 +1,7 @@
 /**
- * The order of probing. Each round takes every member once in random order, then the order is shuffled (SWIM 4.3). This bounds the time
- * until a given member is probed. A new member enters at a random position, so that the pool does not probe it all at once.
+ * The probe order. Each round visits every member once in random order, then the order is shuffled (SWIM 4.3). This bounds the time
+ * until a given member is probed. A new member enters at a random position, so that the members do not all probe it at the same
+ * time.
  */
 import type { CheckpointOf, Prng } from '@cluster/core';
 
@@ -26,7 +27,7 @@ export class RoundRobin {
     if (at < this.#next) this.#next--;
   }
 
-  /** Makes this member the next one. If it had its place in this round already, it gets another one. All others keep theirs. */
+  /** Makes this member the next one, even if it was already visited in this round. All other members keep their positions. */
   bringForward(name: string): void {
     const at = this.#names.indexOf(name);
     if (at === -1) return;

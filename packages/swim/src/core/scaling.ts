@@ -11,7 +11,7 @@
 export const retransmitLimit = (mult: number, members: number): number =>
   Math.max(mult, Math.min(members - 1, Math.ceil(mult * (1 + Math.log10(members)))));
 
-// Up to this number of members a full exchange costs little.
+// Up to this number of members, a full exchange is cheap.
 const pushPullThreshold = 32;
 
 /** Push/pull moves the whole member list, so its period doubles, triples, … with each doubling of the pool above 32. */

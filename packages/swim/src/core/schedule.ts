@@ -21,7 +21,7 @@ export class Schedule {
   readonly #members: Membership;
   readonly #gossip: Gossip;
   readonly #exchanges: Exchanges;
-  /** When gossip rounds paused because nothing was queued; null while they go on. */
+  /** When gossip rounds paused because nothing was queued; null while they run. */
   #pausedSinceMs: number | null = null;
 
   constructor(context: CoreContext, members: Membership, gossip: Gossip, exchanges: Exchanges) {
@@ -39,8 +39,8 @@ export class Schedule {
   }
 
   /**
-   * Members that join at the same time may miss the news of one another. So in a small pool, where an exchange costs little, the first
-   * push/pull comes soon.
+   * Members that join at the same time may miss each other's announcements. So in a small pool, where an exchange is cheap, the
+   * first push/pull comes soon.
    */
   joined(out: Out): void {
     if (this.#members.size <= smallPool)
@@ -75,7 +75,7 @@ export class Schedule {
     return true;
   }
 
-  /** Resumes paused gossip rounds when there is news, at the times that they would have had. Called after each input. */
+  /** Resumes paused gossip rounds on their original schedule when a broadcast is queued. Called after each input. */
   resumeGossip(nowMs: number, out: Out): void {
     if (this.#pausedSinceMs === null || this.#gossip.queued === 0) return;
     const periodMs = this.#periodMs('gossip');

@@ -1,9 +1,9 @@
 /**
- * How long a suspicion lasts (Lifeguard, LHA-Suspicion).
+ * The suspicion timeout (Lifeguard, LHA-Suspicion).
  *
- * A suspicion starts at the upper bound, because the accuser may be the slow one. Independent confirmations shorten it towards the lower
- * bound, by the logarithm of their number. The lower bound grows with log10 of the pool, because a refutation needs that many more gossip
- * rounds to spread.
+ * A suspicion starts at the upper bound, because the accuser may be the slow one. Independent confirmations shorten it towards the
+ * lower bound, by the logarithm of their number. The lower bound grows with log10 of the pool size, because a refutation needs that
+ * many more gossip rounds to spread.
  */
 export interface SuspicionBounds {
   readonly minMs: number;

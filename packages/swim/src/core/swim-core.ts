@@ -47,9 +47,9 @@ import { versionMismatch, versionsAgree } from './versions.ts';
 
 type Out = Sink<SwimEffect>;
 
-/** What a member takes in a checkpoint, at least. */
+/** Minimum size of a member in a checkpoint. */
 const memberBytes = 200;
-/** The same of a claim that waits to be gossiped. */
+/** Minimum size of a queued claim in a checkpoint. */
 const claimBytes = 100;
 
 const discardEffects: Out = { observer: null, emit: () => undefined };
@@ -233,9 +233,9 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
       case 'JOIN_ABORTED':
         return this.#agent.abortJoin(input.join, nowMs, out);
       case 'EXCHANGE_ASKED':
-        return this.#exchangeAsked(input, nowMs, out);
+        return this.#handleExchangeRequest(input, nowMs, out);
       case 'EXCHANGE_ANSWERED':
-        return this.#exchangeAnswered(input, nowMs, out);
+        return this.#handleExchangeResponse(input, nowMs, out);
       case 'EXCHANGE_FAILED': {
         const { code, reason } = input;
         const exchange = this.#exchanges.finish(input.exchange);
@@ -335,17 +335,17 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
       case 'suspect':
       case 'dead':
         this.#handleClaim(message, 'packets', nowMs, out);
-        return this.#answerDeath(message, from, out);
+        return this.#sendRefutation(message, from, out);
     }
   }
 
   /**
-   * Sends our refutation straight to whoever holds us dead.
+   * Sends our refutation directly to the member that considers us dead.
    *
-   * Deviation: memberlist only gossips a refutation, and ignores an accusation that it has refuted before. A member that has
-   * missed the gossip then holds us dead until a push/pull, although it answers our pings.
+   * Deviation: memberlist only gossips a refutation, and ignores an accusation that it has refuted before. A member that has missed
+   * the gossip then considers us dead until a push/pull, although it acks our pings.
    */
-  #answerDeath({ type, node, incarnation }: Claim, from: Address, out: Out): void {
+  #sendRefutation({ type, node, incarnation }: Claim, from: Address, out: Out): void {
     if (type !== 'dead' || node !== this.#context.self.name || !this.#agent.isRunning) return;
     const own = this.#agent.peerRecord();
     if (own.incarnation > incarnation) this.#gossip.send(from, [claimOf(own)], false, out);
@@ -370,13 +370,17 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     this.#schedule.start(out);
   }
 
-  #exchangeAsked(input: Extract<SwimInput, { type: 'EXCHANGE_ASKED' }>, nowMs: number, out: Out): void {
+  #handleExchangeRequest(
+    input: Extract<SwimInput, { type: 'EXCHANGE_ASKED' }>,
+    nowMs: number,
+    out: Out,
+  ): void {
     const { stream, content } = input;
     if (!this.#agent.isActive) return out.emit({ type: 'refuseStream', stream, reason: 'type' });
     if (!this.#versionsAgree(content)) return out.emit({ type: 'refuseStream', stream, reason: 'versions' });
     const newcomer = this.#newcomer(content);
     if (newcomer === null) return this.#admit(stream, content, nowMs, out);
-    // Checks may outnumber open streams: a check goes on when its stream has been closed.
+    // Checks may outnumber open streams: a check continues after its stream has been closed.
     if (this.#checks.isFull('newcomer')) return out.emit({ type: 'refuseStream', stream, reason: 'streams' });
     this.#checks.begin(newcomer.address, newcomer.name, { kind: 'newcomer', stream, content }, nowMs, out);
   }
@@ -406,13 +410,17 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
   }
 
   #admit(stream: number, content: PushPull, nowMs: number, out: Out): void {
-    // Deviation: memberlist answers first. Merging first puts our refutation of what the peer wrongly believes of us into the
-    // answer, so that one exchange heals a partition instead of two.
+    // Deviation: memberlist responds first. Merging first puts our refutation of the peer's wrong record of us into the response, so
+    // that one exchange heals a partition instead of two.
     this.#merge(content, false, nowMs, out);
     out.emit({ type: 'answerExchange', stream, join: content.join, members: this.records() });
   }
 
-  #exchangeAnswered(input: Extract<SwimInput, { type: 'EXCHANGE_ANSWERED' }>, nowMs: number, out: Out): void {
+  #handleExchangeResponse(
+    input: Extract<SwimInput, { type: 'EXCHANGE_ANSWERED' }>,
+    nowMs: number,
+    out: Out,
+  ): void {
     const exchange = this.#exchanges.finish(input.exchange);
     if (exchange === undefined) return;
     const { purpose } = exchange;
@@ -435,8 +443,9 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
   }
 
   /**
-   * Deviation: in memberlist, whoever joins gossips all members of the pool as news. Here it does so only if it knew others before. A
-   * member that was alone tells the pool nothing new, and when a hundred start together, half of their gossip would be of this kind.
+   * Deviation: in memberlist, a joining member gossips all members of the pool. Here it does so only if it knew other members
+   * before. A member that was alone has nothing new for the pool, and when a hundred start together, half of their gossip would be
+   * of this kind.
    *
    * @param isOurs whether this member joins the peer's pool by the exchange.
    */
@@ -459,7 +468,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
       });
   }
 
-  /** Gossips the members that a peer was not told of and does not know: its pool and that of an earlier seed may not have met yet. */
+  /** Gossips the members that a peer was not sent and does not know: its pool and that of an earlier seed may not have merged yet. */
   #spreadUnknown(known: readonly PeerRecord[], out: Out): void {
     const names = new Set(known.map(({ name }) => name));
     for (const record of this.#members.records())
@@ -474,7 +483,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     );
   }
 
-  /** Repeats an exchange once if this member has changed its announced versions since: the peer refused the old ones. */
+  /** Retries an exchange once if this member has changed its announced versions since: the peer refused the old ones. */
   #retryWithNewVersions({ to, purpose, vsn, isRepeated }: Exchange, out: Out): boolean {
     if (isRepeated || bytesEqual(vsn, this.#context.self.vsn)) return false;
     this.#exchanges.start(to, purpose, out, true);

@@ -6,7 +6,7 @@ interface Versioned {
 /** Error code for a peer that cannot be joined because of its versions. */
 export const versionMismatch = 'SWIM_VERSION_MISMATCH';
 
-/** False when a member speaks a version that another does not understand. Old members without a version are ignored. */
+/** False when a member uses a version that another does not support. Old members without a version are ignored. */
 export const versionsAgree = (members: readonly Versioned[]): boolean =>
   // The protocol's bounds come first, the delegate's after them.
   boundsAgree(members, 0) && boundsAgree(members, 3);
@@ -26,5 +26,5 @@ function boundsAgree(members: readonly Versioned[], at: 0 | 3): boolean {
   return lowest >= low && highest <= high;
 }
 
-/** The highest protocol version a member understands; 1 when it does not say. */
+/** The highest protocol version that a member supports; 1 when it announces none. */
 export const protocolMax = ({ vsn }: Versioned): number => vsn[1] ?? 1;

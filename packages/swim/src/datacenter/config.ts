@@ -21,11 +21,11 @@ const shape = z.strictObject({
 
 type Pool = Omit<SwimConfigInput, 'name'>;
 
-/** The settings of a datacenter, as a program gives them. */
+/** A datacenter's settings, as the application passes them. */
 export type DatacenterConfigInput = z.input<typeof shape> & {
-  /** The pool of the datacenter. */
+  /** The LAN pool. */
   readonly lan?: Pool;
-  /** The pool between datacenters; `preset` is `wan` if not given. */
+  /** The WAN pool; `preset` is `wan` if not given. */
   readonly wan?: Pool;
 };
 
@@ -35,7 +35,7 @@ export interface DatacenterConfig extends z.output<typeof shape> {
   readonly wan: SwimConfigInput;
 }
 
-/** @throws ClusterError `SWIM_DATACENTER_CONFIG_INVALID`; those of the pools are checked when they start. */
+/** @throws ClusterError `SWIM_DATACENTER_CONFIG_INVALID`; the pools' settings are validated when they start. */
 export function parseDatacenterConfig({
   lan = {},
   wan = {},
@@ -57,7 +57,7 @@ export function parseDatacenterConfig({
   };
 }
 
-/** The configuration of the datacenter's pool, with a tag that names this member's address in the pool between datacenters. */
+/** The LAN pool's configuration, with a tag for this member's address in the WAN pool. */
 export const withWanAddress = (lan: SwimConfigInput, address: string): SwimConfigInput => ({
   ...lan,
   tags: { ...lan.tags, [wanTag]: address },

@@ -1,4 +1,4 @@
-/** The API of a member of a datacenter and of the pool between datacenters. */
+/** The API of a member of a datacenter's LAN pool and of the WAN pool. */
 import { complete, formatAddress, guardedLogger } from '@cluster/core';
 import { calls } from '../arguments.ts';
 import type { Member } from '../member.ts';
@@ -20,7 +20,7 @@ export interface DatacenterPorts {
   readonly wan: SwimPorts;
 }
 
-/** A member of its datacenter's pool, and of the pool between datacenters. */
+/** A member of its datacenter's LAN pool, and of the WAN pool between datacenters. */
 export class Datacenter {
   /** The pool of this datacenter, with LAN timings. */
   readonly lan: Swim;
@@ -65,16 +65,16 @@ export class Datacenter {
     return this.#config.datacenter;
   }
 
-  /** Joins the datacenter through LAN addresses of its members. @returns how many answered. @throws as `Swim.join`. */
+  /** Joins the datacenter through LAN addresses of its members. @returns how many responded. @throws as `Swim.join`. */
   join(seeds: readonly string[], options: Cancellable = {}): Promise<number> {
     return this.lan.join(seeds, options);
   }
 
   /**
-   * Joins other datacenters through WAN addresses of their members. It is enough to call this on one member of a datacenter: the others
-   * follow by themselves. While this process runs, the seeds are tried again whenever no other datacenter is known. Call it at each start,
-   * unless `wan` has a `dataDir`, which remembers the members.
-   * @returns how many answered. @throws as `Swim.join`.
+   * Joins other datacenters through WAN addresses of their members. It is enough to call this on one member of a datacenter: the
+   * other members follow automatically. While this process runs, the seeds are retried whenever no other datacenter is known. Call
+   * it at each start, unless `wan` has a `dataDir`, which remembers the members.
+   * @returns how many responded. @throws as `Swim.join`.
    */
   async joinWan(seeds: readonly string[], options: Cancellable = {}): Promise<number> {
     calls.check('join', { seeds }, options);
@@ -82,7 +82,7 @@ export class Datacenter {
     return this.wan.join(seeds, options);
   }
 
-  /** The members of the pool between datacenters, by datacenter. For this datacenter, `lan` knows more. */
+  /** The members of the WAN pool, by datacenter. For this datacenter, `lan` knows more. */
   datacenters(): ReadonlyMap<string, readonly Member[]> {
     const all = new Map<string, Member[]>();
     for (const member of this.wan.members()) {
@@ -107,7 +107,7 @@ export class Datacenter {
     await Promise.all([this.lan.leave(options), this.wan.leave(options)]);
   }
 
-  /** Stops in both pools without telling the others. Idempotent. */
+  /** Stops in both pools without announcing a leave. Idempotent. */
   async stop(): Promise<void> {
     this.#flood.stop();
     await Promise.all([this.lan.stop(), this.wan.stop()]);

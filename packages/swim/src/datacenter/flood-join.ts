@@ -1,9 +1,9 @@
 /**
- * Fills the pool between datacenters, as Consul does: members of a datacenter announce their address in the other pool by a tag, and are
- * joined to that pool as well. So one join between two datacenters is enough to bring all their members together.
+ * Populates the WAN pool, as Consul's flood join does: members of a datacenter announce their WAN address in a tag, and are joined
+ * to the WAN pool as well. So one join between two datacenters is enough to connect all their members.
  *
- * Neither pool decides anything for the other: a member that cannot be reached across datacenters is dead in one pool, and stays alive in
- * the other.
+ * Neither pool decides anything for the other: a member that is unreachable across datacenters is dead in one pool, and stays alive
+ * in the other.
  */
 import {
   type Address,
@@ -32,15 +32,15 @@ export interface FloodJoinOptions {
   readonly periodMs: number;
 }
 
-/** Tag in the datacenter's pool: the member's address in the pool between datacenters. */
+/** Tag in the LAN pool: the member's address in the WAN pool. */
 export const wanTag = 'wan';
-/** Tag in the pool between datacenters: the name of the member's datacenter. */
+/** Tag in the WAN pool: the name of the member's datacenter. */
 export const datacenterTag = 'dc';
 
-/** The name in the pool between datacenters, which must be unique across all of them. */
+/** The name in the WAN pool, which must be unique across all datacenters. */
 export const wanName = (name: string, datacenter: string): string => `${name}.${datacenter}`;
 
-/** Has all members of a datacenter join the pool between datacenters. */
+/** Joins all members of a datacenter to the WAN pool. */
 export class FloodJoin {
   readonly #options: FloodJoinOptions;
   #seeds: readonly Address[] = [];
@@ -78,7 +78,7 @@ export class FloodJoin {
     });
   }
 
-  /** Members of this datacenter that are missing from the other pool, and the seeds when that pool has no member of another datacenter. */
+  /** Members of this datacenter that are missing from the WAN pool, and the seeds when that pool has no member of another datacenter. */
   #targets(): readonly Address[] {
     const { datacenter, lan, wan } = this.#options;
     const known = wan.members();
@@ -93,7 +93,7 @@ export class FloodJoin {
   }
 }
 
-/** Null for a tag that holds no address: a peer can send any text. */
+/** Null for a tag that holds no address: a peer can send any string. */
 function addressOf(text: string | undefined): Address | null {
   if (text === undefined) return null;
   try {

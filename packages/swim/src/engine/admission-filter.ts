@@ -2,7 +2,7 @@
  * Filters the messages of peers before they reach the core. It refuses addresses outside the allowed networks in every message that
  * carries one, and the application may veto members and merges.
  *
- * The filter is not part of the core, because the answers of the application's hooks cannot be replayed. The core's recorded inputs
+ * The filter is not part of the core, because the results of the application's hooks cannot be replayed. The core's recorded inputs
  * contain only what has passed the filter.
  */
 import type { Address } from '@cluster/core';

@@ -18,7 +18,7 @@ export interface Bound {
   readonly local: Address;
 }
 
-// It is rare that a TCP port is free and the UDP port of the same number is taken. So many times in a row is no coincidence.
+// A free TCP port whose UDP counterpart is taken is rare. This many in a row is not a coincidence.
 const attemptsMax = 16;
 
 /** @throws ClusterError `SWIM_PORT_IN_USE`, or an error of the network. */

@@ -1,4 +1,4 @@
-/** Carries out the core's effects: each goes to the part of the engine that handles it. */
+/** Executes the core's effects: each goes to the part of the engine that handles it. */
 import type { Address, DatagramSocket, Done } from '@cluster/core';
 import type { SwimEffect } from '../core/effects.ts';
 import type { SwimCore } from '../core/swim-core.ts';
@@ -172,7 +172,7 @@ export class Executor {
   #storeIncarnation(reserve: number): void {
     const { dispatch, logger, storeIncarnation } = this.#parts;
     storeIncarnation(reserve, (outcome) => {
-      // The member refutes all the same: staying alive now matters more. After the next start it may have to refute once more.
+      // The member refutes anyway: staying alive now matters more. After the next start it may have to refute once more.
       if (!outcome.ok) logger.log('warn', 'failed to persist the incarnation', { error: outcome.error.line });
       dispatch({ type: 'INCARNATION_STORED', reserved: reserve });
     });

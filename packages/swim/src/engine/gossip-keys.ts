@@ -43,7 +43,7 @@ export class GossipKeys {
     else this.#writer.idle(done);
   }
 
-  /** The change is in force when `done` is called, and on disk if there is a store. */
+  /** The change is in effect when `done` is called, and on disk if there is a store. */
   change(change: KeyChange, key: Uint8Array, done: Done<void>): void {
     const keys = this.#keys;
     const refusal = keys === undefined ? 'encryption is not enabled' : keys[change](key);

@@ -1,4 +1,4 @@
-/** Answers Serf's internal queries, whose names begin with `_serf_`. Serf's command line sends them to every member. */
+/** Responds to Serf's internal queries, whose names begin with `_serf_`. Serf's command line sends them to every member. */
 import type { Member, MemberState } from '../member.ts';
 import { decodeKeyRequest, encodeKeyAnswer, encodeNameAnswer, type KeyAnswer } from '../wire/serf.ts';
 import type { GossipKeys, KeyChange } from './gossip-keys.ts';
@@ -21,7 +21,7 @@ export class InternalQueries {
     this.#options = options;
   }
 
-  /** @param respond not called for `ping`, whose ack is answer enough, nor for unknown queries. */
+  /** @param respond not called for `ping`, whose ack suffices, nor for unknown queries. */
   answer(name: string, payload: Uint8Array, respond: (answer: Uint8Array) => void): void {
     switch (name) {
       case 'list-keys':
@@ -31,7 +31,8 @@ export class InternalQueries {
       case 'remove-key':
         return this.#change(keyChanges[name], payload, (answer) => respond(encodeKeyAnswer(answer)));
       case 'conflict': {
-        // Deviation: Serf sends an empty answer about a name that it does not know, and the asker counts that as a vote against itself.
+        // Deviation: Serf sends an empty response for a name that it does not know, and the requester counts that as a vote against
+        // itself.
         const member = this.#options.named(new TextDecoder().decode(payload));
         if (member !== undefined)
           respond(encodeNameAnswer(member.name, member.address, serfStatus[member.state]));

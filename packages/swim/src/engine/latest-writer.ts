@@ -17,7 +17,7 @@ export class LatestWriter<T> {
     if (!this.#writing) this.#writeNext();
   }
 
-  /** Calls back when no write is under way. */
+  /** Calls back when no write is in flight. */
   idle(done: () => void): void {
     if (this.#writing) this.#whenIdle.push(done);
     else done();

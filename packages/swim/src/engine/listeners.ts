@@ -9,7 +9,7 @@ export class Listeners<T> {
     this.#logger = logger;
   }
 
-  /** @returns ends the subscription. */
+  /** @returns a function that unsubscribes. */
   add(listener: (event: T) => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);

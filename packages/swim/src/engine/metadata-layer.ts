@@ -58,7 +58,7 @@ export class MetadataLayer {
     this.#driver.dispatch({ type: 'MEMBER', notice, name, address, speaks });
   }
 
-  /** @returns ends the subscription. */
+  /** @returns a function that unsubscribes. */
   onChange(listener: (change: MetadataChange) => void): () => void {
     return this.#listeners.add(listener);
   }

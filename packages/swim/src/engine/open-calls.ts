@@ -13,7 +13,7 @@ export class OpenCalls {
   readonly #leaves = new Set<Done<void>>();
   #nextJoin = 1;
 
-  /** @returns the number of the join. */
+  /** @returns the join's ID. */
   openJoin(done: Done<number>): number {
     const join = this.#nextJoin++;
     this.#joins.set(join, { done, failures: [] });

@@ -1,10 +1,10 @@
 /**
- * Measures the path to one member by trains of small datagrams: their round-trip times, and how many are lost.
+ * Measures the path to one member with trains of small datagrams: their round-trip times, and how many are lost.
  *
- * The datagrams are not pings. Every answer to a ping carries gossip, and a piece of news is sent only a few times, so a train of pings
- * would draw all of them to one member. Instead they are unrequested acks, which every member ignores, Serf agents too. Our own members
- * see by the payload that they are to answer. A member that has never answered a train also gets one normal ping. Nothing of this reaches
- * the core.
+ * The datagrams are not pings. Every ack to a ping carries piggybacked gossip, and each update is sent only a few times, so a train
+ * of pings would draw all those transmissions to one member. Instead they are unsolicited acks, which every member ignores, Serf
+ * agents too. Our own members recognise from the payload that they should respond. A member that has never responded to a train also
+ * gets one normal ping. None of this reaches the core.
  */
 import type { Address, Clock, Done, TimerHandle } from '@cluster/core';
 import type { Ack, Message, Ping, PingSource } from '../core/messages.ts';
@@ -12,9 +12,9 @@ import { nameBytesMax } from '../wire/messages.ts';
 
 /** The result of a train of pings. */
 export interface PingTrain {
-  /** Datagrams sent. 0 for a member that does not answer trains: then there is at most one round trip, and loss is unknown. */
+  /** Datagrams sent. 0 for a member that does not respond to trains: then there is at most one round trip, and loss is unknown. */
   readonly sent: number;
-  /** Round trips of the answered datagrams, in the order of the answers. */
+  /** Round-trip times of the acked datagrams, in the order of the acks. */
   readonly roundTripsMs: readonly number[];
 }
 
@@ -25,19 +25,19 @@ interface OpenTrain {
   readonly sentAtMs: Map<number, number>;
   readonly roundTripsMs: number[];
   sent: number;
-  /** Round trip of the normal ping, which a member that does not know trains answers. */
+  /** Round-trip time of the normal ping, which a member without train support acks. */
   pingMs: number | null;
   timer: TimerHandle | null;
 }
 
-/** Datagrams sent at once. More would fill the buffers on the path, and the train would measure those. */
-const togetherMax = 5;
+/** Datagrams sent per burst. More would fill the buffers on the path, and the train would measure those. */
+const burstMax = 5;
 const pauseMs = 20;
 /** Bound for the members in each of the two tables below. */
 const membersMax = 4096;
 
-const question = new TextEncoder().encode('path? ');
-const answer = new TextEncoder().encode('path!');
+const requestPrefix = new TextEncoder().encode('path? ');
+const responsePayload = new TextEncoder().encode('path!');
 const decoder = new TextDecoder();
 
 const startsWith = (payload: Uint8Array, prefix: Uint8Array): boolean =>
@@ -53,10 +53,10 @@ export interface PathPingsOptions {
 
 export class PathPings {
   readonly #options: PathPingsOptions;
-  /** Open trains by the sequence numbers that have no answer yet. */
+  /** Open trains, by unacked sequence number. */
   readonly #waiting = new Map<number, OpenTrain>();
   readonly #open = new Set<OpenTrain>();
-  /** Members that answer trains. */
+  /** Members that respond to trains. */
   readonly #capable = new Set<string>();
   /** When a member's last ping or train datagram arrived here. The latest are last. */
   readonly #arrivedMs = new Map<string, number>();
@@ -67,7 +67,7 @@ export class PathPings {
     this.#nextSeqNo = options.seqNo >>> 0;
   }
 
-  /** Sends a train. It ends when all answers are there, or `timeoutMs` after the last datagram. */
+  /** Sends a train. It ends when all acks have arrived, or `timeoutMs` after the last datagram. */
   begin(
     { name: target, address }: { readonly name: string; readonly address: Address },
     { count, timeoutMs }: { readonly count: number; readonly timeoutMs: number },
@@ -87,10 +87,10 @@ export class PathPings {
     this.#open.add(train);
     if (!this.#capable.has(target))
       send(address, { type: 'ping', seqNo: this.#take(train), node: target, source: source() });
-    const payload = new Uint8Array([...question, ...new TextEncoder().encode(source().node)]);
+    const payload = new Uint8Array([...requestPrefix, ...new TextEncoder().encode(source().node)]);
     const sendSome = (): void => {
       // A single last datagram is not worth waking both processes again.
-      const until = count - train.sent <= togetherMax + 1 ? count : train.sent + togetherMax;
+      const until = count - train.sent <= burstMax + 1 ? count : train.sent + burstMax;
       while (train.sent < until) {
         train.sent++;
         send(address, { type: 'ack', seqNo: this.#take(train), payload });
@@ -116,15 +116,15 @@ export class PathPings {
     return messages.filter((message) => {
       if (message.type !== 'ack' || !this.#concerns(message)) return true;
       const { payload, seqNo } = message;
-      if (startsWith(payload, question)) {
-        this.#noteArrival(decoder.decode(payload.subarray(question.length)));
-        this.#options.send(from, { type: 'ack', seqNo, payload: answer });
-      } else this.#answered(seqNo, startsWith(payload, answer));
+      if (startsWith(payload, requestPrefix)) {
+        this.#noteArrival(decoder.decode(payload.subarray(requestPrefix.length)));
+        this.#options.send(from, { type: 'ack', seqNo, payload: responsePayload });
+      } else this.#handleAck(seqNo, startsWith(payload, responsePayload));
       return false;
     });
   }
 
-  /** Ends open trains with the answers that have arrived. */
+  /** Ends open trains with the acks that have arrived. */
   stop(): void {
     for (const train of this.#open) this.#finish(train);
   }
@@ -149,16 +149,16 @@ export class PathPings {
 
   #concerns(message: Message): boolean {
     if (message.type !== 'ack') return false;
-    // Late answers are taken out, too: the core has no use for them.
+    // Late acks are removed, too: the core has no use for them.
     return (
       this.#waiting.has(message.seqNo) ||
-      startsWith(message.payload, question) ||
-      startsWith(message.payload, answer)
+      startsWith(message.payload, requestPrefix) ||
+      startsWith(message.payload, responsePayload)
     );
   }
 
-  /** @param ofTrain whether a datagram of the train was answered, and not the normal ping. */
-  #answered(seqNo: number, ofTrain: boolean): void {
+  /** @param ofTrain whether the ack is for a datagram of the train, not for the normal ping. */
+  #handleAck(seqNo: number, ofTrain: boolean): void {
     const train = this.#waiting.get(seqNo);
     const sentAtMs = train?.sentAtMs.get(seqNo);
     if (train === undefined || sentAtMs === undefined) return;
@@ -166,7 +166,7 @@ export class PathPings {
     train.sentAtMs.delete(seqNo);
     const tookMs = Math.max(0, this.#options.clock.nowMs() - sentAtMs);
     if (ofTrain) {
-      // Members that have gone are not removed one by one. After clearing, members that answer are added again.
+      // Departed members are not removed one by one. After clearing, members that respond are added again.
       if (this.#capable.size >= membersMax) this.#capable.clear();
       this.#capable.add(train.target);
       train.roundTripsMs.push(tookMs);
@@ -180,7 +180,7 @@ export class PathPings {
     for (const seqNo of train.sentAtMs.keys()) this.#waiting.delete(seqNo);
     const { done, pingMs, roundTripsMs, sent, target } = train;
     const isCapable = this.#capable.has(target);
-    // A member that stopped answering is removed. If it is up, its next answer adds it again.
+    // A member that stopped responding is removed. If it is up, its next response adds it again.
     if (isCapable && roundTripsMs.length === 0) this.#capable.delete(target);
     const single = pingMs === null ? [] : [pingMs];
     done({ ok: true, value: isCapable ? { sent, roundTripsMs } : { sent: 0, roundTripsMs: single } });

@@ -28,12 +28,12 @@ import { LogOnce } from './log-once.ts';
 export interface Query {
   readonly name: string;
   readonly payload: Uint8Array;
-  /** Name of the member that asks. */
+  /** Name of the member that sent the query. */
   readonly from: string;
   readonly deadlineMs: number;
 }
 
-/** The answer of one member to a query. */
+/** One member's response to a query. */
 export interface QueryAnswer {
   /** `ack` says only that the member has received the query. */
   readonly type: 'ack' | 'response';
@@ -41,13 +41,13 @@ export interface QueryAnswer {
   readonly payload: Uint8Array;
 }
 
-/** Receives the answers to a query, and its end. */
+/** Receives the responses to a query, and its end. */
 export interface QuerySink {
   answer(answer: QueryAnswer): void;
   finished(): void;
 }
 
-/** @param respond at most once; late or repeated answers are dropped. */
+/** @param respond at most once; late or repeated responses are dropped. */
 export type QueryHandler = (query: Query, respond: (payload: Uint8Array) => void) => unknown;
 
 /** What the layer needs from the engine. */
@@ -125,7 +125,7 @@ export class SerfLayer {
     this.#driver.dispatch({ type: 'JOINED' });
   }
 
-  /** Another process answers to our name at another address. */
+  /** Another process responds under our name at another address. */
   rivalAnswered(): void {
     this.#driver.dispatch({ type: 'RIVAL_ANSWERED' });
   }
@@ -139,7 +139,7 @@ export class SerfLayer {
     this.#driver.dispatch({ type: 'LEAVE' });
   }
 
-  /** A ping was answered. The payload of the ack may be the other member's coordinate. */
+  /** A ping was acked. The ack's payload may be the other member's coordinate. */
   handlePingAnswer(name: string, roundTripMs: number, payload: Uint8Array): void {
     const coordinate = decodeCoordinate(payload);
     if (coordinate === null) return;
@@ -209,7 +209,10 @@ export class SerfLayer {
     this.#outbox.add({ name, payload: new Uint8Array(payload), coalesce });
   }
 
-  /** @returns cancels the query. @throws ClusterError `SWIM_QUERY_FILTER_INVALID`, `SWIM_QUERY_TOO_LARGE` or `SWIM_QUERIES_BUSY` */
+  /**
+   * @returns a function that cancels the query. @throws ClusterError `SWIM_QUERY_FILTER_INVALID`, `SWIM_QUERY_TOO_LARGE` or
+   * `SWIM_QUERIES_BUSY`
+   */
   ask(request: QueryRequest, sink: QuerySink): () => void {
     const { queryBytesMax, queriesMax } = this.#context.config.serf;
     const refused = refusedFilter(request.filters);
@@ -223,7 +226,7 @@ export class SerfLayer {
     return () => this.#driver.dispatch({ type: 'CANCEL_QUERY', query });
   }
 
-  /** @returns removes the handler. */
+  /** @returns a function that removes the handler. */
   onQuery(name: string, handler: QueryHandler): () => void {
     this.#handlers.set(name, handler);
     return () => {
@@ -262,7 +265,7 @@ export class SerfLayer {
       case 'declareLeft':
         return dispatch({ type: 'DECLARED_LEFT', name: effect.member });
       case 'askForVotes':
-        return this.#askForVotes();
+        return this.#requestVotes();
       case 'nameLost':
         return this.#host.onNameLost();
       case 'leaveAnnounced':
@@ -303,7 +306,7 @@ export class SerfLayer {
   }
 
   /** Asks the pool where our name belongs. Only members known to be alive have a vote; the rival, which has our name, has none. */
-  #askForVotes(): void {
+  #requestVotes(): void {
     const { name } = this.#context.config;
     const voters = new Set(this.#core.alive());
     let [votes, ours] = [0, 0];
@@ -353,7 +356,7 @@ export class SerfLayer {
 
 const internalPrefix = '_serf_';
 const conflictQuery = 'conflict';
-// Bytes of an encoded answer besides the sender's name and the payload.
+// Bytes of an encoded response besides the sender's name and the payload.
 const responseOverheadBytes = 64;
 
 // Bytes of an encoded query besides name, payload and filters.

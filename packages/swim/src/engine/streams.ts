@@ -1,6 +1,6 @@
 /**
- * TCP streams: push/pull exchanges and pings, in both directions. Each stream carries one request and one answer, with a limit for time
- * and size. Received messages are decoded here and passed to the core as inputs.
+ * TCP streams: push/pull exchanges and pings, in both directions. Each stream carries one request and one response, with a timeout
+ * and a size limit. Received messages are decoded here and passed to the core as inputs.
  */
 import type { Address, ClusterError, Duplex, TimerHandle } from '@cluster/core';
 import type { SeedFailure, SwimEffect } from '../core/effects.ts';
@@ -33,7 +33,7 @@ interface Conversation {
   /** Null while the stream is being dialled. */
   stream: Duplex | null;
   settled: boolean;
-  /** Whether the peer that dialled expects the label before the answer, too. */
+  /** Whether the peer that dialled expects the label before the response, too. */
   wantsLabel: boolean;
 }
 
@@ -45,7 +45,7 @@ export class Streams {
   readonly #outbound = new Map<number, Conversation>();
   #inboundBytes = 0;
   #nextStream = 1;
-  /** Number of the next stream that the core does not number: those for pings and messages. */
+  /** The next ID for streams that the core does not number: those for pings and messages. */
   #nextLocalId = -1;
   readonly #log: LogOnce;
   #closed = false;
@@ -104,7 +104,7 @@ export class Streams {
         if (message === undefined) return;
         if (message.kind === 'rejected') {
           reject(message.content);
-          // The label in the answer shows our own members what is wrong. memberlist would not answer at all.
+          // The label in the response shows our own members what is wrong. memberlist would not respond at all.
           conversation.wantsLabel = message.content === 'label';
           this.#refuse(conversation, message.content);
         } else {
@@ -150,7 +150,7 @@ export class Streams {
   }
 
   ping(to: Address, ping: Ping): void {
-    // The core does not number pings: it never cancels them, and treats silence as no answer.
+    // The core does not number pings: it never cancels them, and treats silence as no ack.
     this.#request(this.#nextLocalId--, to, encodeMessage(ping), {
       fail: () => undefined,
       answer: (message) => {
@@ -161,7 +161,7 @@ export class Streams {
     });
   }
 
-  /** Sends a message that has no answer, so it is unknown whether it arrives. */
+  /** Sends a message that has no response, so it is unknown whether it arrives. */
   send(to: Address, body: Uint8Array): void {
     this.#request(this.#nextLocalId--, to, body, { fail: () => undefined, answer: () => true });
   }
@@ -175,11 +175,11 @@ export class Streams {
     if (conversation !== undefined) this.#refuse(conversation, reason);
   }
 
-  /** Ends everything at once. */
+  /** Closes everything immediately. */
   close(): void {
     this.#closed = true;
     for (const conversation of [...this.#inbound.values(), ...this.#outbound.values()]) {
-      // A stream that is still being dialled is destroyed as soon as it is there.
+      // A stream that is still being dialled is destroyed as soon as it connects.
       conversation.settled = true;
       conversation.timer.cancel();
       conversation.stream?.destroy();
@@ -250,10 +250,10 @@ export class Streams {
 
   #reply(id: number, body: Uint8Array): void {
     const conversation = this.#inbound.get(id);
-    if (conversation !== undefined) this.#answer(conversation, body);
+    if (conversation !== undefined) this.#writeResponse(conversation, body);
   }
 
-  #answer({ stream, wantsLabel }: Conversation, body: Uint8Array): void {
+  #writeResponse({ stream, wantsLabel }: Conversation, body: Uint8Array): void {
     const { wire } = this.#options;
     stream?.write(wantsLabel ? sealStream(body, wire) : sealAnswer(body, wire));
     stream?.end();
@@ -261,7 +261,7 @@ export class Streams {
 
   /** Sends the reason, so that a peer with the wrong key sees more than a closed stream. */
   #refuse(conversation: Conversation, reason: RejectReason): void {
-    this.#answer(conversation, encodeStreamError(refusalTexts[reason] ?? `${refusedPrefix}${reason}`));
+    this.#writeResponse(conversation, encodeStreamError(refusalTexts[reason] ?? `${refusedPrefix}${reason}`));
   }
 
   #request(
@@ -354,7 +354,7 @@ const mismatches: Partial<Record<RejectReason, SeedProblem>> = {
 
 type SeedProblem = Omit<SeedFailure, 'seed'>;
 
-/** The problem with a peer's answer; null when there is none. */
+/** The problem with a peer's response; null when there is none. */
 function failureOf(message: StreamMessage): SeedProblem | null {
   if (message.kind === 'error') {
     const refused = mismatches[message.content.slice(refusedPrefix.length) as RejectReason];

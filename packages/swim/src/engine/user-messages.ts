@@ -26,7 +26,7 @@ export class UserMessages {
    */
   broadcast(name: string, payload: Uint8Array): void {
     const { config, wire } = this.#context;
-    this.#demandUse();
+    this.#assertUsable();
     const bytesMax = config.packetBytesMax - envelopeBytes(wire) - compoundBytes;
     const bytes = userBytes({ type: 'user', payload });
     if (bytes > bytesMax) throw tooLargeToSpread('SWIM_MESSAGE_TOO_LARGE', bytes, bytesMax);
@@ -40,17 +40,17 @@ export class UserMessages {
    */
   sendTo(to: Address, payload: Uint8Array): void {
     const { config, wire, dispatch, sendOverStream } = this.#context;
-    this.#demandUse();
+    this.#assertUsable();
     const { userMessageBytesMax } = config;
     if (payload.length > userMessageBytesMax)
       throw tooLargeToSpread('SWIM_MESSAGE_TOO_LARGE', payload.length, userMessageBytesMax);
     const bytes = userBytes({ type: 'user', payload }) + envelopeBytes(wire) + compoundBytes;
-    // Copied, because a call from within a callback is carried out after it.
+    // Copied, because a call made from within a callback runs only after that callback.
     if (bytes <= config.packetBytesMax) dispatch({ type: 'USER_SEND', to, payload: new Uint8Array(payload) });
     else sendOverStream(to, payload);
   }
 
-  #demandUse(): void {
+  #assertUsable(): void {
     if (!this.#context.isRunning()) throw notRunning();
     if (this.#context.ports.delegate === undefined) throw delegateMissing();
   }

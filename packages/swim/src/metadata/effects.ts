@@ -8,7 +8,7 @@ import type { MetadataMessage } from './messages.ts';
 export type MetadataInput =
   /** `epoch`: the incarnation with which this member started. */
   | { readonly type: 'START'; readonly epoch: number }
-  /** An event of membership. `speaks`: whether the member exchanges metadata. */
+  /** A membership event. `speaks`: whether the member exchanges metadata. */
   | {
       readonly type: 'MEMBER';
       readonly notice: MemberEventType;
@@ -20,7 +20,7 @@ export type MetadataInput =
   | { readonly type: 'WRITE'; readonly key: string; readonly value: Uint8Array | null }
   | { readonly type: 'HEARD'; readonly message: MetadataMessage };
 
-/** An effect that the core asks for, as data. */
+/** An effect that the core requests, as data. */
 export type MetadataEffect =
   | { readonly type: 'send'; readonly to: Address; readonly message: MetadataMessage }
   | { readonly type: 'changed'; readonly owner: string; readonly changes: readonly KeyChange[] }

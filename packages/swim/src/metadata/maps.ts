@@ -72,7 +72,7 @@ export class Maps {
 function fnv1a(text: string, basis: number): number {
   let hash = basis;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x0100_0193);
-  // FNV-1a mixes the last characters only a little. These steps spread a difference at the end of the text over all bits.
+  // FNV-1a mixes the last characters only a little. These steps spread a difference at the end of the string over all bits.
   hash = Math.imul(hash ^ (hash >>> 15), 0x2c1b_3c6d);
   return hash ^ (hash >>> 13);
 }

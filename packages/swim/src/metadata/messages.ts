@@ -41,7 +41,7 @@ export interface Digest {
   readonly versions: readonly OwnerVersion[];
 }
 
-/** `offer`: the sender has these versions. `want`: the sender has only these versions, and asks for newer ones. */
+/** `offer`: the sender has these versions. `want`: the sender has only these versions, and requests newer ones. */
 export interface Versions {
   readonly type: 'offer' | 'want';
   readonly from: string;
@@ -51,7 +51,7 @@ export interface Versions {
 export interface Deltas {
   readonly type: 'deltas';
   readonly from: string;
-  /** Whether not everything fitted into the answer, so that the receiver has to ask again. */
+  /** Whether the response was truncated, so that the receiver has to request the rest. */
   readonly more: boolean;
   readonly deltas: readonly MapDelta[];
 }

@@ -1,10 +1,11 @@
 /**
- * Metadata without I/O: a versioned key-value map for each member, held by every member.
+ * Metadata without I/O: a versioned key-value map for each member, replicated to every member.
  *
- * The owner of a map is its only writer. News spreads as rumours: a member offers the new versions, and sends the content only to members
- * that lack it. Anti-entropy finds what rumours miss: in each period, one peer gets a hash over all versions. If the hashes differ, the two
- * compare their versions, and send each other the missing writes (Demers et al. 1987; the reconciliation is that of van Renesse's
- * Scuttlebutt, 2008). Members announce by a tag that they exchange metadata. Others, such as Serf agents, get none of these messages.
+ * The owner of a map is its only writer. Updates spread as rumours: a member offers the new versions, and sends the content only to
+ * members that lack it. Anti-entropy finds what rumours miss: in each period, one peer gets a hash over all versions. If the hashes
+ * differ, the two compare their versions, and send each other the missing writes (Demers et al. 1987; the reconciliation is that of
+ * van Renesse's Scuttlebutt, 2008). Members announce by a tag that they exchange metadata. Others, such as Serf agents, get none of
+ * these messages.
  */
 import {
   type Address,
@@ -46,10 +47,10 @@ export interface MetadataOptions {
   readonly seed: number;
 }
 
-// Versions in one offer. So many fit into a packet, and the others go with the next round.
+// Versions per offer. This many fit into a packet, and the rest go with the next round.
 const offeredMax = 16;
-// Pieces in one answer. A member that needs more asks again.
-const answerPiecesMax = 8;
+// Chunks per response. A member that needs more sends another request.
+const responseChunksMax = 8;
 const stepper = new Stepper(metadataMachine);
 
 /** The pure core of the metadata: it finds out which writes each member lacks. */
@@ -59,9 +60,9 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
   readonly #machine: MachineInstance<typeof metadataMachine, MetadataEffect>;
   readonly #peers = new Peers();
   readonly #maps = new Maps();
-  /** Owners whose maps have news, and how many times each still has to be offered. */
-  #news = new Map<string, number>();
-  /** When an owner's news was last requested. When two peers offer the same news, only one of them is asked. */
+  /** Owners whose maps have updates, and how many more times each has to be offered. */
+  #updates = new Map<string, number>();
+  /** When an owner's update was last requested. When two peers offer the same update, it is requested from only one. */
   #requestedMs = new Map<string, number>();
 
   constructor({ config, seed }: MetadataOptions) {
@@ -72,7 +73,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
     );
   }
 
-  /** `{antiEntropy, rumour}`, as text. */
+  /** `{antiEntropy, rumour}`, as a string. */
   get state(): string {
     return this.#machine.started ? this.#machine.state : 'stopped';
   }
@@ -131,7 +132,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
       machine: this.#machine.started ? this.#machine.checkpoint() : null,
       peers: this.#peers.checkpoint(),
       maps: this.#maps.checkpoint(),
-      news: [...this.#news],
+      news: [...this.#updates],
       wanted: [...this.#requestedMs],
     };
   }
@@ -148,7 +149,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
     if (machine !== null) this.#machine.restore(machine);
     this.#peers.restore(peers);
     this.#maps.restore(maps);
-    this.#news = new Map(news);
+    this.#updates = new Map(news);
     this.#requestedMs = new Map(wanted);
   }
 
@@ -169,7 +170,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
     this.#own = write(this.#own, key, value, nowMs);
     const changes = value !== null || wasThere ? [{ key, value }] : [];
     out.emit({ type: 'changed', owner: this.#self, changes });
-    this.#markAsNews(this.#self, nowMs, out);
+    this.#markUpdated(this.#self, nowMs, out);
   }
 
   #handleMemberEvent(input: Of<'MEMBER'>, nowMs: number, out: Out): void {
@@ -185,15 +186,15 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
   #forget(owner: string, out: Out): void {
     const map = this.#maps.get(owner);
     this.#maps.delete(owner);
-    this.#news.delete(owner);
+    this.#updates.delete(owner);
     this.#requestedMs.delete(owner);
     const gone = [...map.entries].filter(([, { value }]) => value !== null);
     if (gone.length === 0) return;
     out.emit({ type: 'changed', owner, changes: gone.map(([key]) => ({ key, value: null })) });
   }
 
-  #markAsNews(owner: string, nowMs: number, out: Out): void {
-    this.#news.set(owner, retransmitLimit(this.#config.retransmitMult, this.#peers.size + 1));
+  #markUpdated(owner: string, nowMs: number, out: Out): void {
+    this.#updates.set(owner, retransmitLimit(this.#config.retransmitMult, this.#peers.size + 1));
     this.#machine.send({ type: 'NEWS' }, nowMs, out);
   }
 
@@ -224,7 +225,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
   #compare({ versions, after, until }: Digest, to: Address, nowMs: number, out: Out): void {
     const theirs = new Map(versions.map((version) => [version.owner, version]));
     const isCovered = ({ owner }: OwnerVersion): boolean => owner > after && (until === '' || owner <= until);
-    // This comes before our versions are compared: a version of our own former life can raise the version of our map.
+    // This precedes the comparison of our versions: a version from our previous run can raise the version of our map.
     this.#requestNewer(versions, to, nowMs, out);
     const lacking = this.#maps
       .versions()
@@ -259,8 +260,8 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
       .map((version) => deltaSince(version.owner, this.#maps.get(version.owner), version))
       .filter((delta) => delta !== null);
     const all = chunks(deltas, this.#config.metadata.pieceBytesMax);
-    for (const [at, piece] of all.slice(0, answerPiecesMax).entries()) {
-      const more = at === answerPiecesMax - 1 && all.length > answerPiecesMax;
+    for (const [at, piece] of all.slice(0, responseChunksMax).entries()) {
+      const more = at === responseChunksMax - 1 && all.length > responseChunksMax;
       out.emit({ type: 'send', to, message: { type: 'deltas', from: this.#self, more, deltas: piece } });
     }
   }
@@ -268,7 +269,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
   #merge({ deltas, more }: Deltas, to: Address, nowMs: number, out: Out): void {
     for (const delta of deltas) this.#mergeOne(delta, nowMs, out);
     if (!more) return;
-    // The rest of the answer was requested, too, but did not arrive. It may be requested again at once.
+    // The rest of the response was requested, too, but did not arrive. It may be requested again immediately.
     this.#requestedMs.clear();
     this.#sendSummary(to, out);
   }
@@ -288,7 +289,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
     this.#requestedMs.delete(owner);
     const seen = changes(before, after);
     if (seen.length > 0) out.emit({ type: 'changed', owner, changes: seen });
-    this.#markAsNews(owner, nowMs, out);
+    this.#markUpdated(owner, nowMs, out);
   }
 
   /** Another member holds a map that we wrote before a restart. Our current map must get a higher version, even if it is empty. */
@@ -303,7 +304,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
     const raised = inLife(this.#own, { epoch, boot: own.boot });
     const counter = Math.max(1, own.counter);
     this.#own = { ...raised, version: { ...raised.version, counter } };
-    this.#markAsNews(this.#self, nowMs, out);
+    this.#markUpdated(this.#self, nowMs, out);
   }
 
   /** Whether an epoch is so far ahead that it must be forged. The owner could hardly get above it. */
@@ -330,7 +331,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
       case 'introduce':
         return this.#introduce(out);
       case 'offerNews':
-        return this.#offerNews(nowMs, out);
+        return this.#offerUpdates(nowMs, out);
     }
   }
 
@@ -338,19 +339,19 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
     for (const to of this.#peers.sample(1, this.#prng)) this.#sendSummary(to, out);
   }
 
-  #offerNews(nowMs: number, out: Out): void {
+  #offerUpdates(nowMs: number, out: Out): void {
     for (const to of this.#peers.sample(this.#config.gossipFanout, this.#prng)) {
-      const owners = [...this.#news].toSorted(([, a], [, b]) => b - a).slice(0, offeredMax);
+      const owners = [...this.#updates].toSorted(([, a], [, b]) => b - a).slice(0, offeredMax);
       const versions = owners.map(([owner]) => ({ owner, ...this.#maps.get(owner).version }));
       if (versions.length > 0)
         out.emit({ type: 'send', to, message: { type: 'offer', from: this.#self, versions } });
       for (const [owner, left] of owners) {
-        if (left > 1) this.#news.set(owner, left - 1);
-        else this.#news.delete(owner);
+        if (left > 1) this.#updates.set(owner, left - 1);
+        else this.#updates.delete(owner);
       }
     }
-    // Without peers there is no one to offer news to. A peer that comes later gets it by comparison.
-    if (!this.#peers.hasPartner) this.#news.clear();
-    if (this.#news.size === 0) this.#machine.send({ type: 'NEWS_SPREAD' }, nowMs, out);
+    // Without peers, updates cannot be offered. A peer that joins later gets them by anti-entropy.
+    if (!this.#peers.hasPartner) this.#updates.clear();
+    if (this.#updates.size === 0) this.#machine.send({ type: 'NEWS_SPREAD' }, nowMs, out);
   }
 }

@@ -1,4 +1,4 @@
-/** Decides when a member sends messages about its maps: in every gossip round while there is news, and rarely while there is none. */
+/** Decides when a member sends messages about its maps: in every gossip round while there are updates, and rarely otherwise. */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
@@ -10,9 +10,9 @@ export interface MetadataTimings {
 }
 
 export type MetadataEvent =
-  /** A map has changed, by an own write or by a received one. */
+  /** A map has changed, by a local write or a received one. */
   | { readonly type: 'NEWS' }
-  /** All news has been offered often enough. */
+  /** All updates have been offered often enough. */
   | { readonly type: 'NEWS_SPREAD' }
   /** The first member that exchanges metadata has joined. */
   | { readonly type: 'ACQUAINTED' };

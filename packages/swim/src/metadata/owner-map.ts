@@ -1,9 +1,9 @@
 /**
- * The map of one member, as the member itself or another one holds it. It is a value: each change replaces it as a whole.
+ * One member's map, as held by that member or by another. It is a value: each change replaces it entirely.
  *
- * It contains all that the owner had written up to its version. A deleted key stays as a tombstone for a while. `collectedTo` is the last
- * write whose tombstone has been removed. A member that is behind that write cannot learn of these deletions one by one any more, so it
- * gets the whole map. In this way deleted keys do not come back, however long a member was away.
+ * It contains everything that the owner had written up to its version. A deleted key stays as a tombstone for a while. `collectedTo`
+ * is the last write whose tombstone has been removed. A member that is behind that write can no longer learn of these deletions one
+ * by one, so it gets the whole map. Deleted keys therefore do not come back, however long a member was down.
  */
 import { compareGenerations, type Generation, noVersion, type Version } from './version.ts';
 import type { MapDelta, WrittenEntry } from './messages.ts';

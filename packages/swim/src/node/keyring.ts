@@ -7,7 +7,7 @@ import type { Keys, PacketCipher } from '../ports.ts';
 const nonceBytes = 12;
 const tagBytes = 16;
 const headBytes = 1 + nonceBytes;
-// Version 0 pads the plain text as PKCS7 for peers of protocol 1; version 1 does not.
+// Version 0 pads the plaintext as PKCS7 for peers of protocol 1; version 1 does not.
 const versionPadded = 0;
 const versionPlain = 1;
 const blockBytes = 16;
@@ -78,14 +78,14 @@ function parseKey(text: string, index: number): Key {
   return { bytes, algorithm };
 }
 
-const noncesAtOnce = 256;
+const nonceBatchSize = 256;
 let nonces = new Uint8Array(0);
 let noncesUsed = 0;
 
-/** A random nonce. Many are drawn at once: a draw costs as much as the encryption of a small packet. */
+/** A random nonce. They are generated in batches: one call for random bytes costs as much as encrypting a small packet. */
 function nextNonce(): Uint8Array {
   if (noncesUsed === nonces.length) {
-    nonces = randomBytes(noncesAtOnce * nonceBytes);
+    nonces = randomBytes(nonceBatchSize * nonceBytes);
     noncesUsed = 0;
   }
   noncesUsed += nonceBytes;

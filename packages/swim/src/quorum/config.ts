@@ -68,7 +68,7 @@ const shape = z.strictObject({
   ),
 });
 
-/** The settings of a quorum, as a schema of zod. */
+/** The zod schema of a quorum's settings. */
 export const quorumConfigSchema = shape.superRefine((config, context) => {
   const refuse = (key: string, message: string): void =>
     context.addIssue({ code: 'custom', path: [key], message });
@@ -94,7 +94,7 @@ export const ruleOf = ({ strategy, staticQuorum = 1, downIfAlone }: QuorumConfig
   downIfAlone,
 });
 
-/** Time after which an old grant or lease can no longer count at any node, whatever the difference of the clocks. */
+/** Time after which an old grant or lease has expired at every node, whatever the clock drift. */
 export const outlastMs = ({ quorumTtlMs, clockMargin }: QuorumConfig): number =>
   quorumTtlMs * (1 + clockMargin);
 

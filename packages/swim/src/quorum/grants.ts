@@ -1,10 +1,10 @@
 /**
- * Quorum by grants: each member periodically asks all others for a grant to act, and counts the members that granted lately.
+ * Quorum by grants: each member periodically requests a grant to act from all other members, and counts those that granted recently.
  *
- * A grant counts from the time when it was *requested*, by the requester's own clock, so no delay or pause can make it last longer. A member
- * that stops granting to another one therefore knows when none of its old grants can count any more. It then lists that member's life in
- * `fencing`. A side may take over once a quorum lists the life. A process that has just started grants nothing for the same time, because it
- * does not know what the process before it granted.
+ * A grant is valid from the time when it was *requested*, by the requester's own clock, so no delay or pause can extend it. A member
+ * that stops granting to another one therefore knows when all its old grants have expired. It then lists that member's process
+ * instance (`name/boot`) in `fencing`. A side may take over once a quorum lists the instance. A process that has just started grants
+ * nothing for the same time, because it does not know what its predecessor granted.
  */
 import type { CheckpointOf } from '@cluster/core';
 import { type QuorumConfig, outlastMs } from './config.ts';
@@ -15,7 +15,7 @@ import { isQuorum, type QuorumRule } from './strategy.ts';
 
 interface Peer {
   boot: string;
-  /** When we sent the latest request that the peer answered. */
+  /** When we sent the latest request that the peer responded to. */
   contactAtMs: number;
   /** When we sent the latest request that the peer granted, in the epoch `grantEpoch`. */
   grantAtMs: number;
@@ -28,8 +28,8 @@ interface Peer {
 export class Grants {
   readonly #config: QuorumConfig;
   readonly #peers = new Map<string, Peer>();
-  #asked = new Map<number, number>();
-  /** Lives that get no grants from this member, and since when. */
+  #requests = new Map<number, number>();
+  /** Process instances that get no grants from this member, and since when. */
   #fences = new Map<string, number>();
   #boot = '';
   #silentUntilMs = Infinity;
@@ -49,30 +49,30 @@ export class Grants {
     this.#silentUntilMs = nowMs + outlastMs(this.#config);
   }
 
-  /** Starts a new life in the same process. Grants to the old life are void, but its grants to others still count. */
+  /** Takes a new boot ID in the same process. Grants to the old instance are void, but its grants to other members stay valid. */
   rejoin(boot: string): void {
     this.#boot = boot;
-    this.#asked.clear();
+    this.#requests.clear();
     for (const peer of this.#peers.values()) peer.grantAtMs = peer.contactAtMs = -Infinity;
   }
 
   /** The next request to all members of the roster. */
   ask(roster: Roster, excluding: readonly string[], nowMs: number): Ask {
     const seq = ++this.#seq;
-    this.#asked.set(seq, nowMs);
-    for (const [old, atMs] of this.#asked) if (!this.#isFresh(atMs, nowMs)) this.#asked.delete(old);
+    this.#requests.set(seq, nowMs);
+    for (const [old, atMs] of this.#requests) if (!this.#isFresh(atMs, nowMs)) this.#requests.delete(old);
     const reach = roster.members.filter((name) => this.reaches(name, nowMs));
     return { type: 'ask', seq, epoch: roster.epoch, boot: this.#boot, excluding, reach };
   }
 
-  /** @returns our answer, and whether the requester's side has decided to go on without this member. */
+  /** @returns our response, and whether the requester's side has decided to continue without this member. */
   handleAsk(from: string, ask: Ask, roster: Roster, nowMs: number): { answer: Answer; fencesUs: boolean } {
     const peer = this.#peer(from, ask.boot);
     peer.reach = new Set(ask.reach);
     peer.reachAtMs = nowMs;
     const own = lifeOf(this.#config.name, this.#boot);
     for (const life of ask.excluding)
-      if (life !== own && !this.#isReachedLife(life, nowMs)) this.fence(life, nowMs);
+      if (life !== own && !this.#isReachableInstance(life, nowMs)) this.fence(life, nowMs);
     const isFenced = this.#fences.has(lifeOf(from, ask.boot));
     const refusal = isFenced
       ? 'fenced'
@@ -93,9 +93,9 @@ export class Grants {
     return { answer, fencesUs: ask.excluding.includes(own) };
   }
 
-  /** @returns whether the answer says that the other side goes on without this member. */
+  /** @returns whether the response says that the other side continues without this member. */
   handleAnswer(from: string, answer: Answer, roster: Roster): boolean {
-    const askedAtMs = this.#asked.get(answer.seq);
+    const askedAtMs = this.#requests.get(answer.seq);
     if (askedAtMs === undefined || answer.to !== this.#boot) return false;
     const peer = this.#peer(from, answer.boot);
     peer.contactAtMs = Math.max(peer.contactAtMs, askedAtMs);
@@ -107,7 +107,7 @@ export class Grants {
     return answer.refusal === 'fenced';
   }
 
-  /** From now on this life gets no grants from this member. */
+  /** From now on, this process instance gets no grants from this member. */
   fence(life: string, nowMs: number): void {
     if (this.#fences.has(life)) return;
     this.#fences.set(life, nowMs);
@@ -115,7 +115,7 @@ export class Grants {
     if (this.#fences.size > this.#config.fencesMax && oldest !== undefined) this.#fences.delete(oldest);
   }
 
-  /** Whether the member answered lately, and its current life is not fenced. */
+  /** Whether the member responded recently, and its current process instance is not fenced. */
   reaches(name: string, nowMs: number): boolean {
     if (name === this.#config.name) return true;
     const peer = this.#peers.get(name);
@@ -126,19 +126,19 @@ export class Grants {
     );
   }
 
-  /** The members that this one reports to reach; undefined when it has not reported lately. */
+  /** The members that this one reports as reachable; undefined when it has not reported recently. */
   reachOf(name: string, nowMs: number): ReadonlySet<string> | undefined {
     const peer = this.#peers.get(name);
     return peer !== undefined && this.#isFresh(peer.reachAtMs, nowMs) ? peer.reach : undefined;
   }
 
-  /** The latest known life of a member. */
+  /** The latest known process instance of a member. */
   lifeOf(name: string): string | undefined {
     const boot = this.#peers.get(name)?.boot;
     return boot === undefined ? undefined : lifeOf(name, boot);
   }
 
-  /** Whether a quorum of the roster grants. Only members that fence all the given lives count. */
+  /** Whether a quorum of the roster grants. Only members that fence all the given process instances count. */
   holds(rule: QuorumRule, roster: Roster, fenced: Iterable<string>, nowMs: number): boolean {
     const lives = [...fenced];
     return isQuorum(rule, roster.members, (name) => {
@@ -149,7 +149,7 @@ export class Grants {
     });
   }
 
-  /** Whether a member's grant, or our own, counts now. */
+  /** Whether a member's grant, or our own, is valid now. */
   grants(name: string, roster: Roster, nowMs: number): boolean {
     if (name === this.#config.name) return nowMs >= this.#silentUntilMs;
     const peer = this.#peers.get(name);
@@ -166,7 +166,7 @@ export class Grants {
       boot: this.#boot,
       silentUntilMs: this.#silentUntilMs,
       seq: this.#seq,
-      asked: [...this.#asked],
+      asked: [...this.#requests],
       fences: [...this.#fences],
       peers: [...this.#peers].map(
         ([name, peer]) => [name, { ...peer, fencing: [...peer.fencing], reach: [...peer.reach] }] as const,
@@ -178,7 +178,7 @@ export class Grants {
     this.#boot = checkpoint.boot;
     this.#silentUntilMs = checkpoint.silentUntilMs;
     this.#seq = checkpoint.seq;
-    this.#asked = new Map(checkpoint.asked);
+    this.#requests = new Map(checkpoint.asked);
     this.#fences = new Map(checkpoint.fences);
     this.#peers.clear();
     for (const [name, peer] of checkpoint.peers)
@@ -204,12 +204,12 @@ export class Grants {
     return peer;
   }
 
-  #isReachedLife(life: string, nowMs: number): boolean {
+  #isReachableInstance(life: string, nowMs: number): boolean {
     const name = life.slice(0, life.indexOf('/'));
     return this.lifeOf(name) === life && this.reaches(name, nowMs);
   }
 
-  /** Fenced lives for which no earlier grant of this member can count any more. */
+  /** Fenced process instances for which all earlier grants from this member have expired. */
   #fencing(nowMs: number): ReadonlySet<string> {
     const before = nowMs - outlastMs(this.#config);
     return new Set([...this.#fences].filter(([, sinceMs]) => sinceMs <= before).map(([life]) => life));

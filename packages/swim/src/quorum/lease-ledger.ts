@@ -1,14 +1,16 @@
 /**
- * The state of the lease for `lease-majority`, as its arbiter keeps it. The arbiter is the state machine of a replicated log, or a single
- * record in a store.
+ * The state of the lease for `lease-majority`, as its arbiter keeps it. The arbiter is the state machine of a replicated log, or a
+ * single record in a store.
  *
- * One side of a partition holds the lease: a set of lives (name and boot id), under one fencing epoch. Each holder renews for itself. To
- * exclude other holders, a side asks for the lease without them. From then on they cannot renew. Once the last of their leases must have
- * expired, they are fenced, the epoch rises, and the side holds the lease alone. A fenced life never gets the lease back.
+ * One side of a partition holds the lease: a set of process instances (name and boot ID), under one fencing epoch. Each holder
+ * renews for itself. To exclude other holders, a side requests the lease without them. From then on they cannot renew. Once the last
+ * of their leases must have expired, they are fenced, the epoch rises, and the side holds the lease alone. A fenced instance never
+ * gets the lease back.
  *
- * The ledger has no clock. Every request has a place in one order, and carries the place up to which all renewals have expired. An arbiter
- * in a single process uses its clock: the place is `nowMs`, and renewals up to `nowMs - outlastMs` have expired. In a replicated log the
- * place is the index, and the requester says what has expired (`LoggedLease`), so that all replicas decide alike.
+ * The ledger has no clock. Every request has a position in a total order, and carries the position up to which all renewals have
+ * expired. An arbiter in a single process uses its clock: the position is `nowMs`, and renewals up to `nowMs - outlastMs` have
+ * expired. In a replicated log the position is the index, and the requester states what has expired (`LoggedLease`), so that all
+ * replicas decide identically.
  */
 export interface LeaseRequest {
   readonly node: string;
@@ -26,13 +28,13 @@ export interface LeaseAnswer {
   readonly epoch: number;
   /** Fenced process instances (`name/boot`) of the members in `without`. Their ownership may be taken over. */
   readonly fenced: readonly string[];
-  /** Whether members in `without` may still hold the lease. Then ask again. */
+  /** Whether members in `without` may still hold the lease. If so, retry. */
   readonly pending: boolean;
 }
 
 interface Holder {
   readonly boot: string;
-  /** Place of the latest renewal in the order of requests. */
+  /** Position of the latest renewal in the request order. */
   readonly renewedAt: number;
 }
 
@@ -50,7 +52,7 @@ export interface LeaseLedgerState {
   readonly fenced: readonly (readonly [life: string, name: string])[];
 }
 
-/** Identifies one life of a member. Fences apply to a life and not to a name, because the member may come back. */
+/** Identifies one process instance of a member. Fences apply to an instance and not to a name, because the member may come back. */
 export const lifeOf = (name: string, boot: string): string => `${name}/${boot}`;
 
 /** Grants the lease to one side of a partition at a time. */
@@ -63,8 +65,9 @@ export class LeaseLedger {
   #epoch = 1;
 
   /**
-   * @param fencedMax bound for the stored fenced lives. Beyond it, the oldest is forgotten.
-   * @param holdersMax bound for the holders. Beyond it, a holder whose lease has expired is forgotten; if there is none, new ones are refused.
+   * @param fencedMax limit on stored fenced process instances. Above it, the oldest is evicted.
+   * @param holdersMax limit on holders. Above it, a holder whose lease has expired is evicted; if there is none, new ones are
+   * refused.
    */
   constructor(fencedMax = 4096, holdersMax = 256) {
     this.#fencedMax = fencedMax;
@@ -76,9 +79,9 @@ export class LeaseLedger {
   }
 
   /**
-   * Takes or renews the lease.
-   * @param at place of the request, never below that of an earlier one.
-   * @param outlasted renewals up to this place have expired by every clock, that of the holder included.
+   * Acquires or renews the lease.
+   * @param at position of the request, never below that of an earlier one.
+   * @param outlasted renewals up to this position have expired by every clock, the holder's included.
    */
   take({ node, boot, without }: LeaseRequest, at: number, outlasted: number): LeaseAnswer {
     if (this.#fenced.has(lifeOf(node, boot))) return this.#refuse('fenced', without);
@@ -97,12 +100,13 @@ export class LeaseLedger {
     }
     if (!isHolder && !this.#admits(node, isOver)) return this.#refuse('outside', without);
     this.#holders.set(node, { boot, renewedAt: at });
-    return { granted: true, reason: null, epoch: this.#epoch, fenced: this.#livesOf(without), pending };
+    return { granted: true, reason: null, epoch: this.#epoch, fenced: this.#instancesOf(without), pending };
   }
 
   /**
-   * Whether another life may hold the lease. A life with the name of a holder is not always newer: its request may have been delayed for any
-   * time, and the current holder may still be at work. So the new life has to wait until the lease of that holder has expired.
+   * Whether another process instance may hold the lease. An instance with a holder's name is not always newer: its request may have
+   * been delayed for any time, and the current holder may still be active. So the new instance has to wait until that holder's lease
+   * has expired.
    */
   #admits(node: string, isOver: (name: string) => boolean): boolean {
     if (this.#holders.has(node)) {
@@ -142,10 +146,10 @@ export class LeaseLedger {
   }
 
   #refuse(reason: 'fenced' | 'outside', without: readonly string[]): LeaseAnswer {
-    return { granted: false, reason, epoch: this.#epoch, fenced: this.#livesOf(without), pending: true };
+    return { granted: false, reason, epoch: this.#epoch, fenced: this.#instancesOf(without), pending: true };
   }
 
-  #livesOf(names: readonly string[]): readonly string[] {
+  #instancesOf(names: readonly string[]): readonly string[] {
     return [...this.#fenced].filter(([, name]) => names.includes(name)).map(([life]) => life);
   }
 }

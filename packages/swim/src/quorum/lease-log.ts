@@ -1,16 +1,16 @@
 /**
  * The lease in a replicated log: every replica holds the ledger and applies the same requests in the same order.
  *
- * A log has no clock. If replicas used their own clocks while they apply a request, they would decide differently. So each request carries
- * the time as a fact: `outlasted`, the index up to which all renewals have expired, as measured by the requester.
+ * A log has no clock. If replicas used their own clocks while they apply a request, they would decide differently. So each request
+ * carries the time as a fact: `outlasted`, the index up to which all renewals have expired, as measured by the requester.
  *
- * A holder counts its renewal from when it sent the request. That is before the request gets an index, and before any replica applies it. A
- * node that has waited for `outlastMs` by its own clock since it applied index k therefore knows that no renewal up to k counts any more. If
- * the holder has renewed since, its renewal has an index above k, and the request has no effect on it. If the holder renews afterwards, it
- * is fenced, and the answer says so. No clock is compared with another, and no leader has to measure time. A pause, a restart or a late
- * request only makes the wait longer. (LeaseGuard also uses the log as the lease.)
+ * A holder counts its renewal from when it sent the request. That is before the request gets an index, and before any replica
+ * applies it. A node that has waited for `outlastMs` by its own clock since it applied index k therefore knows that all renewals up
+ * to k have expired. If the holder has renewed since, its renewal has an index above k, and the request has no effect on it. If the
+ * holder renews afterwards, it is fenced, and the response says so. No clock is compared with another, and no leader has to measure
+ * time. A pause, a restart or a late request only makes the wait longer. (LeaseGuard also uses the log as the lease.)
  *
- * Rejected: time stamps of the leader in the log, because they jump with every change of leader.
+ * Rejected: leader timestamps in the log, because they jump with every leader change.
  */
 import { type Clock, type Done, encodeJson } from '@cluster/core';
 import * as z from 'zod';
@@ -21,20 +21,20 @@ import type { LeasePort } from './quorum-ports.ts';
 const name = z.string().min(1).max(128);
 const boot = z.string().min(1).max(64);
 const names = z.array(name).max(128).readonly();
-const place = z.int().min(0);
+const position = z.int().min(0);
 
-const commandSchema = z.strictObject({ node: name, boot, without: names, outlasted: place });
-const answerSchema = z.strictObject({
+const commandSchema = z.strictObject({ node: name, boot, without: names, outlasted: position });
+const responseSchema = z.strictObject({
   granted: z.boolean(),
   reason: z.enum(['fenced', 'outside']).nullable(),
-  epoch: place,
+  epoch: position,
   fenced: z.array(z.string().max(200)).readonly(),
   pending: z.boolean(),
 });
 const stateSchema = z.strictObject({
-  epoch: place,
-  claim: z.strictObject({ without: names, at: place }).nullable(),
-  holders: z.array(z.tuple([name, z.strictObject({ boot, renewedAt: place })]).readonly()).readonly(),
+  epoch: position,
+  claim: z.strictObject({ without: names, at: position }).nullable(),
+  holders: z.array(z.tuple([name, z.strictObject({ boot, renewedAt: position })]).readonly()).readonly(),
   fenced: z.array(z.tuple([z.string().max(200), name]).readonly()).readonly(),
 }) satisfies z.ZodType<LeaseLedgerState>;
 
@@ -84,22 +84,22 @@ interface Mark {
   readonly atMs: number;
 }
 
-/** The log that keeps the lease, and the time that a lease lasts. */
+/** The log that stores the lease, and the lease duration. */
 export interface LoggedLeaseOptions {
   readonly clock: Clock;
   /** `quorumTtlMs` and its margin (`outlastMs` of the configuration). */
   readonly outlastMs: number;
-  /** Proposes a request to the log. `done` gets the answer of `LeaseReplica.apply`. The request may be late, or be applied twice. */
+  /** Proposes a request to the log. `done` gets the response of `LeaseReplica.apply`. The request may be late, or be applied twice. */
   readonly propose: (command: Uint8Array, done: Done<Uint8Array>) => void;
 }
 
-// Marks stored per wait. The measured wait can be too long by one part in so many.
+// Marks stored per wait. The measured wait can be too long by the reciprocal of this number.
 const marksPerWait = 16;
 
 /** Requests the lease through the log, and measures up to which index all renewals have expired. */
 export class LoggedLease implements LeasePort {
   readonly #options: LoggedLeaseOptions;
-  // Indexes applied here, with the time, oldest first. Of those that are outlasted, only the last stays.
+  // Indexes applied here, with the time, oldest first. Of the expired ones, only the last stays.
   #marks: Mark[] = [];
 
   constructor(options: LoggedLeaseOptions) {
@@ -121,7 +121,7 @@ export class LoggedLease implements LeasePort {
     const nowMs = this.#options.clock.nowMs();
     this.#prune(nowMs);
     const [first] = this.#marks;
-    return first !== undefined && this.#isOver(first, nowMs) ? first.index : 0;
+    return first !== undefined && this.#isExpired(first, nowMs) ? first.index : 0;
   }
 
   take(request: LeaseRequest, done: Done<LeaseAnswer>): void {
@@ -129,17 +129,17 @@ export class LoggedLease implements LeasePort {
     const command = encodeJson({ node, boot, without, outlasted: this.outlasted });
     this.#options.propose(command, (outcome) => {
       if (!outcome.ok) return done(outcome);
-      const value = decode(answerSchema, outcome.value);
+      const value = decode(responseSchema, outcome.value);
       done(value === null ? { ok: false, error: leaseAnswerUnreadable() } : { ok: true, value });
     });
   }
 
-  #isOver({ atMs }: Mark, nowMs: number): boolean {
+  #isExpired({ atMs }: Mark, nowMs: number): boolean {
     return nowMs - atMs > this.#options.outlastMs;
   }
 
   #prune(nowMs: number): void {
-    const over = this.#marks.findLastIndex((mark) => this.#isOver(mark, nowMs));
+    const over = this.#marks.findLastIndex((mark) => this.#isExpired(mark, nowMs));
     if (over > 0) this.#marks = this.#marks.slice(over);
   }
 }

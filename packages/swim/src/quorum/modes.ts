@@ -1,7 +1,7 @@
 /** What an application may do with data during a partition. Each kind of data has a mode. */
 export type PartitionMode = 'strict' | 'read-only-stale' | 'available';
 
-/** Whether a node holds quorum, and since when not. */
+/** Whether a node holds quorum, and for how long it has been without. */
 export interface Standing {
   readonly holdsQuorum: boolean;
   /** Time since the node last held quorum; 0 while it does, Infinity if it never did. */

@@ -1,8 +1,9 @@
 /**
- * How this node reacts to a partition: from the first member that does not answer to the decision, and back.
+ * How this node reacts to a partition: from the first unresponsive member to the decision, and back.
  *
- * Whether the node holds quorum is not a state of this machine, because quorum expires by the clock alone. The machine decides what follows:
- * when the loss of members counts as a partition, which side goes on, which one stands down, and when members may be taken over.
+ * Whether the node holds quorum is not a state of this machine, because quorum expires by the clock alone. The machine decides what
+ * follows: when the loss of members counts as a partition, which side stays active, which one stands down, and when members may be
+ * taken over.
  */
 import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';
@@ -30,7 +31,7 @@ export type PartitionEvent =
     }
   /** Only our side holds the lease now. */
   | { readonly type: 'LEASE_WON' }
-  /** The other side goes on without this node. */
+  /** The other side continues without this node. */
   | { readonly type: 'FENCED' }
   | { readonly type: 'REJOIN'; readonly rostered: boolean };
 
@@ -49,7 +50,7 @@ export const partitionMachine = setup({
     /** Computes the verdict and sends it back as JUDGED. */
     weigh: effect(),
     askLease: effect(),
-    /** Refuses grants to the lives of the missing members from now on, so that they can be taken over later. */
+    /** Refuses grants to the missing members' process instances from now on, so that they can be taken over later. */
     fenceMissing: effect(),
     proposeShrink: effect(),
     standDown: effect<{ reason: StandDownReason }>(),
@@ -99,7 +100,7 @@ export const partitionMachine = setup({
               { guard: 'nobodyIsMissing', target: 'whole', actions: 'reportHealed' },
               { target: 'suspected', actions: 'reportPartition' },
             ],
-            // SIDE_CHANGED: this life owns nothing yet, so it need not stand down.
+            // SIDE_CHANGED: this process instance owns nothing yet, so it need not stand down.
           },
         },
         whole: {

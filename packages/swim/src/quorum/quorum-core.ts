@@ -1,12 +1,12 @@
 /**
  * Quorum without I/O: which members are missing, whether this node holds quorum, and what follows from it.
  *
- * `Grants` or the lease decide by the clock whether this node holds quorum. The machine decides how to react to a partition. `sideOf` finds
- * the members on our side.
+ * `Grants` or the lease decide by the clock whether this node holds quorum. The machine decides how to react to a partition.
+ * `sideOf` finds the members on our side.
  *
- * Safety: suppose that a node has taken over from a life. The node holds quorum only through members that have refused that life for longer
- * than any earlier grant to it can count. The life needs a quorum of members that do not refuse it. Any two quorums share a member, so the
- * two cannot hold quorum at the same time.
+ * Safety: suppose that a node has taken over from a process instance. The node holds quorum only through members that have refused
+ * that instance for longer than any earlier grant to it is valid. The instance needs a quorum of members that do not refuse it. Any
+ * two quorums share a member, so the two cannot hold quorum at the same time.
  */
 import {
   type ActionOf,
@@ -46,7 +46,7 @@ interface Checkpoint {
   readonly state: QuorumState;
 }
 
-const beat = 'beat';
+const heartbeatTimer = 'beat';
 const discardEffects: Out = { observer: null, emit: () => undefined };
 const stepper = new Stepper(partitionMachine);
 const nameOf = (life: string): string => life.slice(0, life.indexOf('/'));
@@ -94,7 +94,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     return this.#state.side;
   }
 
-  /** Lives (`name/boot`) whose ownership has been taken over. */
+  /** Process instances (`name/boot`) whose ownership has been taken over. */
   get taken(): readonly string[] {
     return this.#state.taken;
   }
@@ -129,7 +129,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
 
   handle(input: QuorumInput | TimerInput, nowMs: number, out: Out): void {
     this.#handleInput(input, nowMs, out);
-    // The answers of members are evaluated together, with the next beat.
+    // Members' responses are evaluated together, with the next heartbeat.
     if (input.type !== 'MESSAGE') this.#assess(nowMs, out);
   }
 
@@ -153,7 +153,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     switch (input.type) {
       case 'START':
         this.#grants.start(input.boot, nowMs);
-        return this.#beat(nowMs, out);
+        return this.#heartbeat(nowMs, out);
       case 'ROSTER':
         return this.#setRoster(input.roster, nowMs, out);
       case 'VIEW':
@@ -161,7 +161,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
       case 'MESSAGE':
         return this.#handleMessage(input, nowMs, out);
       case 'LEASE_ANSWERED':
-        return this.#leaseAnswered(input, nowMs, out);
+        return this.#handleLeaseResponse(input, nowMs, out);
       case 'PROPOSAL_SETTLED':
         this.#state.proposing = false;
         return;
@@ -174,13 +174,13 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
         return;
       }
       case 'TIMER':
-        if (input.timer === beat) this.#beat(nowMs, out);
+        if (input.timer === heartbeatTimer) this.#heartbeat(nowMs, out);
         else this.#machine.fire(input.timer, nowMs, out);
     }
   }
 
-  #beat(nowMs: number, out: Out): void {
-    out.emit({ type: 'setTimer', timer: beat, delayMs: this.#config.beatPeriodMs });
+  #heartbeat(nowMs: number, out: Out): void {
+    out.emit({ type: 'setTimer', timer: heartbeatTimer, delayMs: this.#config.beatPeriodMs });
     if (this.#evidence === 'grants') {
       const { roster, excluding } = this.#state;
       if (this.#isRostered()) {
@@ -189,7 +189,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
           if (to !== this.#config.name) out.emit({ type: 'send', to, message });
       }
     }
-    if (this.#evidence === 'lease' && this.#machine.in('rostered')) this.#askLease(nowMs, out);
+    if (this.#evidence === 'lease' && this.#machine.in('rostered')) this.#requestLease(nowMs, out);
   }
 
   #setRoster(roster: Roster, nowMs: number, out: Out): void {
@@ -201,7 +201,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     this.#state.excluding = this.#state.excluding.filter(stays);
     this.#state.taken = this.#state.taken.filter(stays);
     this.#grants.retain(roster);
-    this.#tellRostered(nowMs, out);
+    this.#notifyRostered(nowMs, out);
   }
 
   #setView({ known, alive }: Of<'VIEW'>, nowMs: number, out: Out): void {
@@ -211,10 +211,10 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     state.givenUp = state.givenUp.filter((name) => known.includes(name) && !alive.includes(name));
     if (sameNames(known, state.roster.members)) return;
     state.roster = { epoch: state.roster.epoch + 1, members: known };
-    this.#tellRostered(nowMs, out);
+    this.#notifyRostered(nowMs, out);
   }
 
-  #tellRostered(nowMs: number, out: Out): void {
+  #notifyRostered(nowMs: number, out: Out): void {
     const { roster } = this.#state;
     const timings = timingsFor(this.#config, roster.members.length);
     if (this.#isRostered()) this.#machine.send({ type: 'ROSTERED', timings }, nowMs, out);
@@ -228,7 +228,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
 
   #handleMessage({ from, message }: Of<'MESSAGE'>, nowMs: number, out: Out): void {
     const { roster } = this.#state;
-    // A node that is not on our roster gets no answer, because its grants do not count here.
+    // A node that is not on our roster gets no response, because its grants do not count here.
     if (this.#evidence !== 'grants' || !roster.members.includes(from)) return;
     if (message.type === 'ask') {
       const { answer, fencesUs } = this.#grants.handleAsk(from, message, roster, nowMs);
@@ -239,13 +239,13 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     }
   }
 
-  #askLease(nowMs: number, out: Out): void {
+  #requestLease(nowMs: number, out: Out): void {
     const decided = ['rostered.entering', 'rostered.asking', 'rostered.upheld'];
     const without = decided.some((name) => this.#machine.in(name)) ? this.#state.missing : noNames;
     out.emit({ type: 'takeLease', boot: this.boot, without, askedAtMs: nowMs });
   }
 
-  #leaseAnswered(input: Of<'LEASE_ANSWERED'>, nowMs: number, out: Out): void {
+  #handleLeaseResponse(input: Of<'LEASE_ANSWERED'>, nowMs: number, out: Out): void {
     const { answer, without, askedAtMs } = input;
     if (answer === null || input.boot !== this.boot) return;
     if (answer.reason === 'fenced') return this.#machine.send({ type: 'FENCED' }, nowMs, out);
@@ -309,7 +309,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
       const side = sideOf({ self, members, reaches, reachOf });
       state.isExpendable = side.isExpendable;
       state.side = members.filter((name) => side.members.has(name));
-      // A life is over once a newer life of its member has joined our side.
+      // A process instance has ended once a newer instance of its member has joined our side.
       const isOld = (life: string): boolean => {
         const now = this.#grants.lifeOf(nameOf(life));
         return now !== undefined && now !== life && side.members.has(nameOf(life));
@@ -337,9 +337,9 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
         state.excluding = state.taken = noNames;
         return;
       case 'weigh':
-        return this.#weigh(nowMs, out);
+        return this.#computeVerdict(nowMs, out);
       case 'askLease':
-        return this.#askLease(nowMs, out);
+        return this.#requestLease(nowMs, out);
       case 'fenceMissing':
         return this.#fenceMissing(nowMs, out);
       case 'proposeShrink':
@@ -350,7 +350,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     }
   }
 
-  #weigh(nowMs: number, out: Out): void {
+  #computeVerdict(nowMs: number, out: Out): void {
     const { isExpendable: expendable, side, roster } = this.#state;
     const quorate = this.#hasEvidence(nowMs);
     const needsLease = this.#evidence === 'lease';

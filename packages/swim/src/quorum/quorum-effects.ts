@@ -19,13 +19,13 @@ export type QuorumInput =
       readonly boot: string;
       readonly askedAtMs: number;
       readonly without: readonly string[];
-      /** Null when there was no answer. */
+      /** Null when there was no response. */
       readonly answer: LeaseAnswer | null;
     }
   | { readonly type: 'PROPOSAL_SETTLED' }
   | { readonly type: 'REJOIN'; readonly boot: string };
 
-/** An effect that the core asks for, as data. */
+/** An effect that the core requests, as data. */
 export type QuorumEffect =
   | { readonly type: 'send'; readonly to: string; readonly message: QuorumMessage }
   | {

@@ -1,4 +1,4 @@
-/** Runs the quorum core with its ports, as an API of callbacks. It runs in the simulator as in production. */
+/** Runs the quorum core with its ports, as a callback API. It runs in the simulator as in production. */
 import {
   callUser,
   ClusterError,
@@ -91,7 +91,7 @@ export class QuorumEngine {
     this.#dispatch({ type: 'REJOIN', boot });
   }
 
-  /** Whether this node may act for the cluster at this moment. Ask again before every action, because it expires by the clock. */
+  /** Whether this node may act for the cluster at this moment. Check it before every action, because it expires by the clock. */
   get holdsQuorum(): boolean {
     return this.#phase === 'running' && this.#core.holdsQuorum(this.#ports.clock.nowMs());
   }
@@ -140,7 +140,7 @@ export class QuorumEngine {
     callPort('roster', (own) => roster.propose?.(change, this.#core.roster.epoch, own), done);
   }
 
-  /** @returns ends the subscription. */
+  /** @returns a function that unsubscribes. */
   onEvent(listener: (event: PartitionHappening) => void): () => void {
     return this.#listeners.add(listener);
   }

@@ -13,12 +13,12 @@ export interface QuorumChannel {
   onMessage(receive: (from: string, bytes: Uint8Array) => void): void;
 }
 
-/** The coordinator that grants the lease. Its state is a `LeaseLedger`. A failed request counts as no answer. */
+/** The coordinator that grants the lease. Its state is a `LeaseLedger`. A failed request counts as no response. */
 export interface LeasePort {
   take(request: LeaseRequest, done: Done<LeaseAnswer>): void;
 }
 
-/** The view of gossip, which `SwimEngine` implements. It decides only under keep-majority, and which side asks for the lease. */
+/** The gossip view, which `SwimEngine` implements. It decides only under keep-majority, and which side requests the lease. */
 export interface MembershipView {
   members(): readonly Pick<Member, 'name' | 'state'>[];
   onEvent(listener: () => void): () => void;

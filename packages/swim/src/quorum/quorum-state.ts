@@ -13,7 +13,7 @@ export const emptyState = () => ({
   missing: noNames,
   side: noNames,
   isExpendable: false,
-  /** Lives that our side goes on without. */
+  /** Process instances that our side continues without. */
   excluding: noNames,
   /** Those of `excluding` that have been taken over. */
   taken: noNames,

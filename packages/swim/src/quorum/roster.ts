@@ -1,4 +1,4 @@
-/** The roster: the members whose grants count. It comes from a configuration or from agreement, never from gossip. */
+/** The roster: the members whose grants count. It comes from configuration or from consensus, never from gossip. */
 import { ClusterError, type Done } from '@cluster/core';
 
 /** Immutable; a later epoch replaces it. Oldest member first: a newcomer goes to the end. */
@@ -13,15 +13,15 @@ export type RosterChange =
   | { readonly type: 'remove'; readonly name: string };
 
 /**
- * Where the roster comes from.
+ * The source of the roster.
  *
- * An implementation must guarantee three things, on which the safety of quorums depends: at one node, epochs never go back, not even over a
- * restart; consecutive epochs differ by one member; and a change is accepted only if it was proposed for the current epoch, by a node that
- * holds quorum in it. `QuorumEngine` calls `propose` only when it holds quorum.
+ * An implementation must guarantee three things, on which the safety of quorums depends: at one node, epochs never decrease, not
+ * even across a restart; consecutive epochs differ by one member; and a change is accepted only if it was proposed for the current
+ * epoch, by a node that holds quorum in it. `QuorumEngine` calls `propose` only when it holds quorum.
  */
 export interface RosterPort {
   current(): Roster;
-  /** @returns ends the subscription. */
+  /** @returns a function that unsubscribes. */
   onChange(listener: (roster: Roster) => void): () => void;
   /** Absent when the roster is fixed. `done` gets the resulting roster. */
   propose?(change: RosterChange, epoch: number, done: Done<Roster>): void;
@@ -51,7 +51,7 @@ export function changeRoster(roster: Roster, change: RosterChange): Roster {
   return { epoch: epoch + 1, members: next };
 }
 
-/** @param why the objection to the change. */
+/** @param why the reason for rejecting the change. */
 export const changeInvalid = ({ type, name }: RosterChange, why: string): ClusterError =>
   new ClusterError({
     code: 'SWIM_ROSTER_CHANGE_INVALID',

@@ -9,7 +9,7 @@ export interface Links {
   readonly self: string;
   readonly members: readonly string[];
   readonly reaches: (name: string) => boolean;
-  /** The members that this one reports to reach; undefined when that is not known. */
+  /** The members that this one reports as reachable; undefined when that is not known. */
   readonly reachOf: (name: string) => ReadonlySet<string> | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** How long reachability must not change before a partition is decided. News takes longer to spread in a larger cluster. */
+/** How long reachability must be stable before a partition is decided. Updates take longer to spread in a larger cluster. */
 const table: readonly (readonly [members: number, ms: number])[] = [
   [5, 7000],
   [10, 10_000],

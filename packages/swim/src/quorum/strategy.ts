@@ -21,7 +21,7 @@ export const evidenceOf = (strategy: Strategy): Evidence =>
 export interface QuorumRule {
   readonly strategy: Strategy;
   readonly staticQuorum: number;
-  /** keep-oldest: if the oldest member is alone on its side, the other side goes on instead. */
+  /** keep-oldest: if the oldest member is alone on its side, the other side stays active instead. */
   readonly downIfAlone: boolean;
 }
 
@@ -31,9 +31,9 @@ export const majorityOf = (size: number): number => Math.floor(size / 2) + 1;
 export const staticMembersMax = (quorum: number): number => 2 * quorum - 1;
 
 /**
- * The objection to a change of the roster by one member under this rule; null when there is none. Quorums of consecutive rosters must share
- * a member. Majorities do, and so do static quorums within their bound. Under keep-oldest they may not: the oldest member and a newcomer are
- * a quorum of the new roster, all members but the oldest are one of the old roster, and these two share no member.
+ * Why this rule rejects a change of the roster by one member; null when it does not. Quorums of consecutive rosters must share a
+ * member. Majorities do, and so do static quorums within their bound. Under keep-oldest they may not: the oldest member and a
+ * newcomer are a quorum of the new roster, all members but the oldest are one of the old roster, and these two share no member.
  */
 export function changeObjection(
   { strategy, staticQuorum }: QuorumRule,
@@ -76,8 +76,8 @@ export function isQuorum(
 }
 
 /**
- * keep-majority is best effort: the views of members differ, and in about one of twenty simulated runs, both sides held quorum for a while.
- * It counts the members last known. In an even split, the side with the lowest name goes on.
+ * keep-majority is best effort: members' views differ, and in about one of twenty simulated runs, both sides held quorum for a
+ * while. It counts the members last known. In an even split, the side with the lowest name stays active.
  */
 export function isMajorityOrTieWinner(known: readonly string[], counts: (name: string) => boolean): boolean {
   const count = known.reduce((sum, name) => sum + (counts(name) ? 1 : 0), 0);

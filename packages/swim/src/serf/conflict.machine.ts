@@ -1,10 +1,10 @@
 /**
- * Resolves a conflict of two members with one name, as Serf does: the pool votes by answering at which address it has the name on record.
- * The member with fewer votes stops.
+ * Resolves a name conflict between two members, as Serf does: the pool votes by responding with the address that it has recorded for
+ * the name. The member with fewer votes stops.
  *
- * Deviation: Serf starts a vote as soon as any member claims that the name is elsewhere, and a member that gets no answer shuts down. Here
- * a process must first have answered to the name at the other address, and most of the members known to be alive must have voted. So a
- * member does not lose its name to an old record of its own former address, nor by being cut off.
+ * Deviation: Serf starts a vote as soon as any member claims that the name is elsewhere, and a member that gets no response shuts
+ * down. Here a process must first have responded under the name at the other address, and most of the members known to be alive must
+ * have voted. So a member does not lose its name to an old record of its own former address, nor by being partitioned.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
@@ -40,7 +40,7 @@ export const conflictMachine = setup({
           // Most members have the name at our address, or too few have voted. In the second case the rival will cause another vote.
           { target: 'undisputed' },
         ],
-        // RIVAL_ANSWERED: a vote is under way already.
+        // RIVAL_ANSWERED: a vote is already in progress.
       },
     },
     lost: {

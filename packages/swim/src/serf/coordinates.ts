@@ -1,6 +1,6 @@
 /**
- * The network coordinates of members, which they send with their answers to pings. Each has eleven numbers, stored in columns: as objects,
- * the coordinates would take more memory than all other data of a member.
+ * The network coordinates of members, which they send with their acks. Each has eleven numbers, stored in columns: as objects, the
+ * coordinates would take more memory than all other data of a member.
  */
 import type { CheckpointOf, Prng } from '@cluster/core';
 import { Rows } from '../core/rows.ts';
@@ -58,7 +58,7 @@ export class Coordinates {
   #store(member: string, { vec, error, adjustment, height }: Coordinate): void {
     const known = this.#rows.find(member);
     const row = known === -1 ? this.#rows.add(member) : known;
-    // This runs for every answer to a ping, so it creates no arrays.
+    // This runs for every ack, so it creates no arrays.
     const put = (column: number, value: number): void => {
       (this.#columns[column] as number[])[row] = value;
     };

@@ -9,7 +9,7 @@ import type { EventMessage, QueryMessage, QueryRequest, SerfMessage, SerfState }
 /** An input of the core, as data. */
 export type SerfInput =
   | { readonly type: 'START'; readonly address: Address }
-  /** An event of membership. */
+  /** A membership event. */
   | {
       readonly type: 'MEMBER';
       readonly notice: MemberEventType;
@@ -21,14 +21,14 @@ export type SerfInput =
   /** The Serf state of a push/pull. `isJoin`: it comes from a seed that we join, whose past events are not for us. */
   | { readonly type: 'STATE_HEARD'; readonly state: SerfState; readonly isJoin: boolean }
   | { readonly type: 'JOINED' }
-  /** A ping was answered, and the ack carried the other member's coordinate. */
+  /** A ping was acked, and the ack carried the other member's coordinate. */
   | {
       readonly type: 'MEASURED';
       readonly name: string;
       readonly coordinate: Coordinate;
       readonly roundTripMs: number;
     }
-  /** Another process answers to our name at another address. */
+  /** Another process responds under our name at another address. */
   | { readonly type: 'RIVAL_ANSWERED' }
   | { readonly type: 'VOTE_COUNTED'; readonly voters: number; readonly votes: number; readonly ours: number }
   | { readonly type: 'TAGS_SET'; readonly tags: Readonly<Record<string, string>> }
@@ -38,7 +38,7 @@ export type SerfInput =
   | { readonly type: 'ANSWER'; readonly to: QueryMessage; readonly payload: Uint8Array }
   | { readonly type: 'LEAVE' };
 
-/** An effect that the core asks for, as data. */
+/** An effect that the core requests, as data. */
 export type SerfEffect =
   | {
       readonly type: 'broadcast';
@@ -60,7 +60,7 @@ export type SerfEffect =
       readonly from: string;
       readonly filter: RefusedFilter;
     }
-  /** A query for this member, which may answer until `deadlineMs`. */
+  /** A query for this member, which may respond until `deadlineMs`. */
   | { readonly type: 'deliverQuery'; readonly message: QueryMessage; readonly deadlineMs: number }
   | {
       readonly type: 'deliverAnswer';
@@ -70,14 +70,14 @@ export type SerfEffect =
       readonly payload: Uint8Array;
     }
   | { readonly type: 'queryFinished'; readonly query: string }
-  /** Ask the pool at which address it has our name on record. Answered by VOTE_COUNTED. */
+  /** Query the pool for the address that it has recorded for our name. Results in VOTE_COUNTED. */
   | { readonly type: 'askForVotes' }
   /** Most members have our name on record at another address. */
   | { readonly type: 'nameLost' }
   | { readonly type: 'declareLeft'; readonly member: string }
   /** Our new coordinate, which our acks carry from now on. */
   | { readonly type: 'coordinateMoved'; readonly coordinate: Coordinate }
-  /** The pool has been told that this member leaves, so membership may leave now. */
+  /** The leave intent has been announced, so membership may leave now. */
   | { readonly type: 'leaveAnnounced' }
   | {
       readonly type: 'countRefused';

@@ -1,6 +1,7 @@
 /**
- * Tells whether a member that goes away announced it before. For Serf, memberlist's own message for a leave looks like a failure. Only an
- * intent makes it a leave. Intents to leave and to join are ordered by Lamport time, so that late news of an earlier leave has no effect.
+ * Tracks whether a departing member announced its leave. For Serf, memberlist's own leave message looks like a failure. Only an
+ * intent makes it a leave. Leave and join intents are ordered by Lamport time, so that a late intent from an earlier leave has no
+ * effect.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';

@@ -28,13 +28,13 @@ export type QueryFilter =
   | { readonly kind: 'nodes'; readonly nodes: readonly string[] }
   | { readonly kind: 'tag'; readonly tag: string; readonly pattern: string };
 
-/** A query: its content, the members that it is for, and its time. */
+/** A query: its content, its recipients and its timeout. */
 export interface QueryRequest {
   readonly name: string;
   readonly payload: Uint8Array;
   readonly filters: readonly QueryFilter[];
   readonly acks: boolean;
-  /** Number of other members that also relay each answer. */
+  /** Number of other members that also relay each response. */
   readonly relayFactor: number;
   /** Null for the default, which depends on the size of the pool. */
   readonly timeoutMs: number | null;
@@ -44,7 +44,7 @@ export interface QueryMessage extends QueryRequest {
   readonly type: 'query';
   readonly lTime: number;
   readonly id: number;
-  /** The address for answers. */
+  /** The address for responses. */
   readonly address: Address;
   readonly sourceNode: string;
   readonly noBroadcast: boolean;

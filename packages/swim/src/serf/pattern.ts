@@ -1,7 +1,7 @@
 /**
- * The regular expressions of tag filters. Serf uses Go's `regexp`, so these are RE2's: a match anywhere in the text counts, and matching
- * always takes time linear in the text. That matters because the expressions come from peers, and a peer could make a backtracking matcher
- * hang.
+ * The regular expressions of tag filters. Serf uses Go's `regexp`, so these are RE2's: a match anywhere in the string counts, and
+ * matching always takes linear time. That matters because the expressions come from peers, and a peer could make a backtracking
+ * matcher hang.
  */
 import { RE2JS } from 're2js';
 
@@ -20,7 +20,7 @@ export function compilePattern(pattern: string): Pattern {
     const compiled = RE2JS.compile(pattern);
     return { matches: (text) => compiled.matcher(text).find(), refusal: null };
   } catch (error) {
-    // Any error of the library refuses the pattern: a peer's text must not stop this member.
+    // Any error of the library refuses the pattern: a peer's input must not stop this member.
     const message = error instanceof Error ? error.message : 'it cannot be compiled';
     return refused(message.replace(/^error parsing regexp: /, ''));
   }

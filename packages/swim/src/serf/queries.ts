@@ -1,4 +1,4 @@
-/** This member's own queries to the pool, and their answers. */
+/** This member's own queries to the pool, and their responses. */
 import { type ActionOf, type CheckpointOf, MachineTable, type Sink, Stepper } from '@cluster/core';
 import type { SerfEffect } from './effects.ts';
 import type { ResponseMessage } from './messages.ts';
@@ -22,7 +22,7 @@ export class Queries {
   readonly #states: MachineTable<typeof queryMachine, SerfEffect>;
   #answer: ResponseMessage | null = null;
 
-  /** @param membersMax how many members may answer a query. */
+  /** @param membersMax how many members may respond to a query. */
   constructor(membersMax: number) {
     this.#membersMax = membersMax;
     this.#states = new MachineTable('query', stepper, (query, action, _nowMs, out) =>
@@ -40,12 +40,12 @@ export class Queries {
     this.#states.send(query, { type: 'ASKED', timeoutMs }, nowMs, out);
   }
 
-  /** @returns false when no open query matches the answer. */
+  /** @returns false when no open query matches the response. */
   handle(answer: ResponseMessage, nowMs: number, out: Out): boolean {
     for (const row of this.#rows.values()) {
       if (row.lTime !== answer.lTime || row.id !== answer.id) continue;
       const senders = answer.ack ? row.acked : row.answered;
-      // Bounded, because a peer could answer under ever new names.
+      // Bounded, because a peer could respond under any number of names.
       const isNew = !senders.has(answer.from) && senders.size < this.#membersMax;
       if (isNew) senders.add(answer.from);
       this.#answer = answer;

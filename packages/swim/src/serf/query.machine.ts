@@ -1,4 +1,4 @@
-/** A query of this member to the pool. Answers count until its time is over. */
+/** A query from this member to the pool. Responses count until it times out. */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
@@ -7,7 +7,7 @@ export type QueryEvent =
   | { readonly type: 'ANSWERED'; readonly isNew: boolean }
   | { readonly type: 'CANCELLED' };
 
-/** A query from its first packet to its last answer. */
+/** A query from its first packet to its last response. */
 export const queryMachine = setup({
   types: { events: {} as QueryEvent },
   actions: {

@@ -47,7 +47,7 @@ interface EventContent {
 
 // Bound for the average number of messages with one Lamport time. Members that send concurrently use the same time.
 const sameTimeMean = 64;
-// Serf's default time for a query: so many gossip rounds, times log10 of the pool size.
+// Serf's default query timeout: this many gossip rounds, times log10 of the pool size.
 const queryTimeoutMult = 16;
 const leaveTimer = 'leave';
 const discardEffects: Out = { observer: null, emit: () => undefined };
@@ -189,11 +189,11 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
       case 'SEND_EVENT':
         return this.#sendEvent(input, out);
       case 'ASK':
-        return this.#ask(input, nowMs, out);
+        return this.#sendQuery(input, nowMs, out);
       case 'CANCEL_QUERY':
         return this.#queries.cancel(input.query, nowMs, out);
       case 'ANSWER':
-        return this.#answer(input.to, false, input.payload, nowMs, out);
+        return this.#respond(input.to, false, input.payload, nowMs, out);
       case 'LEAVE':
         return this.#leave(nowMs, out);
     }
@@ -258,7 +258,7 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
           this.#broadcast('query', null, bytes, out);
         return;
       case 'response':
-        return this.#handleAnswer(message, nowMs, out);
+        return this.#handleResponse(message, nowMs, out);
       case 'relay':
         return out.emit({ type: 'sendTo', to: message.to, payload: message.payload });
     }
@@ -323,13 +323,13 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
     if (typeof verdict === 'object')
       out.emit({ type: 'refuseFilter', query: message.name, from: message.sourceNode, filter: verdict });
     if (verdict !== true) return true;
-    if (message.acks) this.#answer(message, true, noBytes, nowMs, out);
+    if (message.acks) this.#respond(message, true, noBytes, nowMs, out);
     const deadlineMs = nowMs + Math.min(message.timeoutMs, this.#options.config.serf.queryTimeoutMaxMs);
     out.emit({ type: 'deliverQuery', message, deadlineMs });
     return true;
   }
 
-  #handleAnswer(answer: ResponseMessage, nowMs: number, out: Out): void {
+  #handleResponse(answer: ResponseMessage, nowMs: number, out: Out): void {
     if (!this.#queries.handle(answer, nowMs, out)) out.emit({ type: 'countRefused', reason: 'late' });
   }
 
@@ -357,7 +357,7 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
 
   #measured(input: Extract<SerfInput, { type: 'MEASURED' }>, out: Out): void {
     const { name, coordinate, roundTripMs } = input;
-    // The member was reaped before its answer arrived. Its coordinate would never be removed again.
+    // The member was reaped before its ack arrived. Its coordinate would never be removed again.
     if (this.#intents.stateOf(name) === undefined) return;
     if (!this.#coordinates.measured(name, coordinate, roundTripMs / 1000))
       return out.emit({ type: 'countRefused', reason: 'coordinate' });
@@ -369,7 +369,7 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
     const intent: Intent = { type, lTime: this.#clock.time, node };
     this.#clock.increment();
     this.#intents.handle(intent, nowMs, out);
-    // A member that leaves waits until the others have been told.
+    // A leaving member waits until the other members have been notified.
     const isUrgent = type === 'leave';
     out.emit({
       type: 'broadcast',
@@ -399,7 +399,7 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
     if (this.#handleEvent(message, out)) this.#broadcast('event', null, this.#options.encode(message), out);
   }
 
-  #ask(input: Extract<SerfInput, { type: 'ASK' }>, nowMs: number, out: Out): void {
+  #sendQuery(input: Extract<SerfInput, { type: 'ASK' }>, nowMs: number, out: Out): void {
     const { query, name, payload, filters, acks, relayFactor } = input;
     const timeoutMs = input.timeoutMs ?? this.#queryTimeoutMs;
     const message: QueryMessage = {
@@ -426,13 +426,13 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
     return gossipPeriodMs * queryTimeoutMult * Math.ceil(Math.log10(this.#intents.alive().length + 1));
   }
 
-  /** Sends an answer to the member that asked, and through a few others in case the direct path is blocked. */
-  #answer(query: QueryMessage, ack: boolean, payload: Uint8Array, nowMs: number, out: Out): void {
+  /** Sends a response to the query's origin, and relays it through a few other members in case the direct path is blocked. */
+  #respond(query: QueryMessage, ack: boolean, payload: Uint8Array, nowMs: number, out: Out): void {
     const { name: from } = this.#options.config;
     const { lTime, id, address, sourceNode, relayFactor } = query;
     const answer: ResponseMessage = { type: 'response', lTime, id, from, ack, payload };
     // The query is our own, so no packet is needed.
-    if (sourceNode === from) return this.#handleAnswer(answer, nowMs, out);
+    if (sourceNode === from) return this.#handleResponse(answer, nowMs, out);
     const bytes = this.#options.encode(answer);
     out.emit({ type: 'sendTo', to: address, payload: bytes });
     if (relayFactor === 0) return;

@@ -8,7 +8,7 @@
  */
 import type { CheckpointOf, Prng } from '@cluster/core';
 
-/** Seconds throughout, as the wire has it. */
+/** All in seconds, as on the wire. */
 export interface Coordinate {
   readonly vec: readonly number[];
   readonly error: number;
@@ -33,7 +33,7 @@ export const origin: Coordinate = {
   height: heightMin,
 };
 
-/** The distance between two points. It is a loop because every answer to a ping needs it several times. */
+/** The distance between two points. It is a loop because every ack needs it several times. */
 function apart(a: readonly number[], b: readonly number[]): number {
   let sum = 0;
   for (let i = 0; i < dimensions; i++) sum += ((a[i] as number) - (b[i] as number)) ** 2;

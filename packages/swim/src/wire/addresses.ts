@@ -22,7 +22,7 @@ export function addressOf(bytes: Uint8Array, port: number): Address {
 const hostEntries = new DecodeCache<HostEntry>(16_384);
 const readHost = (bytes: Uint8Array): HostEntry => ({ host: textOfHost(bytes), last: null });
 
-/** Whether this is an IPv4 address in 16 bytes. */
+/** Whether this is an IPv4-mapped IPv6 address. */
 export const isMapped = (bytes: Uint8Array): boolean =>
   bytes.length === 16 && bytes.subarray(0, 12).every((byte, i) => byte === (i < 10 ? 0 : 0xff));
 

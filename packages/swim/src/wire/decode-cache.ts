@@ -1,17 +1,17 @@
 /**
- * A cache of decoded values by their bytes. In a pool of any size, the same few names, addresses and claims arrive again and again: a claim
- * arrives a dozen times, because every member forwards it. Decoding them is most of the work for a packet.
+ * A cache of decoded values by their bytes. In a pool of any size, the same few names, addresses and claims arrive again and again:
+ * a claim arrives a dozen times, because every member forwards it. Decoding them is most of the work for a packet.
  *
- * The cache has two slots for each hash of the bytes. A new entry takes the first slot, and moves the old one to the second. So the cache is
- * bounded, needs no clean-up, and usually costs one comparison. Callers share the values, and must not change them.
+ * The cache has two slots for each hash of the bytes. A new entry takes the first slot, and moves the old one to the second. So the
+ * cache is bounded, needs no clean-up, and usually costs one comparison. Callers share the values, and must not change them.
  *
- * Rejected: a Map with text as keys, which needs the bytes decoded before it can search; and one slot for each hash, which loses a fifth of
- * 2,000 claims in 8,192 slots.
+ * Rejected: a Map with string keys, which needs the bytes decoded before it can search; and one slot for each hash, which loses a
+ * fifth of 2,000 claims in 8,192 slots.
  */
 
 // Longer bytes are rarely repeated, and would allow the cache to take much memory.
 const keyBytesMax = 512;
-// Enough for a small pool. After as many misses, the cache begins anew with all its slots.
+// Enough for a small pool. After as many misses, the cache is reset to its full size.
 const firstSlots = 512;
 
 interface Entry<T> {

@@ -1,10 +1,10 @@
 /**
- * Finds out which peers expect answers in the form of our earlier releases.
+ * Detects which peers expect responses in the format of our earlier releases.
  *
- * In memberlist, only the side that dials a stream writes the label of the pool. Our earlier releases also wrote it before answers, and
- * refused answers without it. The current release accepts both, and answers memberlist without the label. While a pool is upgraded member by
- * member, the old members still need the label, so this member must recognize them. No message names the release, but the contents of a
- * push/pull show it.
+ * In memberlist, only the side that dials a stream writes the pool's label. Our earlier releases also wrote it before responses, and
+ * refused responses without it. The current release accepts both, and responds to memberlist without the label. During a rolling
+ * upgrade, the old members still need the label, so this member must recognize them. No message names the release, but the contents
+ * of a push/pull show it.
  */
 import type { PeerRecord, PushPull } from '../core/messages.ts';
 import { decodeTags, metadataTag } from './meta.ts';
@@ -16,7 +16,7 @@ const serfSlots = 512;
 /** Whether a member runs this software, by its tags. Members without metadata cannot be recognized. */
 export const isOurs = ({ meta }: Pick<PeerRecord, 'meta'>): boolean => metadataTag in decodeTags(meta);
 
-/** Whether the sender of this push/pull expects the label before the answer. */
+/** Whether the sender of this push/pull expects the label before the response. */
 export function expectsLabel({ members, userState }: PushPull): boolean {
   const slots = eventSlots(userState);
   if (slots?.some((isEmpty) => isEmpty)) return false;

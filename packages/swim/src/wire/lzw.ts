@@ -1,6 +1,6 @@
 /**
- * LZW as Go's `compress/lzw` writes it: least significant bit first, 8-bit literals, codes of 9 to 12 bits, 256 = clear,
- * 257 = end. Decoding only; the output is bounded, because a few kilobytes can unfold to megabytes.
+ * LZW as Go's `compress/lzw` writes it: least significant bit first, 8-bit literals, codes of 9 to 12 bits, 256 = clear, 257 = end.
+ * Decoding only; the output is bounded, because a few kilobytes can expand to megabytes.
  */
 import { WireError } from './wire-error.ts';
 
@@ -19,7 +19,7 @@ const scratch = new Uint8Array(16_384);
 
 /**
  * @returns bytes that are valid until the next call: copy what you store.
- * @throws WireError `compression` for a code that cannot be, `too_large` above `bytesMax`.
+ * @throws WireError `compression` for an invalid code, `too_large` above `bytesMax`.
  */
 export function inflateLzw(packed: Uint8Array, bytesMax: number): Uint8Array {
   let output: Uint8Array = scratch;

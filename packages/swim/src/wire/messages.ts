@@ -29,8 +29,8 @@ export const wireType = {
 /** Longest member name, in bytes. */
 export const nameBytesMax = 128;
 /**
- * Longest name in messages of members that need not be on record. memberlist has no limit for names. A member whose name is too long for our
- * record is in the pool all the same, and would declare us dead if we did not answer its pings.
+ * Longest name in messages from members that need not be in the table. memberlist has no limit for names. A member whose name is too
+ * long for our table is still in the pool, and would declare us dead if we did not ack its pings.
  */
 export const mentionBytesMax = 1024;
 // oxlint-disable-next-line no-control-regex -- control characters are what is being refused
@@ -53,7 +53,7 @@ export class Fields {
     this.#map = map;
   }
 
-  /** A whole number in [0, max]. */
+  /** An integer in [0, max]. */
   count(name: string, max: number, reason: RejectReason = 'field'): number {
     const value = this.#map.get(name);
     if (typeof value !== 'number' || !Number.isInteger(value) || value < 0) throw new WireError('field');
@@ -69,7 +69,7 @@ export class Fields {
     return this.#map.get(name);
   }
 
-  /** False when absent, as Go has it. */
+  /** False when absent, as in Go. */
   flag(name: string): boolean {
     const value = this.#map.get(name) ?? false;
     if (typeof value !== 'boolean') throw new WireError('field');

@@ -1,9 +1,9 @@
-/** The tags in a member's Meta, in Serf's form: 0xFF, then a msgpack map of text to text. Any other Meta is only a role. */
+/** The tags in a member's Meta, in Serf's format: 0xFF, then a msgpack map of strings to strings. Any other Meta is only a role. */
 import { noBytes } from '../core/messages.ts';
 import { Reader, textOf, Writer } from './msgpack.ts';
 import { WireError } from './wire-error.ts';
 
-/** Text by name that a member announces about itself to all others. */
+/** Key-value strings that a member announces about itself to all other members. */
 export type Tags = Readonly<Record<string, string>>;
 
 /** memberlist's limit for Meta. */

@@ -72,7 +72,7 @@ function read(bytes: Uint8Array): MetadataMessage {
   const from = nameOf(bytesOf(fields[0]));
   switch (kind) {
     case 'summary':
-      return { type: kind, from, hash: wholeOf(fields[1]) };
+      return { type: kind, from, hash: integerOf(fields[1]) };
     case 'digest': {
       const [, after, until, versions] = fields;
       return {
@@ -94,20 +94,20 @@ function read(bytes: Uint8Array): MetadataMessage {
 function versionsOf(value: Value | undefined): readonly OwnerVersion[] {
   return groups(arrayOf(value), 4).map(([owner, epoch, boot, counter]) => ({
     owner: nameOf(bytesOf(owner)),
-    epoch: wholeOf(epoch, u32Max),
-    boot: wholeOf(boot, u32Max),
-    counter: wholeOf(counter),
+    epoch: integerOf(epoch, u32Max),
+    boot: integerOf(boot, u32Max),
+    counter: integerOf(counter),
   }));
 }
 
 function deltaOf(value: Value): MapDelta {
   const [owner, epoch, boot, first, last, collected, whole, entries] = arrayOf(value);
-  const [from, upTo, collectedTo] = [wholeOf(first), wholeOf(last), wholeOf(collected)];
+  const [from, upTo, collectedTo] = [integerOf(first), integerOf(last), integerOf(collected)];
   if (from > upTo || collectedTo > upTo) throw new WireError('field');
   return {
     owner: nameOf(bytesOf(owner)),
-    epoch: wholeOf(epoch, u32Max),
-    boot: wholeOf(boot, u32Max),
+    epoch: integerOf(epoch, u32Max),
+    boot: integerOf(boot, u32Max),
     from,
     upTo,
     collectedTo,
@@ -122,7 +122,7 @@ function entriesOf(value: Value | undefined, upTo: number): readonly WrittenEntr
   let before = 0;
   return groups(arrayOf(value), 3).map(([name, written, content]) => {
     const key = textOf(bytesOf(name));
-    const counter = wholeOf(written, upTo);
+    const counter = integerOf(written, upTo);
     if (counter <= before || keys.has(key)) throw new WireError('field');
     keys.add(key);
     before = counter;
@@ -158,7 +158,7 @@ function flagOf(value: Value | undefined): boolean {
   return value;
 }
 
-function wholeOf(value: Value | undefined, max: number = Number.MAX_SAFE_INTEGER): number {
+function integerOf(value: Value | undefined, max: number = Number.MAX_SAFE_INTEGER): number {
   if (typeof value !== 'number' || !Number.isInteger(value) || value < 0 || value > max)
     throw new WireError('field');
   return value;

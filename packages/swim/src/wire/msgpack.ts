@@ -41,7 +41,7 @@ export class Reader {
   #lastView: DataView | null = null;
   offset: number;
 
-  /** @param rawMax longest raw value in bytes. A longer one is refused at once, without waiting until a stream has delivered it. */
+  /** @param rawMax longest raw value in bytes. A longer one is refused immediately, without waiting until a stream has delivered it. */
   constructor(bytes: Uint8Array, offset: number, rawMax: number) {
     this.#bytes = bytes;
     this.#rawMax = rawMax;
@@ -177,7 +177,8 @@ export class Reader {
   }
 
   #map(size: number, depth: number): ReadonlyMap<string, Value> {
-    // An entry takes at least two bytes, so a larger count cannot be right yet. This check comes before anything is allocated.
+    // An entry takes at least two bytes, so a larger count means that the input is incomplete. This check comes before anything is
+    // allocated.
     this.#expect(size * 2);
     const map = new Map<string, Value>();
     for (let i = 0; i < size; i++) {
@@ -189,7 +190,7 @@ export class Reader {
 
   #key(depth: number): string {
     const tag = this.#bytes[this.offset];
-    // Field names are short texts. They are decoded in place, without a view.
+    // Field names are short strings. They are decoded in place, without a view.
     if (tag !== undefined && tag >= 0xa0 && tag <= 0xbf && depth <= depthMax) {
       this.offset++;
       this.#skipRaw(tag & 0x1f);
@@ -303,7 +304,10 @@ export class Writer {
     return this.#ascii(text) ? this : this.raw(encoder.encode(text));
   }
 
-  /** Writes a short ASCII text without an encoder, which is the usual case. @returns false, with nothing written, for any other text. */
+  /**
+   * Writes a short ASCII string without an encoder, which is the usual case. @returns false, with nothing written, for any other
+   * string.
+   */
   #ascii(text: string): boolean {
     const { length } = text;
     if (length >= 32) return false;

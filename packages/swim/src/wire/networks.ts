@@ -2,14 +2,14 @@
 import { hostBytes, isMapped } from './addresses.ts';
 
 export interface Network {
-  /** 4 or 16 bytes. An IPv4 address in 16 bytes counts as IPv4. */
+  /** 4 or 16 bytes. An IPv4-mapped address counts as IPv4. */
   readonly bytes: Uint8Array;
   readonly prefixBits: number;
 }
 
 const mappedPrefixBytes = 12;
 
-/** Undefined when the text is no network: it has no IP address, or the prefix is longer than the address. */
+/** Undefined when the string is not a valid network: it has no IP address, or the prefix is longer than the address. */
 export function parseNetwork(text: string): Network | undefined {
   const match = /^([^/%]+)\/(\d{1,3})$/.exec(text);
   const bytes = hostBytes(match?.[1] ?? '');

@@ -44,14 +44,14 @@ const writePart = (writer: Writer, part: Part): Writer =>
   part instanceof Uint8Array ? writer.append(part) : writer.u8(wireType.user).append(part.payload);
 
 /**
- * Deviation: memberlist compresses packets, too. That saves no packet, because they are filled before they are compressed, and it takes a
- * twentieth of the time in which a hundred members come together.
+ * Deviation: memberlist compresses packets, too. That saves no packet, because they are filled before they are compressed, and it
+ * takes a twentieth of the time in which a hundred members converge.
  * @param parts at most 255.
  * @returns the packet, which must not be changed: a packet of one part may be that part itself.
  */
 export function encodePacket(parts: readonly Part[], checksum: boolean, options: WireOptions): Uint8Array {
   const { cipher, label } = options;
-  // Encrypted packets need no checksum, because the cipher's tag detects damage.
+  // Encrypted packets need no checksum, because the cipher's tag detects corruption.
   if (cipher) return withLabel(cipher.seal(bodyOf(parts), label), label);
   const [only] = parts;
   // Usually a ping or an ack: the encoded message is the packet.

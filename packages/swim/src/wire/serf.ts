@@ -165,7 +165,7 @@ function readQuery(map: Fields, bytesMax: number): SerfMessage {
     acks: (flags & ackFlag) !== 0,
     noBroadcast: (flags & noBroadcastFlag) !== 0,
     relayFactor: map.count('RelayFactor', 255),
-    timeoutMs: wholeOf(map.value('Timeout')) / nanosPerMs,
+    timeoutMs: integerOf(map.value('Timeout')) / nanosPerMs,
     name: map.text('Name', textBytesMax),
     payload: map.bytes('Payload', bytesMax),
   };
@@ -206,22 +206,22 @@ export function decodeSerfState(bytes: Uint8Array): SerfState | RejectReason {
     return {
       lTime: lTimeOf(map),
       statusLTimes: [...mapOf(map.value('StatusLTimes') ?? new Map<string, Value>())].map(
-        ([name, lTime]) => [name, wholeOf(lTime)] as const,
+        ([name, lTime]) => [name, integerOf(lTime)] as const,
       ),
       left: arrayOf(map.value('LeftMembers')).map(textValue),
-      eventLTime: wholeOf(map.value('EventLTime')),
+      eventLTime: integerOf(map.value('EventLTime')),
       // Serf's ring buffer has empty slots.
       events: arrayOf(map.value('Events'))
         .filter((value) => value !== null)
         .map(readEvents),
-      queryLTime: wholeOf(map.value('QueryLTime')),
+      queryLTime: integerOf(map.value('QueryLTime')),
     };
   } catch (error) {
     return reasonOf(error);
   }
 }
 
-/** The event slots in a Serf state, true for an empty one; null when the bytes are no Serf state. */
+/** The event slots in a Serf state, true for an empty one; null when the bytes are not a Serf state. */
 export function eventSlots(state: Uint8Array): readonly boolean[] | null {
   return readOrNull(state, serfType.pushPull, (fields) =>
     arrayOf(fields.value('Events')).map((slot) => slot === null),
@@ -234,7 +234,7 @@ function readEvents(value: Value): EventsOfTime {
     const fields = new Fields(mapOf(item));
     return { name: fields.text('Name', textBytesMax), payload: fields.bytes('Payload', 65_535) };
   });
-  return { lTime: wholeOf(map.get('LTime')), events };
+  return { lTime: integerOf(map.get('LTime')), events };
 }
 
 const coordinateVersion = 1;
@@ -262,7 +262,7 @@ function numberOf(value: Value | undefined): number {
   return value;
 }
 
-/** The key in a key request; null when the bytes are no key request. */
+/** The key in a key request; null when the bytes are not a key request. */
 export function decodeKeyRequest(payload: Uint8Array): Uint8Array | null {
   return readOrNull(payload, serfType.keyRequest, (fields) => fields.bytes('Key', 64));
 }
@@ -285,7 +285,7 @@ export function encodeKeyAnswer({ ok, message, keys, primary }: KeyAnswer): Uint
   return writer.key('Result').bool(ok).take();
 }
 
-/** Null when the bytes are no answer to a key request. */
+/** Null when the bytes are not a response to a key request. */
 export function decodeKeyAnswer(payload: Uint8Array): Pick<KeyAnswer, 'ok' | 'message'> | null {
   return readOrNull(payload, serfType.keyResponse, (fields) => ({
     ok: fields.flag('Result'),
@@ -293,14 +293,14 @@ export function decodeKeyAnswer(payload: Uint8Array): Pick<KeyAnswer, 'ok' | 'me
   }));
 }
 
-/** The answer to `_serf_conflict`: the address at which this member has a name on record. */
+/** The response to `_serf_conflict`: the address that this member has recorded for a name. */
 export function encodeNameAnswer(name: string, address: Address, status: number): Uint8Array {
   const writer = new Writer().u8(serfType.conflict).map(5).key('Addr').raw(bytesOf(address));
   writer.key('Name').text(name).key('Port').uint(address.port).key('Status').uint(status);
   return writer.key('Tags').map(0).take();
 }
 
-/** The address in an answer to `_serf_conflict`; null when there is none, as from a Serf agent that does not know the name. */
+/** The address in a response to `_serf_conflict`; null when there is none, as from a Serf agent that does not know the name. */
 export function decodeNameAnswer(payload: Uint8Array): Address | null {
   return readOrNull(payload, serfType.conflict, (fields) => fields.address('Addr', 'Port'));
 }
@@ -310,15 +310,15 @@ function readOrNull<T>(bytes: Uint8Array, type: number, from: (fields: Fields) =
   try {
     return bytes[0] === type ? from(fieldsOf(bytes)) : null;
   } catch (error) {
-    // Throws what is not the peer's fault.
+    // Rethrows errors that the peer did not cause.
     reasonOf(error);
     return null;
   }
 }
 
-const lTimeOf = (map: Fields): number => wholeOf(map.value('LTime'));
+const lTimeOf = (map: Fields): number => integerOf(map.value('LTime'));
 
-function wholeOf(value: Value | undefined): number {
+function integerOf(value: Value | undefined): number {
   if (typeof value === 'bigint') throw new WireError('lamport');
   if (typeof value !== 'number' || !Number.isInteger(value) || value < 0) throw new WireError('field');
   return value;

@@ -55,7 +55,7 @@ export type StreamSide = 'dialler' | 'acceptor';
 export const sealStream = (message: Uint8Array, options: WireOptions): Uint8Array =>
   withLabel(sealAnswer(message, options), options.label);
 
-/** Adds the outer layers to an answer. An answer does not carry the label, but its encryption authenticates the label. */
+/** Adds the outer layers to a response. A response does not carry the label, but its encryption authenticates the label. */
 export function sealAnswer(message: Uint8Array, { label, cipher, compress }: WireOptions): Uint8Array {
   const body = compress ? compressed(message) : message;
   if (!cipher) return body;
@@ -132,7 +132,7 @@ export class StreamDecoder {
   #open(bytes: Uint8Array): StreamMessage {
     const { label } = this.#options;
     const { label: found, rest } = splitLabel(bytes);
-    // Our earlier releases write the label before an answer, too.
+    // Our earlier releases write the label before a response, too.
     const mayLack = this.#from === 'acceptor' && found.length === 0;
     if (!mayLack && !bytesEqual(found, label)) throw new WireError('label');
     const [type] = rest;
@@ -150,7 +150,7 @@ export class StreamDecoder {
     const [header, sealed] = [rest.subarray(0, 5), rest.subarray(5, 5 + length)];
     const opened = cipher.open(sealed, streamAad(header, label));
     if (opened === null) {
-      // If it opens without the label, the key is right, and the peer has no label.
+      // If it decrypts without the label, the key is right, and the peer has no label.
       const isUnlabelled = found.length < label.length && cipher.open(sealed, header) !== null;
       throw new WireError(isUnlabelled ? 'label' : 'key');
     }
