@@ -1,4 +1,4 @@
-/** The arguments of the transport's calls, checked before anything happens. */
+/** Validates the arguments of the transport's calls before they have any effect. */
 import { CallChecks, rules, waitRules } from '@cluster/core';
 import { priorities } from './peer/outgoing.ts';
 

@@ -23,10 +23,10 @@ const blockStepBytes = 65_536;
 const unusedBlocksMax = 64;
 const unusedBytesMax = 12 * 1024 * 1024;
 
-/** A connection that is given parts of blocks. */
+/** A connection that writes from parts of blocks. */
 export interface WriteTarget {
   readonly id: number;
-  /** How many of the bytes that the connection was given have left it; null: not known. */
+  /** How many of the bytes passed to the connection it has flushed; null if unknown. */
   readonly leftBytes: number | null;
 }
 
@@ -39,10 +39,10 @@ export class Block {
   liveFrames = 0;
   /** The bytes of all frames in the block, finished ones included. */
   heldBytes = 0;
-  /** The connection that reads from the block, and how many bytes it had been given in total after the last part. */
+  /** The connection that reads from the block, and the total bytes passed to it after the last part. */
   #target: number | null = null;
   #givenBytes = floatZero;
-  /** An earlier connection may still read parts of the block, and nobody knows until when. So it is never cleared. */
+  /** An earlier connection may still read parts of the block, for an unknown time. So it is never cleared. */
   #hasFormerReader = false;
 
   constructor(bytes: Uint8Array) {
@@ -53,7 +53,7 @@ export class Block {
     return this.bytes.length - this.used;
   }
 
-  /** The connection reads a part of the block until `givenBytes` have left it. */
+  /** The connection reads a part of the block until it has flushed `givenBytes`. */
   lend(target: number, givenBytes: number): void {
     if (this.#target !== target && this.#target !== null) this.#hasFormerReader = true;
     this.#target = target;
@@ -85,10 +85,10 @@ export class BlockPool {
     this.#allocate = allocate;
   }
 
-  /** Gives an empty block with room for `bytesMin`. @param isBusy much is being written. */
+  /** Returns an empty block with room for `bytesMin`. @param isBusy whether the write load is high. */
   take(bytesMin: number, isBusy: boolean, target: WriteTarget | null): Block {
     const size = blockSize(bytesMin, isBusy);
-    // The last block that came back is the most likely to be in the processor's cache.
+    // The most recently returned block is the most likely to be in the CPU cache.
     const at = this.#blocks.findLastIndex(
       (block) => block.bytes.length >= size && block.bytes.length < 2 * size && block.isReturned(target),
     );
@@ -141,7 +141,7 @@ export interface StoredPayload {
   bytes: Uint8Array;
   from: number;
   length: number;
-  /** The block that `bytes` is of, while the payload needs it. */
+  /** The block that contains `bytes`, while the payload needs it. */
   block: Block | null;
   /**
    * There is room for a header before the payload, and before each chunk that it will be cut into. So it can be written
@@ -155,11 +155,11 @@ const busyBytes = 8192;
 const busyPayloadBytes = 4096;
 
 /**
- * Stores the payloads of a peer's frames. Each is copied once, into memory from which it is written directly. So
- * callers may reuse their buffer immediately, consecutive frames leave in one write, and frames can be sent again.
+ * Stores the payloads of a peer's frames. Each is copied once, into memory from which it is written directly. So callers may reuse
+ * their buffer immediately, consecutive frames go out in one write, and frames can be retransmitted.
  *
- * Each priority has its own blocks. Frames of one priority leave in order, so a frame that waits long does not occupy
- * memory of the others.
+ * Each priority has its own blocks. Frames of one priority are sent in order, so a frame that waits long does not pin memory of
+ * other priorities.
  */
 export class SendBuffers {
   readonly #pool: BlockPool;
@@ -175,7 +175,7 @@ export class SendBuffers {
     this.#target = target;
   }
 
-  /** @param spareBytes so many bytes are left free before the frame. */
+  /** @param spareBytes the number of bytes to leave free before the frame. */
   store(frame: StoredPayload, payload: Uint8Array, priority: number, spareBytes = 0): void {
     const { length } = payload;
     const cuts = frame.isFramed ? cutsOf(length) : 0;
@@ -197,7 +197,7 @@ export class SendBuffers {
     block.bytes.set(at === 0 ? payload : payload.subarray(at), payloadAt(frame, at));
   }
 
-  /** Counts bytes that were added to a frame behind its payload. */
+  /** Counts bytes that were appended to a frame's payload. */
   grown(block: Block, bytes: number): void {
     block.used += bytes;
     block.heldBytes += bytes;
@@ -205,8 +205,8 @@ export class SendBuffers {
   }
 
   /**
-   * Gives back the memory of a frame that is not sent (again): the peer has acknowledged it, or it was cancelled or
-   * abandoned. The memory is reused when no frame needs its block any more, and the connection has sent all of it.
+   * Releases the memory of a frame that will not be sent (again): the peer has acknowledged it, or it was cancelled or abandoned.
+   * The memory is reused when no frame needs its block any more, and the connection has sent all of it.
    */
   release(frame: StoredPayload): void {
     const { block } = frame;
@@ -240,7 +240,7 @@ export class SendBuffers {
   }
 }
 
-/** How often a payload is cut into chunks. */
+/** The number of cuts that split a payload into chunks. */
 const cutsOf = (length: number): number =>
   length <= wholeBytesMax ? 0 : Math.ceil((length - wholeBytesMax) / chunkBytes);
 
@@ -256,18 +256,18 @@ const pooledBytesMin = 4096;
 const pooledBytesMax = 8 * 1024 * 1024;
 
 /**
- * Memory for payloads that come in several pieces. Payloads that a handler only borrowed come back and are reused.
- * Other handlers may keep their payloads for any time, so those are left to the garbage collector.
+ * Memory for payloads that arrive in several reads or chunks. Payloads that a handler only borrowed are returned and reused. Other
+ * handlers may keep their payloads indefinitely, so those are left to the garbage collector.
  */
 export class PayloadPool {
   readonly #allocate: Allocate;
-  /** The last buffer that came back is used first, because it is most likely to be in the processor's cache. */
+  /** The most recently returned buffer is used first, because it is most likely to be in the CPU cache. */
   readonly #free: Uint8Array[] = [];
   #freeBytes = 0;
-  /** Buffers that are in use, and which may come back once. */
+  /** Buffers that are in use, and may be returned once. */
   readonly #borrowed = new WeakSet<ArrayBufferLike>();
   #isUsed = false;
-  /** A buffer has come back before. So buffers are made a little larger, to fit longer payloads later. */
+  /** A buffer has been returned before. So buffers are made a little larger, to fit longer payloads later. */
   #isReused = false;
 
   constructor(allocate: Allocate = zeroed) {
@@ -288,9 +288,9 @@ export class PayloadPool {
     return memory.subarray(0, length);
   };
 
-  /** Takes back a payload that nobody needs any more. Memory of other origin, or which has come back already, is ignored. */
+  /** Takes back a payload that is no longer needed. Foreign or already returned memory is ignored. */
   give(payload: Uint8Array): void {
-    // To ask for the buffer takes long.
+    // Accessing the underlying buffer is slow.
     if (payload.length < pooledBytesMin) return;
     const { buffer } = payload;
     if (!this.#borrowed.delete(buffer) || this.#freeBytes + buffer.byteLength > pooledBytesMax) return;
@@ -318,9 +318,8 @@ function withSpare(length: number): number {
 const none = new Uint8Array(0);
 
 /**
- * Copies payloads out of a connection's read buffer, which is valid only until the read has been handled. The first
- * payload that is retained is copied together with everything behind it in that read, so that one read costs at most
- * one copy.
+ * Copies payloads out of a connection's read buffer, which is valid only until the read has been handled. The first payload that is
+ * retained is copied together with everything after it in that read, so that one read costs at most one copy.
  */
 export class ReadBuffer {
   readonly #markShared: TransportPorts['markShared'];
@@ -328,14 +327,14 @@ export class ReadBuffer {
   #copy: Uint8Array = none;
   /** Where in `bytes` the copy begins. */
   #copiedFrom = 0;
-  /** Where a batch is gathered that comes in several reads. It is used again, unless a payload in it is retained. */
+  /** The buffer that assembles a batch spanning several reads. It is reused, unless a payload in it is retained. */
   #gathered: Uint8Array = none;
 
   constructor(markShared: TransportPorts['markShared']) {
     this.#markShared = markShared;
   }
 
-  /** The rest of this read is in lasting memory. */
+  /** The rest of this read is in stable memory. */
   get isCopied(): boolean {
     return this.#copy !== none;
   }
@@ -344,7 +343,7 @@ export class ReadBuffer {
     this.#bytes = bytes;
   }
 
-  /** Memory for a batch that comes in several reads. */
+  /** Memory for a batch that spans several reads. */
   gather(length: number, allocate: Allocate): Uint8Array {
     if (this.#gathered.length < length) this.#gathered = allocate(length);
     return this.#gathered.subarray(0, length);
@@ -358,7 +357,7 @@ export class ReadBuffer {
     this.#gathered = none;
   }
 
-  /** Handles a batch that was gathered, in the middle of a read. */
+  /** Handles an assembled batch in the middle of a read. */
   during<T>(payload: Uint8Array, handle: () => T): T {
     const bytes = this.#bytes;
     this.end();
@@ -370,9 +369,8 @@ export class ReadBuffer {
   }
 
   /**
-   * Gives the payload in lasting memory. To be called in the order of the payloads. A payload that is not in the read
-   * buffer is returned unchanged.
-   * @param isLent false: the read itself is lasting memory, and is not copied.
+   * Returns the payload in stable memory. Call it in payload order. A payload that is not in the read buffer is returned unchanged.
+   * @param isLent false: the read is already in stable memory, and is not copied.
    */
   retain(payload: Uint8Array, isLent: boolean): Uint8Array {
     const bytes = this.#bytes;

@@ -1,15 +1,13 @@
 /**
- * Decides which nodes have a second connection, for bulk, beside the first one (control). A frame cannot overtake bytes
- * that are already in a socket, whether in the process or in the buffers of the system. So when Normal and Low messages
- * keep a connection full, they get one of their own, and Critical and High have the first to themselves. For the core
- * the two connections of a node are two peers, each with its own session, pool entry and breaker. This module only
- * decides which of the two a message takes.
+ * Decides which nodes get a second, bulk connection besides the first one (control). A frame cannot overtake bytes that are already
+ * in a socket, whether in the process or in OS buffers. So when Normal and Low messages congest a connection, they get their own,
+ * and Critical and High have the first to themselves. For the core, a node's two connections are two peers, each with its own
+ * session, pool entry and breaker. This module only decides which of the two a message takes.
  *
- * The order within a priority is preserved when bulk begins. The bulk connection is paused until all Normal and Low
- * frames that were given to control have arrived. Two empty frames, one behind each priority, show when that is.
- * Messages return to control when the bulk peer is forgotten because it was not used: then none of its frames is on its
- * way. If the session of the bulk peer was lost with frames on their way, messages wait for its next session, whose
- * connection ends the old one at the other node.
+ * The order within a priority is preserved when bulk begins. The bulk connection is paused until all Normal and Low frames queued on
+ * control have arrived. Two empty marker frames, one after each priority, show when that is. Messages return to control when the
+ * bulk peer is forgotten because it was idle: then none of its frames is in flight. If the bulk peer's session was lost with frames
+ * in flight, messages wait for its next session, whose connection ends the old one at the other node.
  *
  * Streams and requests stay on the connection on which they began.
  */
@@ -29,11 +27,11 @@ export interface KnownPeers {
 /** A bulk connection that is paused until control's frames have arrived. */
 interface Opening {
   readonly bulk: Peer;
-  /** How many of the marking frames have not arrived yet. */
+  /** How many marker frames have not arrived yet. */
   left: number;
-  /** The marking frames were lost with their session, and have to be sent again in the next one. */
+  /** The marker frames were lost with their session, and have to be resent in the next one. */
   isStale: boolean;
-  /** Counts how often marking frames were sent. Those of earlier rounds are ignored. */
+  /** Counts how often marker frames were sent. Those of earlier rounds are ignored. */
   round: number;
 }
 
@@ -45,8 +43,8 @@ interface Opening {
  */
 const slowRoundTripMs = 5;
 /**
- * For how long every round trip must be that slow. Those of a fast path are as long while the processes at its ends start, or wait for a
- * processor.
+ * How long every round trip must be that slow. Those of a fast path are just as slow while the processes at its ends start, or wait
+ * for a CPU.
  */
 const slowForMs = 1000;
 
@@ -61,8 +59,8 @@ export class BulkConnections {
    */
   readonly #inUse = new Map<string, string>();
   readonly #openings = new Map<string, Opening>();
-  /** Since when each control connection has been crowded, and its path slow. */
-  readonly #crowdedSinceMs = new Map<string, number>();
+  /** Since when each control connection has been congested, and its path slow. */
+  readonly #congestedSinceMs = new Map<string, number>();
 
   constructor(local: LocalNode, peers: KnownPeers) {
     this.#local = local;
@@ -79,33 +77,33 @@ export class BulkConnections {
     return this.#inUse.size === 0;
   }
 
-  /** A frame waits for the peer. */
+  /** A frame was queued for the peer. */
   queued(peer: Peer, priority: number): void {
     if (this.#local.bulkUse === 'never') return;
     const { session } = peer;
     if (session.isPaused) this.#reconnectControl(peer);
     else if (priority >= priorityIndex.Normal && session.queue.bytes >= this.#local.config.bulkAfterBytes) {
       if (this.#local.bulkUse === 'always' || (session.inFlight.roundTripMs ?? 0) >= slowRoundTripMs)
-        this.#crowded(peer);
-      else if (this.#crowdedSinceMs.size > 0) this.#crowdedSinceMs.delete(session.key);
+        this.#handleCongestion(peer);
+      else if (this.#congestedSinceMs.size > 0) this.#congestedSinceMs.delete(session.key);
     }
   }
 
-  /** Something has left, or has arrived. */
+  /** Something was sent, or has arrived. */
   progressed({ session, key }: Peer): void {
-    if (this.#crowdedSinceMs.size > 0 && session.queue.bytes < this.#local.config.bulkAfterBytes)
-      this.#crowdedSinceMs.delete(key);
+    if (this.#congestedSinceMs.size > 0 && session.queue.bytes < this.#local.config.bulkAfterBytes)
+      this.#congestedSinceMs.delete(key);
   }
 
   /** A connection carries the peer's session, which may be a new one. */
   attached(control: Peer): void {
     const { peer, line } = control.session;
-    // Only control takes marking frames: a paused bulk connection would never send them, and wait for them for ever.
+    // Only control carries marker frames: a paused bulk connection would never send them, and would deadlock.
     if (line === 'bulk') return;
     const opening = this.#openings.get(peer);
     // The node has restarted without support for bulk connections. Frames for the old process do not arrive any more.
     if (!control.takesBulk) this.#leave(peer);
-    else if (opening?.isStale === true) this.#mark(control, opening);
+    else if (opening?.isStale === true) this.#sendMarkers(control, opening);
   }
 
   /** The bulk connection could not be made, or its peer is forgotten. */
@@ -115,15 +113,12 @@ export class BulkConnections {
 
   /** One of the two peers of a node is forgotten. If neither is left, there are no messages whose order matters. */
   forgotten({ session: { peer, key } }: Peer): void {
-    this.#crowdedSinceMs.delete(key);
+    this.#congestedSinceMs.delete(key);
     if (this.#peers.get(peer) === undefined && this.#peers.get(bulkKey(peer)) === undefined)
       this.#inUse.delete(peer);
   }
 
-  /**
-   * Called regularly: a paused bulk connection waits for control. If control could not be reached, perhaps nobody else
-   * would connect it again.
-   */
+  /** Called regularly: a paused bulk connection waits for control. If control could not be reached, nothing else might reconnect it. */
   remind(): void {
     for (const [node, { bulk, isStale }] of this.#openings)
       if (isStale && bulk.session.frames > 0) this.#peers.getOrAdd(node).wake();
@@ -136,12 +131,12 @@ export class BulkConnections {
     this.#inUse.delete(node);
   }
 
-  #crowded(control: Peer): void {
+  #handleCongestion(control: Peer): void {
     const { peer: node, line, role } = control.session;
     if (!control.takesBulk || control.connection === null || role !== 'node' || line === 'bulk') return;
     const nowMs = this.#local.clock.nowMs();
-    const sinceMs = this.#crowdedSinceMs.get(node) ?? nowMs;
-    this.#crowdedSinceMs.set(node, sinceMs);
+    const sinceMs = this.#congestedSinceMs.get(node) ?? nowMs;
+    this.#congestedSinceMs.set(node, sinceMs);
     const { bulkUse, config } = this.#local;
     if (
       nowMs - sinceMs <
@@ -156,12 +151,12 @@ export class BulkConnections {
     const opening: Opening = { bulk: this.#peers.getOrAdd(key), left: 0, isStale: true, round: 0 };
     opening.bulk.session.isPaused = true;
     this.#openings.set(node, opening);
-    this.#mark(control, opening);
+    this.#sendMarkers(control, opening);
     opening.bulk.wake();
   }
 
-  /** Sends the marking frames. When they are acknowledged, everything before them has arrived. */
-  #mark({ session }: Peer, opening: Opening): void {
+  /** Sends the marker frames. When they are acknowledged, everything before them has arrived. */
+  #sendMarkers({ session }: Peer, opening: Opening): void {
     opening.isStale = false;
     opening.left = moved.length;
     const round = ++opening.round;
@@ -179,7 +174,7 @@ export class BulkConnections {
       session.send(frameTypes.void, priority | flagBits.acknowledgeNow, 0, 0, empty, listener);
   }
 
-  /** Connects control again, so that new marking frames can be sent there. */
+  /** Reconnects control, so that new marker frames can be sent there. */
   #reconnectControl(bulk: Peer): void {
     const opening = this.#openings.get(bulk.session.peer);
     if (opening?.bulk === bulk && opening.isStale) this.#peers.getOrAdd(bulk.session.peer).wake();

@@ -26,7 +26,7 @@ const bytes = (fallback: number, min: number, max?: number): z.ZodDefault<z.ZodI
 const ms = (fallback: number, min: number, max: number): z.ZodDefault<z.ZodInt> =>
   integer(fallback, min, max).meta({ unit: 'ms' });
 
-/** Settings of which the first must not be over the second. */
+/** Pairs of settings in which the first must not exceed the second. */
 const ordered = [
   ['backoffMinMs', 'backoffMaxMs'],
   ['compressionBytesMin', 'compressionBytesMax'],
@@ -322,7 +322,7 @@ const useOf = (isOn: boolean | undefined): Use => {
   return isOn ? 'always' : 'never';
 };
 
-/** What a node can do, as it tells its peers. */
+/** The capabilities that a node announces to its peers. */
 export const capabilitiesOf = (bulk: Use, compression: Use): readonly string[] => [
   stopCapability,
   batchCapability,

@@ -1,7 +1,7 @@
 /**
- * One connection to a peer: its stream with a parser and a writer. Frames are written in a few large writes of one
- * buffer each, because TLS would join several buffers anyway. While the socket holds enough bytes nothing more is
- * written, because no frame can overtake those in the socket.
+ * One connection to a peer: its stream with a parser and a writer. Frames are written in a few large writes of one buffer each,
+ * because TLS would join several buffers anyway. While the socket buffer is full, nothing more is written, because no frame can
+ * overtake those in the socket.
  */
 import { type Block, BlockPool, largeBlockBytes, ReadBuffer, smallBlockBytes, zeroed } from './buffers.ts';
 import type { LocalNode } from './local-node.ts';
@@ -31,17 +31,17 @@ import { type FrameFault, FrameParser, type FrameSink } from './wire/parser.ts';
 const roomMin = 8208;
 /** How many bytes may wait in the socket. */
 export const socketBytesMax = 131_072;
-/** The same for one priority on a fast path. Fewer and larger writes save a fifth of the sender's time. */
+/** The same for a single priority on a fast path. Fewer and larger writes save a fifth of the sender's time. */
 const fastSocketBytesMax = 2 * largeBlockBytes;
 /** At least this many consecutive bytes in a block are written directly from there. Fewer are copied together first. */
 const inPlaceBytesMin = 32_768;
-/** What one TLS record holds at most (RFC 8446, 5.1). */
+/** The maximum payload of one TLS record (RFC 8446, 5.1). */
 const recordBytes = 16_384;
 const calmBytesMax = 1024;
 /** ACK, and CREDIT for each priority. */
 const ackBytesMax = 5 * headerBytes;
 
-/** What a connection uses of the peer whose session it carries. */
+/** What a connection needs from the peer whose session it carries. */
 export interface ConnectedPeer {
   readonly key: string;
   readonly session: PeerSession;
@@ -104,11 +104,11 @@ export class Connection implements FrameSink {
    * When a new connection is to replace this one, because of new certificates or a better path; null: it need not be replaced.
    */
   renewAtMs: number | null = null;
-  /** Set by the scheduler: frames wait for the end of the turn; and what was unacknowledged after the last write. */
+  /** Set by the scheduler: whether frames wait for the end of the event-loop turn, and what was unacknowledged after the last write. */
   isScheduled = false;
   onItsWayBytes = 0;
   readonly #local: LocalNode;
-  readonly #greeted: (connection: Connection, frame: IncomingFrame) => boolean;
+  readonly #onHandshakeFrame: (connection: Connection, frame: IncomingFrame) => boolean;
   readonly #frame: IncomingFrame = {
     type: frameTypes.hello,
     flags: 0,
@@ -126,7 +126,7 @@ export class Connection implements FrameSink {
   #isBlocked = false;
   /** When the first part of the incomplete High message was read. */
   #highSinceMs: number | null = null;
-  /** The stream has asked for a pause. On a fast path, more is written all the same. */
+  /** The stream has signalled backpressure. On a fast path, writing continues anyway. */
   #isDrainDue = false;
   /** When the peer last made progress, and what was unsent and unacknowledged at that time. */
   #progressMs: number;
@@ -147,7 +147,7 @@ export class Connection implements FrameSink {
   /** Bytes in both directions at that time. */
   #trafficBefore = floatZero;
   readonly #pool: BlockPool;
-  /** The block in which small frames are copied together. */
+  /** The block in which small frames are coalesced. */
   #gathering: Block | null = null;
 
   /** @param greeted handles frames before the connection is admitted, and refusals. */
@@ -158,7 +158,7 @@ export class Connection implements FrameSink {
     greeted: (connection: Connection, frame: IncomingFrame) => boolean,
   ) {
     const nowMs = local.clock.nowMs();
-    this.#greeted = greeted;
+    this.#onHandshakeFrame = greeted;
     this.id = id;
     this.dialled = dialled;
     this.#local = local;
@@ -178,7 +178,7 @@ export class Connection implements FrameSink {
   get peerKey(): string | null {
     return this.peer?.key ?? this.dialled;
   }
-  /** How many of the written bytes have left the socket; null: not known. */
+  /** How many of the written bytes the socket has flushed; null if unknown. */
   get leftBytes(): number | null {
     const unsent = this.stream?.unsentBytes;
     return unsent === undefined ? null : this.#written - unsent;
@@ -215,7 +215,7 @@ export class Connection implements FrameSink {
     frame.stream = stream;
     frame.sequence = sequence;
     frame.payload = payload;
-    if (this.peer === null || type === frameTypes.refused) return this.#greeted(this, frame);
+    if (this.peer === null || type === frameTypes.refused) return this.#onHandshakeFrame(this, frame);
     if (type !== frameTypes.batch || !this.#readBuffer.isGathered(payload))
       return this.peer.receive(this, frame);
     const continues = this.#readBuffer.during(payload, () => this.peer?.receive(this, frame));
@@ -251,7 +251,7 @@ export class Connection implements FrameSink {
     return this.lastHeardMs - this.#highSinceMs;
   }
 
-  /** Gives a payload that stays valid after the read that brought it. It is copied only where that is necessary. */
+  /** Returns a payload that stays valid after its read. It is copied only if necessary. */
   readonly retain = (payload: Uint8Array): Uint8Array =>
     this.#readBuffer.retain(payload, this.stream?.lendsReads === true);
 
@@ -267,15 +267,15 @@ export class Connection implements FrameSink {
     this.#control.push(frame);
   }
 
-  /** Queues a frame that answers the peer. A peer that does not read its answers is disconnected. */
+  /** Queues a frame that responds to the peer. A peer that does not read its responses is disconnected. */
   answer(...frame: Parameters<typeof encodeFrame>): void {
     if (this.#isFlooded()) this.flooded('control_flood', controlFlood);
     else this.writeControl(encodeFrame(...frame));
   }
 
-  /** Sends a ping. @param token is returned in the PONG; 0: nobody waits for that. */
+  /** Sends a ping. @param token is returned in the PONG; 0: no caller waits for it. */
   ping(token: number): void {
-    // With too many frames waiting the ping is left out. The call that waits for its answer then times out.
+    // With too many frames queued, the ping is skipped. The call that waits for its PONG then times out.
     if (!this.#isFlooded()) this.writeControl(encodeFrame(frameTypes.ping, undefined, token));
   }
 
@@ -283,7 +283,7 @@ export class Connection implements FrameSink {
     return this.#control.length >= this.#local.config.controlFramesMax;
   }
 
-  /** The peer causes more frames than it reads. */
+  /** The peer triggers more frames than it reads. */
   flooded(label: string, refusal: Refusal): void {
     if (!this.isRefused && !this.isClosed) this.break({ label, ...refusal });
   }
@@ -316,7 +316,7 @@ export class Connection implements FrameSink {
     this.#local.metrics.bytesSent.add(written);
   }
 
-  // What the regular check of all connections uses.
+  // Used by the periodic check of all connections.
 
   /** The socket has room again. */
   drained(): void {
@@ -326,10 +326,7 @@ export class Connection implements FrameSink {
     this.#unsentBytes = Infinity;
   }
 
-  /**
-   * How long frames have waited while the socket took nothing and the peer acknowledged nothing. Exact to the time
-   * between two checks.
-   */
+  /** How long frames have waited while the socket accepted nothing and the peer acknowledged nothing. Accurate to one check interval. */
   stalledMs(nowMs: number): number {
     const { session } = this;
     const isWaiting = this.#isBlocked || session?.isHeldBack === true;
@@ -343,7 +340,7 @@ export class Connection implements FrameSink {
   }
 
   /**
-   * How long the connection has not been used. Exact to the time between two checks.
+   * How long the connection has been idle. Accurate to one check interval.
    * @param activity a number that changes with each use.
    */
   unusedMs(nowMs: number, activity: number, isBusy: boolean): number {
@@ -371,7 +368,7 @@ export class Connection implements FrameSink {
 
   // Writing.
 
-  /** Writes what the session has, as far as the socket takes it. Returns the bytes written. */
+  /** Writes the session's queued frames, as far as the socket accepts them. Returns the bytes written. */
   write(nowMs: number): number {
     const { stream } = this;
     let written = 0;
@@ -406,8 +403,8 @@ export class Connection implements FrameSink {
   }
 
   /**
-   * The next frames to write, about `room` bytes. Many consecutive frames are written directly from their block. Others
-   * are copied together first, because each write costs a TLS record and a system call, even for a few bytes.
+   * The next frames to write, about `room` bytes. A long run of consecutive frames is written directly from its block. Other frames
+   * are coalesced first, because each write costs a TLS record and a system call, even for a few bytes.
    */
   #nextSpan(room: number, nowMs: number): Span | null {
     const { session } = this;
@@ -422,7 +419,7 @@ export class Connection implements FrameSink {
       if (remainder !== null || !session.isAckDue) return remainder;
       return this.#gather(session, null, null, room, nowMs);
     }
-    // An acknowledgement alone would wake the peer for nothing, which costs more than to copy a frame behind it.
+    // An acknowledgement alone would wake the peer needlessly, which costs more than copying a frame after it.
     if (!isWrittenInPlace(frame) || session.owesAck)
       return this.#gather(session, remainder, frame, room, nowMs);
     if (remainder === null || follows(remainder, frame))
@@ -457,7 +454,7 @@ export class Connection implements FrameSink {
   }
 
   /**
-   * Copies frames together, behind an acknowledgement if one is due.
+   * Coalesces frames, after an acknowledgement if one is due.
    * @param remainder the remainder of the frame before them.
    * @param first null: no frames.
    */

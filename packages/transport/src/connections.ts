@@ -34,7 +34,7 @@ export class Connections {
   readonly #open = new Map<number, Connection>();
   readonly #watchEveryMs: number;
   #watchTimer: TimerHandle | null = null;
-  /** The timer leaves out checks, because all connections were calm. */
+  /** The timer skips checks, because all connections were quiet. */
   #isWatchLate = false;
   #accepted = -1;
   readonly #handshakes: Handshakes<Connection>;
@@ -63,13 +63,13 @@ export class Connections {
     );
   }
 
-  /** Closes all. */
+  /** Closes all connections. */
   stop(): void {
     this.#watchTimer?.cancel();
     for (const connection of this.#open.values()) this.#close(connection);
   }
 
-  /** Carries out what the core decides about a connection. */
+  /** Executes the core's effects for a connection. */
   execute(effect: ConnectionEffect): void {
     const connection = this.#open.get(effect.connection);
     if (effect.type === 'dial') this.#dial(effect.connection, effect.peer);
@@ -105,7 +105,7 @@ export class Connections {
     }
   }
 
-  /** The connection of this number, which is to carry the session of a peer. */
+  /** The connection with this ID, which is to carry a peer's session. */
   get(id: number): Connection | undefined {
     return this.#open.get(id);
   }
@@ -163,7 +163,7 @@ export class Connections {
     const connection = this.#add(id, peer);
     const fail = (refusal: Refusal): void =>
       this.#local.dispatch({ type: 'DIAL_FAILED', connection: id, refusal });
-    const address = this.#placeOf(peer);
+    const address = this.#addressOf(peer);
     // `>`, because the new connection is already among the open ones.
     const isFull = this.#open.size > config.connectionsMax;
     if (isFull || address === undefined) {
@@ -190,7 +190,7 @@ export class Connections {
   }
 
   /** The address of a peer. A connection that only replaces another one does not use a relay, unless that is preferred. */
-  #placeOf(peer: string): Place | undefined {
+  #addressOf(peer: string): Place | undefined {
     const place = this.#local.directory.lookup(peerOf(peer));
     if (place?.relay === undefined || place.relay.isPreferred) return place;
     const isConnected = [...this.#open.values()].some((connection) => connection.peer?.key === peer);
@@ -198,7 +198,7 @@ export class Connections {
   }
 
   #add(id: number, dialled: string | null): Connection {
-    const connection = new Connection(id, dialled, this.#local, this.#greeted);
+    const connection = new Connection(id, dialled, this.#local, this.#handleHandshakeFrame);
     this.#open.set(id, connection);
     return connection;
   }
@@ -228,7 +228,7 @@ export class Connections {
       onClose: (error) => ended(error === null ? undefined : sentence(error)),
       onDrain: () => {
         connection.drained();
-        // Schedules a write, and does not write at once: a socket that drains immediately would leave no time for reading.
+        // Schedules a write instead of writing now: a socket that drains immediately would leave no time for reading.
         connection.peer?.wake();
       },
     };
@@ -264,14 +264,14 @@ export class Connections {
     if (connection === undefined) return;
     connection.roundTrip.greeted(this.#local.clock.nowMs());
     const isFirst = type === 'sendHello';
-    // Only who has dialled knows of a relay.
+    // Only the dialler knows about a relay.
     const more = isFirst && connection.isRelayed ? [relayedCapability] : [];
     const body = encodeHello({ ...hello, received, capabilities: [...hello.capabilities, ...more] });
     this.#control(connection, encodeFrame(isFirst ? frameTypes.hello : frameTypes.helloAck, body));
   }
 
   /** Handles a frame of a connection that is not admitted yet: only handshake frames are allowed. */
-  readonly #greeted = (connection: Connection, { type, payload }: IncomingFrame): boolean => {
+  readonly #handleHandshakeFrame = (connection: Connection, { type, payload }: IncomingFrame): boolean => {
     if (type === frameTypes.refused) {
       this.#refused(connection, payload);
       return false;
@@ -287,7 +287,7 @@ export class Connections {
     return true;
   };
 
-  /** The peer says why it does not want the connection (any more). */
+  /** The peer gives its reason for rejecting or closing the connection. */
   #refused({ id, peer }: Connection, payload: Uint8Array): void {
     const { code, reason } = decodeRefusal(payload) ?? {
       code: 'TRANSPORT_PROTOCOL_ERROR',
@@ -311,7 +311,7 @@ export class Connections {
     if (peer !== null && address != null) this.#local.directory.missed?.(peerOf(peer), address);
   }
 
-  /** Sends a control frame. Before there is a session, no scheduler writes to the connection, so it is written at once. */
+  /** Sends a control frame. Before there is a session, no scheduler writes to the connection, so it is written immediately. */
   #control(connection: Connection, frame: Uint8Array): void {
     connection.writeControl(frame);
     if (connection.peer === null) connection.flushControl();
@@ -328,8 +328,8 @@ export class Connections {
       this.#local.metrics.connectionsOpen(--this.#admitted);
     } else if (connection.dialled === null) this.#handshakes.delete(hostOf(connection), connection);
     if (stream === null) return;
-    // The last frames (a goodbye, an acknowledgement) are sent first. If the peer does not close its half in time, the
-    // stream is destroyed.
+    // The last frames (a GOAWAY, an acknowledgement) are sent first. If the peer does not close its half in time, the stream is
+    // destroyed.
     const linger = connection.hasEnded ? null : this.#local.clock.setTimer(lingerMs, () => stream.destroy());
     const gone = (): void => {
       linger?.cancel();
@@ -350,7 +350,7 @@ export class Connections {
       if (peer === null || connection.isRefused) continue;
       const isCalm = connection.isCalm && peer.session.queue.size === 0;
       connection.releaseUnused();
-      const type = this.#judge(connection, peer, nowMs);
+      const type = this.#dueEvent(connection, peer, nowMs);
       dueMs = Math.min(dueMs, isCalm && type === null ? this.#calmUntilMs(connection) : nowMs);
       if (type !== null) this.#local.dispatch({ type, connection: connection.id });
     }
@@ -366,7 +366,7 @@ export class Connections {
     this.#watchTimer = this.#local.clock.setTimer(steps * this.#watchEveryMs, this.#watch);
   }
 
-  /** When a connection on which next to nothing happens needs its next check. */
+  /** When an almost idle connection needs its next check. */
   #calmUntilMs(connection: Connection): number {
     const { idleCloseMs, writeTimeoutMs } = this.#local.config;
     const { lastHeardMs, renewAtMs, usedMs } = connection;
@@ -382,15 +382,15 @@ export class Connections {
   }
 
   /**
-   * The accepting side pings one check earlier, so that only one side does. It has the most connections, and to ping all of
-   * them in one turn costs less than to answer each ping in a turn of its own.
+   * The accepting side pings one check earlier, so that only one side does. It has the most connections, and pinging all of them in
+   * one event-loop turn costs less than responding to each ping in a separate turn.
    */
   #silentMsMax({ dialled }: Connection): number {
     return this.#local.config.keepaliveIdleMs - (dialled === null ? this.#watchEveryMs : 0);
   }
 
   /** Why the core has to act on a connection: it is silent, stalled, unused, or due for replacement; null: it is fine. */
-  #judge(
+  #dueEvent(
     connection: Connection,
     peer: ConnectedPeer,
     nowMs: number,

@@ -70,7 +70,7 @@ export const transportErrors = {
 /** A code of transportErrors. */
 export type TransportErrorCode = keyof typeof transportErrors;
 
-/** The one error type of the cluster, with the codes that this package throws: a misspelt code does not compile. */
+/** The shared error class, typed with this package's codes, so that a misspelt code does not compile. */
 export const ClusterError: ClusterErrorClass<TransportErrorCode | CoreErrorCode> = AnyClusterError;
-/** An error with a code of this package, or of the disk and the network. */
+/** An error with one of this package's codes, or a disk or network code. */
 export type ClusterError = AnyClusterError<TransportErrorCode | CoreErrorCode>;

@@ -48,7 +48,7 @@ const environmental = new Set([
 
 const faultOf = (code: string): Fault => (environmental.has(code) ? 'environment' : 'peer');
 
-/** A refused or failed connection, as an error of the call that wanted it. Nothing was sent. */
+/** A refused or failed connection, as an error of the call that needed it. Nothing was sent. */
 export const refusalError = (peer: string, { code, reason }: Refusal): ClusterError =>
   error(code, faultOf(code), 'safe', `No connection to ${peer}: ${reason}.`);
 
@@ -149,7 +149,7 @@ export const writeAfterHandler = (peer: string): ClusterError =>
 
 const overAdvice = 'The peer may have received only part of the data.';
 
-/** The whole stream is over. */
+/** An error that ends the whole stream. */
 const streamOver = (code: string, fault: Fault, message: string): ClusterError =>
   error(code, fault, 'unsafe', message, overAdvice);
 
@@ -163,7 +163,7 @@ export const streamTimedOut = (peer: string, timeoutMs: number): ClusterError =>
     `The stream with ${peer} did not finish within ${timeoutMs} ms.`,
   );
 
-/** A stream is gone before both sides had ended it. `code` says why. @param byPeer the code is that of the peer. */
+/** A stream was reset before both sides had ended it. `code` says why. @param byPeer whether the code comes from the peer. */
 export function streamReset(peer: string, { code, reason }: Refusal, byPeer = false): ClusterError {
   const message = `The stream with ${peer} was reset: ${reason}${reason.endsWith('.') ? '' : '.'}`;
   if (!byPeer) return streamOver(code, faultOf(code), message);
@@ -183,7 +183,7 @@ export const streamTorn = (peer: string): ClusterError =>
     `The stream with ${peer} was reset instead of ended, because its last write was rejected.`,
   );
 
-/** The peer has closed its half of reading. */
+/** The peer has stopped reading. */
 export const streamUnread = (peer: string): ClusterError =>
   error(
     'TRANSPORT_STREAM_CANCELLED',
@@ -202,7 +202,7 @@ export const streamNotRead = (peer: string): ClusterError =>
     'Finish reading before the handler returns, or pass { keepOpen: true } to handleStream.',
   );
 
-/** Ends one wait; the stream goes on. @param taken the bytes were taken, and are sent all the same. */
+/** Ends one wait; the stream stays open. @param taken the bytes were accepted, and are still sent. */
 function waitOver(code: string, fault: Fault, message: string, taken: boolean): ClusterError {
   const remark = taken ? ': the written bytes will still be sent' : '';
   const advice = 'The stream is still open, and no data was lost.';
@@ -225,7 +225,7 @@ export class RemoteHandlerError extends ClusterError {
   readonly remoteCode: string;
   readonly remoteMessage: string;
 
-  /** @param more for streams, whose errors have the code of the peer as their own, too. */
+  /** @param more for streams, whose errors also use the peer's code as their own. */
   constructor(peer: string, code: string, message: string, more: Partial<ClusterErrorOptions> = {}) {
     super({
       code: 'TRANSPORT_REMOTE_ERROR',
@@ -263,6 +263,6 @@ export const bug = (cause: unknown): ClusterError =>
     cause,
   });
 
-/** A code as the label of a metric: a peer's own words must not make new series. */
+/** A code as a metric label: strings from a peer must not create new series. */
 export const reasonLabel = (code: string): string =>
   Object.hasOwn(transportErrors, code) ? code.slice('TRANSPORT_'.length).toLowerCase() : 'other';

@@ -8,10 +8,10 @@ import { reasonLabel } from './errors.ts';
 import type { Line, PeerRole } from './peer/lifecycle/identity.ts';
 import type { Priority } from './peer/outgoing.ts';
 
-/** A request of the peer that a handler works on. */
+/** A request from the peer that a handler is processing. */
 export interface InboundRequest {
   readonly stream: number;
-  /** Somebody still waits for the answer: it was not sent yet, the request was not cancelled, and its session goes on. */
+  /** The caller still waits for the response: it was not sent yet, the request was not cancelled, and its session continues. */
   live: boolean;
   onCancel: (() => void) | null;
 }
@@ -29,7 +29,7 @@ export interface MessageContext {
   readonly traceparent: string | undefined;
 }
 
-/** What handlers without promises use in addition. */
+/** Additional context for callback handlers. */
 export interface EngineContext extends MessageContext {
   /** The connection it came on. */
   readonly line: Line;
@@ -38,9 +38,8 @@ export interface EngineContext extends MessageContext {
 }
 
 /**
- * Called in the order of arrival within a priority, and not awaited. `bytes` is a view into what was read: copy what
- * you need for longer. `answer` must be called once, also for a one-way message: then the handler has finished, and the
- * peer may send more.
+ * Called in arrival order within a priority, and not awaited. `bytes` is a view into the read buffer: copy what you need for longer.
+ * `answer` must be called once, also for a one-way message: then the handler has finished, and the peer may send more.
  */
 export type EngineHandler = (
   bytes: Uint8Array,
@@ -65,7 +64,7 @@ export interface HandlerOptions {
 
 export interface Registration<H> {
   readonly handler: H;
-  /** Who may send it. */
+  /** The roles that may send it. */
   readonly isAllowed: Readonly<Record<PeerRole, boolean>>;
   readonly limit: TokenBuckets | null;
   /** Its bytes are valid only until it returns: the option `lent`. */

@@ -1,6 +1,7 @@
 /**
- * Accepted connections whose handshake is not finished. Strangers can open any number of them, and say nothing. So when there are too many, the oldest
- * one from the address that has the most makes room: those who do finish their handshakes need little time for it.
+ * Accepted connections whose handshake is not finished. Unauthenticated peers can open any number of them, and send nothing. So when
+ * there are too many, the oldest one from the address that has the most is evicted: legitimate peers finish their handshakes
+ * quickly.
  */
 export class Handshakes<T> {
   readonly #max: number;
@@ -11,7 +12,7 @@ export class Handshakes<T> {
     this.#max = max;
   }
 
-  /** @returns the one that has to go. */
+  /** @returns the connection to evict. */
   add(address: string, one: T): T | null {
     const isFull = this.#size >= this.#max;
     const known = this.#byAddress.get(address);

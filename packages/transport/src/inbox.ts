@@ -1,10 +1,10 @@
 /**
- * Bytes of a stream that wait: for its reader, or for room at the peer. Small pieces are copied together, because a buffer for each
- * would take far more memory than its bytes.
+ * Buffered bytes of a stream, waiting for its reader or for window space at the peer. Small chunks are coalesced, because a buffer
+ * for each would take far more memory than its bytes.
  */
 import { Fifo } from '@cluster/core';
 
-/** Pieces smaller than half of the largest block are gathered in blocks that grow while nobody reads. */
+/** Chunks smaller than half of the largest block are coalesced in blocks that grow while the data is unread. */
 const blockBytesMin = 64;
 const blockBytesMax = 16_384;
 

@@ -38,7 +38,7 @@ export class PeerLinks implements Links {
   roundTripMs(peer: string, remeasure = false): number | null {
     const connection = this.#peers.get(peer)?.connection ?? null;
     if (connection === null) return null;
-    // The answer to a keepalive would be mistaken for a sample.
+    // The response to a keepalive would be mistaken for a sample.
     if (!connection.isPinged) connection.roundTrip.refresh(this.#local.clock.nowMs(), remeasure);
     return connection.roundTrip.ms;
   }

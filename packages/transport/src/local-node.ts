@@ -37,7 +37,7 @@ export const lingerMs = 1000;
 
 export class LocalNode {
   readonly config: TransportConfig;
-  /** What this node takes, as it tells its peers. */
+  /** The limits that this node announces to its peers. */
   readonly limits: PeerLimits;
   readonly ports: TransportPorts;
   readonly directory: PeerDirectory;
@@ -51,7 +51,7 @@ export class LocalNode {
   readonly bulkUse: Use;
   readonly core: TransportCore;
   readonly #driver: Driver<TransportInput, TransportEffect>;
-  /** A trace is recorded. It has the frames that are sent again or given up. */
+  /** A trace is being recorded. It includes retransmitted and dropped frames. */
   readonly isRecorded: boolean;
   /** The trace has all other frames, too. */
   readonly tracesFrames: boolean;
@@ -61,7 +61,7 @@ export class LocalNode {
   readonly #closing = new AbortController();
 
   /**
-   * @param execute carries out what the core decides.
+   * @param execute executes the core's effects.
    * @param view what a trace shows of these peers; null: of all peers.
    * @throws ClusterError `TRANSPORT_CONFIG_INVALID`.
    */
@@ -117,7 +117,7 @@ export class LocalNode {
     return this.#closing.signal;
   }
 
-  /** Tells the core what has happened. */
+  /** Passes an input to the core. */
   dispatch(input: TransportInput): void {
     this.#driver.dispatch(input);
   }
@@ -135,8 +135,8 @@ export class LocalNode {
   }
 
   /**
-   * Counts a failed call, unless the peer's handler has answered with an error or the caller has given up: those are no
-   * failures to deliver.
+   * Counts a failed call, unless the peer's handler responded with an error or the caller cancelled: those are not delivery
+   * failures.
    */
   countFailure({ code }: ClusterError): void {
     if (code !== 'TRANSPORT_REMOTE_ERROR' && code !== 'TRANSPORT_ABORTED') this.metrics.failedSends.add();

@@ -1,4 +1,4 @@
-/** Writes the log of the transport, and limits its lines: a flood of events must not flood the log. */
+/** The transport's rate-limited log output: a flood of events must not flood the log. */
 import { type Clock, type Logger, silentLogger } from '@cluster/core';
 import { reasonLabel } from './errors.ts';
 import type { TransportMetrics } from './metrics.ts';
@@ -31,12 +31,11 @@ export class EventLog {
     this.logger.log('warn', message, { code, reason, ...about });
   }
 
-  /** A connection that came in was refused, or failed before it was admitted. */
+  /** An inbound connection was refused, or failed before it was admitted. */
   connectionRejected(refusal: Refusal, peer: string | null): void {
     this.#metrics.connectionErrors.add();
     this.#metrics.connectionRejected(reasonLabel(refusal.code));
-    // Not a fault: when two nodes dial each other at once, one closes its connection, and so does a check whether the
-    // port is open.
+    // Not an error: when two nodes dial each other simultaneously, one closes its connection, and so does a port check.
     if (refusal.code === 'TRANSPORT_HANDSHAKE_CLOSED') return;
     this.warn('rejected incoming connection', refusal, peer === null ? {} : { peer });
   }

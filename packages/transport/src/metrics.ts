@@ -3,7 +3,7 @@ import type { Counter, Gauge, Histogram, Metrics } from '@cluster/core';
 const nothing = { add: () => undefined, set: () => undefined, observe: () => undefined };
 const silent: Metrics = { counter: () => nothing, gauge: () => nothing, histogram: () => nothing };
 
-/** Makes series. They are looked up once, so that counting costs only an addition. */
+/** Creates series. They are looked up once, so that counting costs only an addition. */
 class SeriesFactory {
   readonly #metrics: Metrics;
 

@@ -49,10 +49,11 @@ export interface SecureStream extends Duplex {
   /** The SHA-256 fingerprint of the peer's certificate, if known. */
   readonly certificate?: string | undefined;
   /**
-   * Bytes that are still buffered; the writer may reuse the memory of the others. If absent, only `onDrain` shows that the peer reads, and no memory is reused.
+   * Bytes that are still buffered; the writer may reuse the memory of the rest. If absent, only `onDrain` shows that the peer reads,
+   * and no memory is reused.
    */
   readonly unsentBytes?: number;
-  /** `onData` may use its bytes until it returns; then their memory is read into again. Default: false. */
+  /** `onData` may use its bytes until it returns; then their memory is reused for the next read. Default: false. */
   readonly lendsReads?: boolean;
   /** The relay that carries the stream, if any. */
   readonly relay?: string | undefined;
@@ -63,8 +64,8 @@ export interface SecureStream extends Duplex {
 /** Mutually authenticated streams: TLS 1.3 in production, plain pairs in tests and simulation. */
 export interface SecureStreamPort {
   /**
-   * `accept` must set `stream.handlers` before it returns. `reject` is told of connections that never became a stream: garbage,
-   * a failed TLS handshake, silence, too many at once.
+   * `accept` must set `stream.handlers` before it returns. `reject` is called for connections that never became a stream: garbage, a
+   * failed TLS handshake, silence, or too many concurrent ones.
    */
   listen(
     local: Address,
@@ -81,7 +82,7 @@ export interface SecureStreamPort {
 export interface Compressor {
   /** Null when it does not fit into `bytesMax`. */
   deflate(bytes: Uint8Array, bytesMax: number): Uint8Array | null;
-  /** Null unless the bytes are one whole stream of `length` bytes and nothing else. It never makes more than that. */
+  /** Null unless the bytes are exactly one complete stream of `length` bytes. It never produces more than that. */
   inflate(bytes: Uint8Array, length: number): Uint8Array | null;
 }
 
@@ -94,9 +95,9 @@ export interface TransportPorts {
   readonly seed: number;
   /** Unique to this start of the process: letters, digits, `.`, `_`, `-`. */
   readonly bootId: string;
-  /** Runs at the end of the current callback (a microtask): a lone message for an idle transport leaves then. Default: with `defer`. */
+  /** Runs at the end of the current callback (a microtask): a lone message on an idle transport is sent then. Default: with `defer`. */
   readonly soon?: (run: () => void) => void;
-  /** Runs after the current turn: what is sent within a turn is written together. Default: a timer of 0 ms. */
+  /** Runs after the current event-loop turn: what is sent within a turn is written together. Default: a timer of 0 ms. */
   readonly defer?: (run: () => void) => void;
   /** A buffer of its own that need not be zeroed; every byte is written before it is used. Default: `new Uint8Array`. */
   readonly allocate?: (bytes: number) => Uint8Array;

@@ -63,7 +63,7 @@ export function firstSuccess<T, E>(
 /** How long the direct path is tried before a relay is tried as well. Over most paths a handshake takes less. */
 const headStartMs = 500;
 
-/** The ways to a node. */
+/** The routes to a node. */
 export interface Ways<S> {
   readonly direct: Attempt<S, ClusterError>;
   /** Null: relays are off. */
@@ -71,8 +71,8 @@ export interface Ways<S> {
 }
 
 /**
- * Dials a node directly. If the directory names a relay, that is tried as well when the node does not answer soon. The
- * first connection wins. When both fail, `done` gets the error of the direct path.
+ * Dials a node directly. If the directory names a relay, that is tried as well when the node does not respond soon. The first
+ * connection wins. When both fail, `done` gets the error of the direct path.
  */
 export function dialPlace<S>(
   { relay }: Place,

@@ -154,7 +154,7 @@ export function channelStatus(peer: Peer): ChannelStatus {
     acknowledgedBytes: session.unacknowledged.acknowledgedBytes + 0,
     inFlightBytes: session.unacknowledged.bytes,
     inFlightBytesMax: session.boundBytes,
-    // Who only reads has measured it for its streams.
+    // A side that only reads has measured it for its streams.
     roundTripMs: inFlight.roundTripMs ?? streams.windows.roundTripMs,
     connection: connection === null ? null : connectionStatus(connection),
     streams: streams

@@ -142,7 +142,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
         this.#error = error;
         this.#inbox.clear();
         this.#wake();
-        this.#breaks(error);
+        this.#fail(error);
       },
       onDrain: () => this.#drain({ ok: true, value: undefined }),
       onUnread: (error) => {
@@ -236,7 +236,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
     this.#of.reset(code, reason);
     this.#ended = true;
     this.#wake();
-    this.#breaks(this.#error ?? streamClosed(this.peer));
+    this.#fail(this.#error ?? streamClosed(this.peer));
   }
 
   /**
@@ -256,7 +256,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
     this.#drained = null;
   }
 
-  #breaks(error: ClusterError): void {
+  #fail(error: ClusterError): void {
     this.#drain({ ok: false, error });
     this.#brokenBy ??= error;
     this.#broken?.abort(this.#brokenBy);

@@ -49,7 +49,7 @@ import { flagBits, flagsOf, frameTypes } from './wire/frame.ts';
 import { withTrace } from './wire/trace-context.ts';
 import { WriteScheduler } from './write-scheduler.ts';
 
-/** Reasons for the end of a connection that are no failures. */
+/** Reasons for closing a connection that are not failures. */
 const orderlyEnds: ReadonlySet<string> = new Set(
   [connectionIdle, keysExhausted, peerLeft, shutDown, superseded].map(({ code }) => code),
 );
@@ -64,7 +64,7 @@ const loadKeyOf = (key: string): string => (isClient(key) ? peerOf(key) : key);
 export class TransportEngine {
   /** Streams of bytes to and from all peers. */
   readonly streams = {
-    /** @throws ClusterError when the peer is unknown, cannot be reached, is closing, or takes no more streams. */
+    /** @throws ClusterError when the peer is unknown, unreachable or closing, or accepts no more streams. */
     open: (
       to: string,
       typeId: number,
@@ -128,7 +128,7 @@ export class TransportEngine {
   get metrics(): TransportMetrics {
     return this.#local.metrics;
   }
-  /** What this node takes, as it tells its peers. */
+  /** The limits that this node announces to its peers. */
   get limits(): PeerLimits {
     return this.#local.limits;
   }
@@ -193,7 +193,7 @@ export class TransportEngine {
     return true;
   }
 
-  /** A request, or a message whose arrival matters. `done` is called once, with the answer or an error. */
+  /** Sends a request, or a message that awaits receipt. `done` is called once, with the response or an error. */
   call(
     to: string,
     typeId: number,
@@ -235,12 +235,12 @@ export class TransportEngine {
     return null;
   }
 
-  /** Gives up a call. If it was sent already, the peer's handler is told. */
+  /** Cancels a call. If it was already sent, the peer's handler is notified. */
   cancel(call: Cancellable, error = aborted(call.peer, call.sent)): void {
     call.cancel(error);
   }
 
-  /** Whether little waits for this peer, which is reachable or is being connected. */
+  /** Whether little is queued for this peer, which is reachable or is being connected. */
   isReady(to: string): boolean {
     return (this.#samePeer(to) ?? this.#leastReady(to))?.session.isReady ?? false;
   }
@@ -281,7 +281,7 @@ export class TransportEngine {
     return Array.from(this.#peers.values(), channelStatus);
   }
 
-  /** Tells the peers, lets handlers finish and acknowledgements arrive within `drainTimeoutMs`, then closes. Idempotent. */
+  /** Notifies the peers, lets handlers finish and acknowledgements arrive within `drainTimeoutMs`, then closes. Idempotent. */
   close(done: () => void): void {
     const { phase } = this.#local;
     if (phase === 'closed') done();
@@ -324,7 +324,7 @@ export class TransportEngine {
     return peer;
   }
 
-  /** A short way to the peer that was looked up last. Null: the message may have to take another way. */
+  /** Fast path for the peer that was looked up last. Null: the message may need another route. */
   #samePeer(to: string): Peer | null {
     const last = this.#last;
     if (last === undefined || last.key !== to || last.connection === null || last.isLeaving) return null;
@@ -336,7 +336,7 @@ export class TransportEngine {
     return this.#clients.newest(to)?.key ?? this.#bulk.keyOf(to, priority);
   }
 
-  /** The peer that a new message goes to, or why there is no way to it. */
+  /** The peer that a new message goes to, or why it cannot be reached. */
   #find(to: string, priority: number): Peer | ClusterError {
     return this.#reachable(this.#keyOf(to, priority)) ?? this.#whyUnreachable(to, priority);
   }
@@ -350,7 +350,7 @@ export class TransportEngine {
     if (key === config.nodeId) return null;
     const state = core.peer(key);
     if (state !== undefined && isShut(state)) {
-      // Tells the breaker that somebody needs the peer: so it is dialled again as soon as the breaker allows it.
+      // Tells the breaker that a caller needs the peer, so that it is redialled as soon as the breaker allows it.
       if (state.breaker.in('open') && !state.breaker.context.isAsked)
         this.#local.dispatch({ type: 'NEEDED', peer: key });
       return null;
@@ -376,7 +376,7 @@ export class TransportEngine {
     return control?.session.isReady === false ? control : peer;
   }
 
-  // What the core decides.
+  // Effects of the core.
 
   #execute(effect: TransportEffect): void {
     const { isRecorded, touched } = this.#local;

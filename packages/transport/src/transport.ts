@@ -130,7 +130,7 @@ export class Transport {
     options: SendOptions = noOptions,
     // oxlint-disable-next-line typescript/no-explicit-any -- callers need Uint8Array<ArrayBuffer>, while a mock may return a plain Uint8Array
   ): Promise<Uint8Array<any>> {
-    const mistake = mistakeIn('request', to, typeId, bytes, options);
+    const mistake = argumentErrorOf('request', to, typeId, bytes, options);
     if (mistake !== null) return Promise.reject(mistake);
     return this.#call<Uint8Array>(options, to, (done) => this.#engine.call(to, typeId, bytes, options, done));
   }
@@ -145,7 +145,7 @@ export class Transport {
     bytes: Uint8Array,
     options: SendOptions & { readonly ack?: 'handled' | 'received' } = noOptions,
   ): Promise<void> {
-    const mistake = mistakeIn('send', to, typeId, bytes, options);
+    const mistake = argumentErrorOf('send', to, typeId, bytes, options);
     if (mistake !== null) return Promise.reject(mistake);
     const { priority, timeoutMs, traceparent, compress } = options;
     const until = options.ack === 'received' ? 'arrival' : 'answer';
@@ -165,7 +165,7 @@ export class Transport {
     bytes: Uint8Array,
     options: Pick<SendOptions, 'priority' | 'traceparent' | 'compress'> = noOptions,
   ): boolean {
-    const mistake = mistakeIn('post', to, typeId, bytes, options);
+    const mistake = argumentErrorOf('post', to, typeId, bytes, options);
     if (mistake !== null) throw mistake;
     const { priority, traceparent, compress } = options;
     return this.#engine.post(to, typeId, bytes, priority, traceparent, compress);
@@ -322,7 +322,7 @@ export class Transport {
 
   /** Notifies the peers, waits up to `drainTimeoutMs` for running handlers, and closes all connections. Idempotent. */
   stop(): Promise<void> {
-    // A class that extends this one may know the old name only.
+    // A subclass may know only the old name.
     return this.close();
   }
 
@@ -368,10 +368,10 @@ export class Transport {
 const toNothing = (): void => undefined;
 
 /**
- * The first mistake in the arguments of a call that sends a message; null: there is none. Usual arguments have a fast
- * check of their own, because there may be a million calls a second.
+ * The first error in the arguments of a call that sends a message, or null. Typical arguments take a fast path, because there may be
+ * a million calls a second.
  */
-function mistakeIn(
+function argumentErrorOf(
   call: 'request' | 'send' | 'post',
   to: string,
   typeId: number,

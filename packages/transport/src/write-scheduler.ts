@@ -1,13 +1,13 @@
 /**
- * Decides when queued frames are written. An idle transport writes a single message at the end of the current callback,
- * without delay. Several messages for one peer, and everything under load, are written once per turn of the event loop:
- * batching gains more than any other optimisation (8 to 14 times on plain TCP). There are two exceptions:
+ * Decides when queued frames are written. An idle transport writes a single message at the end of the current callback, without
+ * delay. Several messages for one peer, and everything under load, are written once per event-loop turn: batching gains more than
+ * any other optimisation (8 to 14 times on plain TCP). There are two exceptions:
  *
- * - When one turn queues much for a peer whose socket is empty, the first part is written at once. The peer handles it
- *   while this node queues more. Otherwise two nodes with many requests between them would alternately wait for each
- *   other. A single message of that size leaves at the end of the callback that sent it.
- * - Critical messages are written at the end of the callback that sent them, because one turn may go on to read
- *   megabytes of bulk data.
+ * - When one turn queues much for a peer whose socket is empty, the first part is written immediately. The peer handles it while
+ *   this node queues more. Otherwise two nodes with many requests between them would alternately wait for each other. A single
+ *   message of that size is written at the end of the callback that sent it.
+ * - Critical messages are written at the end of the callback that sent them, because the same turn may still read megabytes of bulk
+ *   data.
  */
 import { type Connection, socketBytesMax } from './connection.ts';
 import type { LocalNode } from './local-node.ts';
@@ -17,12 +17,12 @@ import type { PeerSession } from './peer/session.ts';
 /** A first part is written when a turn has queued this much at least, which is about a dozen small messages. */
 const earlyBytesMin = 4096;
 /**
- * And this share of what was on its way after the last write. Requests and answers then travel in two groups, one at each
- * end. More groups would only cost more writes.
+ * And this fraction of what was in flight after the last write. Requests and responses then travel in two groups, one at each end.
+ * More groups would only cost more writes.
  */
 const earlyShare = 0.55;
 
-/** A Critical message waits, or one that is a first part by itself. */
+/** A Critical message is queued, or one that alone is large enough for an early write. */
 const isUrgent = ({ queue, earlyBytes }: PeerSession): boolean =>
   queue.isUrgent || (queue.size === 1 && queue.bytes >= earlyBytes);
 
@@ -138,7 +138,7 @@ export class WriteScheduler {
   }
 
   readonly #endOfTurn = (): void => {
-    // After a turn without traffic the next message is written at once again.
+    // After a turn without traffic, the next message is written immediately again.
     this.#isTurnDue = this.#scheduled.length > 0;
     if (!this.#isTurnDue) return;
     if (this.#soon !== null) this.#defer(this.#endOfTurn);

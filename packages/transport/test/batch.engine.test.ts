@@ -1,4 +1,4 @@
-/** Small messages that share a frame, where the peer understands that. */
+/** Small messages that share a frame, if the peer supports that. */
 import { describe, expect, it } from 'vitest';
 import { Prng } from '@cluster/core';
 import { priorities } from '@cluster/transport';
@@ -11,7 +11,7 @@ const type = 64;
 const nameOf = (frame: FrameType): string =>
   Object.entries(frameTypes).find(([, value]) => value === frame)?.[0] ?? '';
 
-/** A process that says and hears frames. */
+/** A scripted peer that sends and receives raw frames. */
 function stranger(
   world: EngineWorld,
   of: Partial<Parameters<typeof greeting>[0]>,
@@ -45,8 +45,8 @@ const postTo = (b: Booted, count: number): void => {
   for (let i = 0; i < count; i++) expect(b.engine.post('x', type, number(i))).toBe(true);
 };
 
-describe('small messages of one turn', () => {
-  it('share a frame, and have frames of their own for a peer of an older release', () => {
+describe('small messages in one event-loop turn', () => {
+  it('share a frame, but get separate frames for a peer on an older release', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b');
     const { heard } = stranger(world, { capabilities: ['batches-64k'] });
@@ -74,7 +74,7 @@ describe('small messages of one turn', () => {
     expect(Math.max(...heard.slice(1).map((frame) => Number(frame.split(' ')[1])))).toBe(largest);
   });
 
-  it('leave one by one for a new process, whose window may be smaller', () => {
+  it('are sent individually to a restarted peer, whose window may be smaller', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b');
     const capabilities = ['batches-64k'];
@@ -86,7 +86,7 @@ describe('small messages of one turn', () => {
     expect(heard.slice(1)).toEqual(Array.from({ length: 252 }, () => 'message 4'));
   });
 
-  it('stay as they are for a handler that keeps them, between those that are only lent', () => {
+  it('stay intact for a handler that keeps them, even between borrowed ones', () => {
     const world = new EngineWorld(1);
     const [a, b] = [world.boot('a'), world.boot('b')];
     const kept: Uint8Array[] = [];
@@ -115,7 +115,7 @@ describe('small messages of one turn', () => {
     expect(lent).toEqual(all.filter((i) => !isKept(i)));
   });
 
-  it.each([1, 2, 3])('arrive once and in order, whatever breaks (seed %i)', (seed) => {
+  it.each([1, 2, 3])('arrive once and in order, despite broken connections (seed %i)', (seed) => {
     const world = new EngineWorld(seed);
     const prng = Prng.fromSeed(seed);
     const patient = {
@@ -171,7 +171,7 @@ describe('small messages of one turn', () => {
   });
 });
 
-describe('one-way messages that follow one of their kind', () => {
+describe('consecutive one-way messages of the same kind', () => {
   const done = { ok: true, value: undefined } as const;
   const connected = (): { world: EngineWorld; a: Booted; b: Booted; post: (of: number) => void } => {
     const world = new EngineWorld(1);
@@ -182,7 +182,7 @@ describe('one-way messages that follow one of their kind', () => {
     return { world, a, b, post: (of) => void a.engine.post('b', of, number(next++)) };
   };
 
-  it('count for the window until their handler has finished, whichever of them waits or throws', () => {
+  it('count against the window until their handler has finished, even if one waits or throws', () => {
     const { world, a, b, post } = connected();
     const got: number[] = [];
     const waiting: (() => void)[] = [];
@@ -233,7 +233,7 @@ describe('one-way messages that follow one of their kind', () => {
   });
 });
 
-describe('a frame of messages', () => {
+describe('a batch frame', () => {
   const inner = (of: number, flags = 0, length = 4): Uint8Array => {
     const frame = encodeFrame(of as FrameType, number(7), 1, 0, type);
     frame[3] = length;
@@ -265,7 +265,7 @@ describe('a frame of messages', () => {
       batch(0, inner(frameTypes.message), inner(frameTypes.message).subarray(0, 10)),
     ],
     ['with half a header', batch(0, inner(frameTypes.message).subarray(0, 10))],
-  ])('%s ends its connection', (_what, frame) => {
+  ])('%s closes its connection', (_what, frame) => {
     const world = new EngineWorld(1);
     const b = world.boot('b');
     b.engine.handle(type, (_bytes, _context, answer) => answer({ ok: true, value: undefined }));

@@ -9,7 +9,7 @@ const failed = (draw = 0.5, definitive = false): BreakerEvent => ({ type: 'FAILE
 const asked: BreakerEvent = { type: 'ASKED' };
 const succeeded: BreakerEvent = { type: 'SUCCEEDED' };
 
-/** What happens on the way: events, and `cooldown` when the wait is over. */
+/** The path to each state: events, and `cooldown` when the backoff ends. */
 const paths = {
   closed: [],
   open: [failed(0.5, true)],
@@ -29,7 +29,7 @@ const at = (state: State): MachineDriver<typeof breakerMachine> => {
   return driver;
 };
 
-describe('a breaker', () => {
+describe('a circuit breaker', () => {
   it.each<[State, BreakerEvent, State, string[]]>([
     ['closed', failed(), 'closed', []],
     ['closed', failed(0.5, true), 'open', ['giveUp']],
@@ -51,7 +51,7 @@ describe('a breaker', () => {
     expect(breaker.state).toBe(to);
   });
 
-  it('probes by itself when its wait is over, if somebody has asked meanwhile; else with the next who asks', () => {
+  it('probes when its backoff ends if a call was made meanwhile, and otherwise on the next call', () => {
     const wanted = at('open');
     wanted.send(asked);
     expect(wanted.fire('cooldown')).toEqual(['probe']);
@@ -59,13 +59,13 @@ describe('a breaker', () => {
     const unwanted = at('open');
     expect(unwanted.fire('cooldown')).toEqual([]);
     expect(unwanted.state).toBe('halfOpen.ready');
-    // Who asked during the last wait has been answered: the next one is nobody's.
+    // The call made during the last backoff has had its probe: no caller is waiting for the next one.
     wanted.send(failed());
     expect(wanted.fire('cooldown')).toEqual([]);
     expect(wanted.state).toBe('halfOpen.ready');
   });
 
-  it('opens after as many failures in a row as are allowed, and then after each probe that fails', () => {
+  it('opens at the limit of consecutive failures, and again after each failed probe', () => {
     const breaker = at('closed');
     expect(breaker.send(failed(), failed())).toEqual([]);
     expect(breaker.state).toBe('closed');
@@ -85,7 +85,7 @@ describe('a breaker', () => {
     ['by a dial that somebody waits for', 'halfOpen.trying'],
     ['by a probe', 'halfOpen.probing'],
     ['before anybody has asked again', 'halfOpen.ready'],
-  ])('counts failures anew after a success: %s', (_when, state) => {
+  ])('resets the failure count after a success: %s', (_when, state) => {
     const breaker = at(state);
     breaker.send(succeeded, failed(), failed());
     expect(breaker.state).toBe('closed');
@@ -93,13 +93,13 @@ describe('a breaker', () => {
     expect(breaker.state).toBe('open');
   });
 
-  it('forgets failures when it is closed already, too', () => {
+  it('also resets the failure count when it is already closed', () => {
     const breaker = at('closed');
     breaker.send(failed(), failed(), succeeded, failed(), failed());
     expect(breaker.state).toBe('closed');
   });
 
-  it('waits longer with every failure, definitive ones too, so that a wrong certificate is shown less and less often', () => {
+  it('backs off further with every failure, permanent ones too, so that a bad certificate is presented less and less often', () => {
     const breaker = at('closed');
     breaker.send(failed(0.999, true));
     const waits = [breaker.timers['cooldown'] ?? 0];
@@ -111,7 +111,7 @@ describe('a breaker', () => {
     expect(waits).toEqual([99, 199, 399, 799]);
   });
 
-  it('tells how long to wait before the next dial while it is closed', () => {
+  it('reports the backoff before the next dial while it is closed', () => {
     const breaker = at('closed');
     breaker.send(failed(0.999));
     expect(breaker.context).toMatchObject({ failures: 1, delayMs: 99 });
@@ -119,14 +119,14 @@ describe('a breaker', () => {
     expect(breaker.context).toMatchObject({ failures: 2, delayMs: 199 });
   });
 
-  it('has no clock running but while it is open', () => {
+  it('runs a timer only while it is open', () => {
     for (const state of ['closed', 'halfOpen.ready', 'halfOpen.trying', 'halfOpen.probing'] as const)
       expect(at(state).timers).toEqual({});
   });
 });
 
-describe('the wait between dials', () => {
-  it('is drawn evenly below a bound that doubles from 50 ms up to 10 s', () => {
+describe('the dial backoff', () => {
+  it('is drawn uniformly below a bound that doubles from 50 ms up to 10 s', () => {
     const bounds = { backoffMinMs: 50, backoffMaxMs: 10_000 };
     const ceilings = [0, 1, 2, 3, 7, 8, 60].map((failures) => backoffDelayMs(failures, 0.9999, bounds));
     expect(ceilings).toEqual([49, 99, 199, 399, 6399, 9999, 9999]);

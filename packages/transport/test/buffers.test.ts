@@ -24,7 +24,7 @@ const setUp = () => {
     buffers.store(item, new Uint8Array(length).fill(fill), item.flags & 3);
     return item;
   };
-  /** As a stream takes it: its block is borrowed until so much has left. */
+  /** As a stream does: the block is borrowed until this many bytes are flushed. */
   const lend = (item: OutgoingFrame, given: number): void => (item.block as Block).lend(at.id, given);
   return { buffers, at, blocks, store, lend };
 };
@@ -33,26 +33,26 @@ const holds = ({ bytes, from, length }: OutgoingFrame, fill: number): boolean =>
   bytes.subarray(from, from + length).every((byte) => byte === fill);
 
 describe('the buffers', () => {
-  it('has room for a header before each payload, and the next one right behind', () => {
+  it('reserve room for a header before each payload, and pack payloads contiguously', () => {
     const { store } = setUp();
     const [a, b] = [store(300), store(200)];
     expect([a.from, b.from]).toEqual([16, 16 + 300 + 16]);
     expect(a.bytes === b.bytes).toBe(true);
   });
 
-  it('starts small, and goes over to large blocks where much is written', () => {
+  it('start small, and switch to large blocks under heavy writes', () => {
     const { blocks, store } = setUp();
     for (let i = 0; i < 60; i++) store(300);
     expect(blocks).toEqual([16_384, largeBlockBytes]);
     store(65_000);
     expect(blocks).toHaveLength(2);
-    // What would leave no room for another has a block of its own, and the one that is being filled goes on.
+    // A payload that would leave no room for another gets its own block, and the current block stays in use.
     const own = store(1_000_000);
     expect(store(10).bytes === own.bytes).toBe(false);
     expect(blocks.slice(2)).toEqual([1_048_576]);
   });
 
-  it('gives each priority blocks of its own: what waits keeps nothing of what does not', () => {
+  it('use separate blocks per priority, so that waiting data does not pin other data', () => {
     const { buffers, blocks, store } = setUp();
     const low = store(10, 3);
     for (let i = 0; i < 100; i++)
@@ -62,7 +62,7 @@ describe('the buffers', () => {
     expect(holds(low, 1)).toBe(true);
   });
 
-  it('writes to a block again once all in it is released and nothing of it is with the stream', () => {
+  it('reuse a block once all its payloads are released and the stream holds none of it', () => {
     const { buffers, at, store, lend } = setUp();
     const items = [store(130_000), store(130_000)] as const;
     const { bytes } = items[0];
@@ -84,7 +84,7 @@ describe('the buffers', () => {
     expect([isReused(), isReused()]).toContain(true);
   });
 
-  it('never writes again to what a former stream has had: nobody knows what became of that', () => {
+  it('never reuse memory passed to a previous stream, which may still hold it', () => {
     const { buffers, at, store, lend } = setUp();
     const item = store(260_000);
     const { bytes } = item;
@@ -101,7 +101,7 @@ describe('the buffers', () => {
     }
   });
 
-  it('counts what stands beside a frame that waits, until that is over', () => {
+  it('count released neighbours of a pending frame as held, until it is released', () => {
     const { buffers, store } = setUp();
     const [a, b, c] = [store(1000), store(2000), store(3000)];
     buffers.release(a);
@@ -110,11 +110,11 @@ describe('the buffers', () => {
     buffers.release(b);
     buffers.release(b);
     expect(buffers.heldBytes).toBe(0);
-    // Begun again at its beginning.
+    // The block is reused from its start.
     expect(store(10).from).toBe(16);
   });
 
-  it('keeps a bounded number of blocks, and none when it rests', () => {
+  it('keep a bounded number of blocks, and none when idle', () => {
     const { buffers, blocks, store } = setUp();
     const many = Array.from({ length: 60 }, () => store(260_000));
     for (const item of many) buffers.release(item);
@@ -130,8 +130,8 @@ describe('the buffers', () => {
   });
 });
 
-describe('a pool of blocks', () => {
-  it('lets go of what nobody has needed for a while, and keeps what is needed again and again', () => {
+describe('a block pool', () => {
+  it('frees blocks that stay unused, and keeps those that are reused', () => {
     let made = 0;
     const pool = new BlockPool((bytes) => {
       made++;
@@ -151,7 +151,7 @@ describe('a pool of blocks', () => {
     expect(made).toBe(35);
   });
 
-  it('gives none that is far larger than what is wanted', () => {
+  it('never returns a block far larger than requested', () => {
     const pool = new BlockPool((bytes) => new Uint8Array(bytes));
     const large = pool.take(1_000_000, true, outlet);
     pool.give(large);
@@ -160,7 +160,7 @@ describe('a pool of blocks', () => {
   });
 });
 
-/** What is sent is stored, queued, cut, acknowledged, resent, taken back or abandoned, in any order. */
+/** Payloads are stored, queued, chunked, acknowledged, resent, cancelled or abandoned, in any order. */
 function livedThrough(
   seed: number,
   when: 'when it is over' | 'never' | 'when it leaves' = 'when it is over',
@@ -197,7 +197,7 @@ function livedThrough(
       const frame = queue.next();
       if (frame !== undefined) {
         const sequence = unacked.add(frame);
-        // Of a chunk it is in the bytes alone.
+        // For a chunk, it is only in the bytes.
         const fill = frame.bytes[frame.from] ?? 0;
         if (frame.type === frameTypes.message && fill !== fills.get(frame.typeId)) wrong++;
         sent.push({ sequence, frame, fill });
@@ -225,19 +225,19 @@ function livedThrough(
   return { wrong, heldBytes: buffers.heldBytes };
 }
 
-describe('what is sent', () => {
+describe('a sent payload', () => {
   it.each([1, 2, 3, 4, 5, 6])(
-    'stands where it was stored until it is over, and is held no longer (seed %i)',
+    'stays intact in its buffer until it is settled, and is held no longer (seed %i)',
     (seed) => {
       assert.deepEqual(livedThrough(seed), { wrong: 0, heldBytes: 0 });
     },
   );
 
-  it('would be held for ever if it were not released', () => {
+  it('would leak if it were not released', () => {
     expect(livedThrough(1, 'never').heldBytes).toBeGreaterThan(1_000_000);
   });
 
-  it('would be written over if it were released when it leaves', () => {
+  it('would be overwritten if it were released on sending', () => {
     expect(livedThrough(1, 'when it leaves').wrong).toBeGreaterThan(0);
   });
 });

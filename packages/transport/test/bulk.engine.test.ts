@@ -1,4 +1,4 @@
-/** The second connection between two nodes, for what is large or can wait. */
+/** The second connection between two nodes, for large or low-priority traffic. */
 import { describe, expect, it } from 'vitest';
 import { Prng } from '@cluster/core';
 import { priorities, type Priority } from '@cluster/transport';
@@ -13,7 +13,7 @@ const patient = { ...soon, retriesMax: 1000, dialAttemptsMax: 1000, backoffMaxMs
 
 interface Heard {
   readonly numbers: Map<Priority, number[]>;
-  /** Lines on which messages of a priority came, in order. */
+  /** The connections on which each priority's messages arrived, in order. */
   readonly lines: Map<Priority, string[]>;
 }
 
@@ -33,7 +33,7 @@ function listen({ engine }: Booted): Heard {
   return { numbers, lines };
 }
 
-/** Two nodes over a wire that holds what is written for 20 ms. */
+/** Two nodes over a link with 20 ms latency. */
 function stage(a: BootOptions = soon, b: BootOptions = soon) {
   const world = new EngineWorld(1);
   const nodes = { a: world.boot('a', a), b: world.boot('b', b) };
@@ -51,7 +51,7 @@ class Talk {
     this.#to = to;
   }
 
-  /** Posts so many, numbered on within their priority. */
+  /** Posts this many messages, numbered consecutively within their priority. */
   post(priority: Priority, count: number, size = pieceBytes): void {
     for (let i = 0; i < count; i++) {
       const number = this.#next.get(priority) ?? 0;
@@ -63,7 +63,7 @@ class Talk {
     }
   }
 
-  /** So that the connection stays crowded for a while. */
+  /** Keeps the connection congested for a while. */
   crowd(world: EngineWorld, priority: Priority = 'Normal'): void {
     for (let i = 0; i < 12; i++) {
       this.post(priority, 10);
@@ -78,8 +78,8 @@ class Talk {
 
 const opened = ({ metrics }: Booted): number => metrics.value('bulk_lines_opened');
 
-describe('a connection for bulk', () => {
-  it('is made where Normal keeps the one there is crowded: it and Low take that from then on, in order', () => {
+describe('a bulk connection', () => {
+  it('opens when Normal traffic congests the existing one, and then carries Normal and Low, in order', () => {
     const { world, a, heard } = stage();
     const talk = new Talk(a, 'b');
     talk.post('Low', 1, 8);
@@ -116,7 +116,7 @@ describe('a connection for bulk', () => {
     expect(heard.numbers.get('Normal')).toHaveLength(count + 1);
   });
 
-  it('answers a question on the line on which it came, under the name of who asked', () => {
+  it('returns a response on the connection of its request, under the requester’s name', () => {
     const { world, a, b } = stage();
     new Talk(a, 'b').crowd(world);
     world.run(1000);
@@ -133,7 +133,7 @@ describe('a connection for bulk', () => {
     expect([from, answers]).toEqual([['a', 'bulk'], [9]]);
   });
 
-  it('leaves Critical the other: it waits behind nothing that is large', () => {
+  it('leaves the other connection to Critical, which then waits behind nothing large', () => {
     const { world, a, b } = stage();
     const talk = new Talk(a, 'b');
     talk.crowd(world);
@@ -156,7 +156,7 @@ describe('a connection for bulk', () => {
     ['of a client', { ...soon, role: 'client', bind: null }, soon],
     ['where the crowd is over soon', { ...soon, bulkAfterMs: 1000 }, soon],
     ['where little waits', { ...soon, bulkAfterBytes: 10_000_000 }, soon],
-  ])('is not made %s', (_which, optionsA, optionsB) => {
+  ])('is not opened %s', (_which, optionsA, optionsB) => {
     const { world, a, heard } = stage(optionsA, optionsB);
     const talk = new Talk(a, 'b');
     talk.crowd(world);
@@ -169,7 +169,7 @@ describe('a connection for bulk', () => {
   it.each([
     [20, ['control', 'bulk']],
     [1, ['control']],
-  ])('is made by default where a round trip is long: %i ms there', (latencyMs, lines) => {
+  ])('is opened by default when the round-trip time is long: %i ms there', (latencyMs, lines) => {
     const byDefault = { ...soon, bulkConnection: undefined };
     const { world, a, heard } = stage(byDefault, byDefault);
     world.network.latencyMs = latencyMs;
@@ -184,7 +184,7 @@ describe('a connection for bulk', () => {
     expect(heard.lines.get('Normal')).toEqual(lines);
   });
 
-  it('is not made by default on a fast path whose nodes answer late for a moment, as they do while they start', () => {
+  it('is not opened by default on a fast path whose nodes briefly respond late, as they do at startup', () => {
     const byDefault = { ...soon, bulkConnection: undefined };
     const { world, a, heard } = stage(byDefault, byDefault);
     const talk = new Talk(a, 'b');
@@ -199,7 +199,7 @@ describe('a connection for bulk', () => {
     expect([opened(a), heard.lines.get('Normal')]).toEqual([0, ['control']]);
   });
 
-  it('is not made for High, whose crowd would stay', () => {
+  it('is not opened for High, whose congestion would remain', () => {
     const { world, a, heard } = stage();
     const talk = new Talk(a, 'b');
     talk.crowd(world, 'High');
@@ -207,7 +207,7 @@ describe('a connection for bulk', () => {
     expect([opened(a), heard.lines.get('High')]).toEqual([0, ['control']]);
   });
 
-  it('is one, when both sides make it at once, and each uses it', () => {
+  it('is shared when both sides open it concurrently', () => {
     const { world, a, b, heard } = stage();
     const other = listen(a);
     const talks = [new Talk(a, 'b'), new Talk(b, 'a')] as const;
@@ -226,7 +226,7 @@ describe('a connection for bulk', () => {
     }
   });
 
-  it('is closed when nobody uses it, and made again when somebody needs it', () => {
+  it('is closed when idle, and reopened on demand', () => {
     const options = { ...soon, idleCloseMs: 2000, resumeTimeoutMs: 1000, keepaliveIdleMs: 300 };
     const { world, a, heard } = stage(options, options);
     const talk = new Talk(a, 'b');
@@ -247,7 +247,7 @@ describe('a connection for bulk', () => {
     expect(opened(a)).toBe(2);
   });
 
-  it('that is refused leaves all to the one there is: what had waited for it is safe to repeat', () => {
+  it('that is refused falls back to the existing one, and messages that waited for it are safe to retry', () => {
     const { world, a, heard } = stage({ ...soon, dialAttemptsMax: 2 }, { ...soon, connectionsMax: 1 });
     const talk = new Talk(a, 'b');
     talk.crowd(world);
@@ -268,7 +268,7 @@ describe('a connection for bulk', () => {
   it.each([
     ['', false],
     [', also where it is made anew before control', true],
-  ])('is let go when control is back, though nobody has anything new to say%s', (_when, isCut) => {
+  ])('resumes sending when the control connection is back, even without new messages%s', (_when, isCut) => {
     const options = { ...soon, resumeTimeoutMs: 500, dialAttemptsMax: 2, backoffMaxMs: 200 };
     const { world, a, heard } = stage(options, options);
     const talk = new Talk(a, 'b');
@@ -291,7 +291,7 @@ describe('a connection for bulk', () => {
     expect(heard.numbers.get('Normal')?.slice(-3)).toEqual(talk.sent('Normal').slice(-3));
   });
 
-  it('carries streams that are opened from then on; those that there are stay where they are', () => {
+  it('carries newly opened streams; existing streams stay on their connection', () => {
     const { world, a, b } = stage();
     const got: number[] = [];
     b.engine.streams.handle(type, (stream) => {
@@ -326,9 +326,9 @@ describe('a connection for bulk', () => {
   });
 });
 
-describe('order over the change of the connection', () => {
-  // Cuts fall anywhere: while control is still to say what has arrived, in the dial of the other, while both carry.
-  it.each([0, 1])('is kept, and nothing is lost or comes twice (seeds from %i0)', (block) => {
+describe('message order across the switch of connections', () => {
+  // Connections break anywhere: while control has yet to confirm what arrived, during the bulk dial, and while both carry traffic.
+  it.each([0, 1])('is kept, without loss or duplicates (seeds from %i0)', (block) => {
     let changes = 0;
     for (let seed = block * 10; seed < block * 10 + 10; seed++) {
       const world = new EngineWorld(seed);
@@ -355,7 +355,7 @@ describe('order over the change of the connection', () => {
     expect(changes).toBeGreaterThan(5);
   });
 
-  it('is kept when the peer has begun anew in the middle of it', () => {
+  it('is kept when the peer restarts during the switch', () => {
     const { world, a, b } = stage(patient, patient);
     const talk = new Talk(a, 'b');
     talk.crowd(world);
@@ -369,8 +369,8 @@ describe('order over the change of the connection', () => {
   });
 });
 
-describe('a peer that begins anew without it', () => {
-  it('is sent all by the connection there is', () => {
+describe('a peer that restarts without bulk connections', () => {
+  it('is sent everything over the existing connection', () => {
     const { world, a, b } = stage(patient, patient);
     const talk = new Talk(a, 'b');
     talk.crowd(world);
@@ -386,11 +386,11 @@ describe('a peer that begins anew without it', () => {
   });
 });
 
-describe('a HELLO for bulk', () => {
+describe('a bulk HELLO', () => {
   it.each<[string, BootOptions, 'node' | 'client']>([
     ['of a client', soon, 'client'],
     ['to a node that has it off', { bulkConnection: false }, 'node'],
-  ])('%s is refused', (_whose, options, role) => {
+  ])('%s is rejected', (_whose, options, role) => {
     const world = new EngineWorld(1);
     const b = world.boot('b', options);
     const port = world.network.port({ clusterName: 'prod', role, id: 'x' });

@@ -31,12 +31,12 @@ export interface IssueOptions {
   readonly extensions?: readonly x509.Extension[];
 }
 
-/** A certificate authority for tests. */
+/** A certificate authority (CA) for tests. */
 export class TestAuthority {
   readonly ca: string;
   readonly #certificate: x509.X509Certificate;
   readonly #keys: webcrypto.CryptoKeyPair;
-  /** Between this one and the root that peers know, as PEM. */
+  /** The certificates between this one and the trusted root, as PEM. */
   readonly #chain: string;
 
   private constructor(
@@ -51,7 +51,7 @@ export class TestAuthority {
     this.#chain = chain;
   }
 
-  /** One that the authority certifies: what it issues comes with its own certificate, and is known by the root. */
+  /** An intermediate CA: the certificates that it issues include its own, and chain to the root. */
   async intermediate(name: string, until = 365): Promise<TestAuthority> {
     const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
     const certificate = await x509.X509CertificateGenerator.create({

@@ -7,7 +7,7 @@ const size = 24;
 interface Cluster {
   readonly world: EngineWorld;
   readonly nodes: readonly Booted[];
-  /** Each asks each, as those do that measure all paths. */
+  /** Every node pings every other, as a monitor of all paths does. */
   readonly pingAll: () => void;
   /** The most that any node has. */
   readonly connectionsMax: () => number;
@@ -27,7 +27,7 @@ function cluster(): Cluster {
 }
 
 describe('a cluster', () => {
-  it('in which each measures each holds one connection a pair, whoever dials at the same time; and none when all are idle', () => {
+  it('in a full mesh of probes keeps one connection per pair despite simultaneous dials, and none when idle', () => {
     const { world, nodes, pingAll, connectionsMax } = cluster();
     for (let i = 0; i < 2; i++) {
       pingAll();

@@ -51,7 +51,7 @@ const refusal = (act: () => unknown): string => {
 };
 
 describe('an object codec', () => {
-  it('brings an object back as it was, by decode and by parse', () => {
+  it('round-trips an object through decode and parse', () => {
     const bytes = codec.encode('Order', example);
     expect(codec.decode('Order', bytes)).toEqual(example);
     expect(codec.parse('Order', bytes)).toEqual(example);
@@ -59,15 +59,15 @@ describe('an object codec', () => {
     expect(codec.decode('Order', codec.encode('Order', bare))).toEqual(bare);
   });
 
-  it('writes fields by their place in the schema, whatever order they come in, and no name', () => {
+  it('writes fields in schema order, whatever their input order, and without names', () => {
     const bytes = codec.encode('Note', { text: 'hi' });
-    // the fourth structure (Order, its line, its parent, Note), a text of two letters
+    // the fourth structure (Order, its line, its parent, Note), a two-character string
     expect([...bytes]).toEqual([0x43, 0xa2, 0x68, 0x69]);
     const { id, key, ...rest } = example;
     expect(codec.encode('Order', { ...rest, key, id })).toEqual(codec.encode('Order', example));
   });
 
-  it('writes an object without parts as it is when it stands in order, and any other as the same', () => {
+  it('writes a flat object in schema order directly, and any other with the same result', () => {
     const plain = new ObjectCodec({
       name: 'plain',
       version: 1,
@@ -96,7 +96,7 @@ describe('an object codec', () => {
     expect(refusal(() => plain.encode('Point', more))).toContain('TRANSPORT_CODEC_INVALID');
   });
 
-  it('lends byte fields as it has borrowed them, or copies them', () => {
+  it('returns binary fields as views of the input, or copies them', () => {
     const copying = new ObjectCodec({ name: 'orders', version: 1, kinds: { Order: order }, copyBytes: true });
     const bytes = codec.encode('Order', example);
     const [borrowed, copied] = [codec.decode('Order', bytes).body, copying.decode('Order', bytes).body];
@@ -107,12 +107,12 @@ describe('an object codec', () => {
     ]);
   });
 
-  it('gives bytes that later ones do not change', () => {
+  it('returns bytes that later calls do not overwrite', () => {
     const many = Array.from({ length: 500 }, (_, i) => codec.encode('Note', { text: `note ${i}` }));
     expect(many.map((bytes) => codec.decode('Note', bytes).text)).toEqual(many.map((_, i) => `note ${i}`));
   });
 
-  it('has a hash for the handshake that shapes and versions change, and nothing else', () => {
+  it('has a handshake hash that depends only on shapes and versions', () => {
     const make = (version: number, kinds: Record<string, z.ZodObject>): string =>
       new ObjectCodec({ name: 'n', version, kinds }).hash['n'] ?? '';
     const base = make(1, { Note: note });
@@ -127,7 +127,7 @@ describe('an object codec', () => {
     expect(new Set([base, ...others]).size).toBe(5);
   });
 
-  it('has another hash where fields of the same names are of other kinds, and the same where only the bounds of a value differ', () => {
+  it('changes its hash when field types differ, but not when only value constraints differ', () => {
     const hashOf = (a: z.ZodType, second: z.ZodType = z.string()): string =>
       new ObjectCodec({
         name: 'n',
@@ -165,16 +165,16 @@ describe('an object codec', () => {
       z.strictObject({ b: z.string().optional() }),
     ];
     expect(new Set(kinds.map((kind) => hashOf(kind))).size).toBe(kinds.length);
-    // Which of the kinds has which.
+    // The hash covers which kind has which type.
     expect(hashOf(z.string(), z.number())).not.toBe(hashOf(z.number(), z.string()));
-    // A value that one side does not take is refused there, and never taken for another.
+    // A value that one side does not accept is rejected there, and never misread.
     const bounded = [z.string().max(5), z.uuid(), z.string().regex(/x/)];
     expect(new Set([z.string(), ...bounded].map((kind) => hashOf(kind))).size).toBe(1);
     expect(hashOf(z.int().min(1))).toBe(hashOf(z.number()));
     expect(hashOf(z.array(z.string()).max(3))).toBe(hashOf(z.array(z.string())));
   });
 
-  it('refuses to send what does not fit, and says why', () => {
+  it('refuses to encode a value that does not match its schema, with a reason', () => {
     expect(refusal(() => codec.encode('Order', { ...example, key: 'x'.repeat(17) }))).toMatch(
       /^TRANSPORT_CODEC_INVALID: Cannot encode Order: key: /,
     );
@@ -193,13 +193,13 @@ describe('an object codec', () => {
     ['has a field that is optional and nullable', z.strictObject({ a: z.string().nullish() })],
     ['has no fields', z.strictObject({})],
     ['is refined as a whole', z.strictObject({ a: z.int() }).refine(({ a }) => a > 0)],
-  ])('takes no schema that %s', (_what, schema) => {
+  ])('rejects a schema that %s', (_what, schema) => {
     const make = (): unknown => new ObjectCodec({ name: 'n', version: 1, kinds: { Kind: schema } });
     expect(refusal(make)).toMatch(/^TRANSPORT_CODEC_SCHEMA/);
   });
 });
 
-describe('bytes of a hostile peer', () => {
+describe('bytes from a hostile peer', () => {
   const plainPackr = new Packr({ useRecords: false });
   const refuse = (bytes: Uint8Array): string => refusal(() => codec.decode('Note', bytes));
 
@@ -211,7 +211,7 @@ describe('bytes of a hostile peer', () => {
     ['ext 16', Uint8Array.of(0xc8, 0, 1, 0x70, 0)],
     ['ext 32', Uint8Array.of(0xc9, 0, 0, 0, 1, 0x70, 0)],
     ['a record definition', new Packr({ useRecords: true }).pack({ text: 't' })],
-  ])('holding %s are refused as an extension', (_what, bytes) => {
+  ])('containing %s are rejected as an extension', (_what, bytes) => {
     expect(refuse(bytes)).toMatch(/^TRANSPORT_CODEC_REFUSED: .*extension type/);
   });
 
@@ -225,11 +225,11 @@ describe('bytes of a hostile peer', () => {
     ['a number where a text should be', [0x43, 5]],
     ['a map with a field too many', [...plainPackr.pack({ text: 't', more: 1 })]],
     ['a prototype', [...plainPackr.pack(JSON.parse('{"__proto__":{"text":"t"}}'))]],
-  ])('holding %s are refused', (_what, bytes) => {
+  ])('containing %s are rejected', (_what, bytes) => {
     expect(refuse(Uint8Array.from(bytes))).toMatch(/^TRANSPORT_CODEC_REFUSED/);
   });
 
-  it('never do anything but be refused or decode, and leave the codec as it was', () => {
+  it('are either rejected or decoded, and leave the codec unchanged', () => {
     const valid = codec.encode('Order', example);
     const edits = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 });
     fc.assert(

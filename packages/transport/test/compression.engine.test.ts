@@ -54,7 +54,7 @@ const same = (one: Uint8Array | undefined, other: Uint8Array): boolean =>
   one !== undefined && Buffer.compare(one, other) === 0;
 
 describe('compression', () => {
-  it('is for large messages, requests and answers of which it is asked, where both sides have it on', () => {
+  it('applies on request to large messages, requests and responses, if both sides enable it', () => {
     const { world, a, b, got } = stage(on, on, true);
     const bytes = mixed(200_000);
     const answers: Uint8Array[] = [];
@@ -72,7 +72,7 @@ describe('compression', () => {
     const before = a.metrics.value('bytes_sent');
     a.engine.post('b', type, bytes);
     world.run(500);
-    // Nobody asked.
+    // Compression was not requested.
     expect(a.metrics.value('bytes_sent') - before).toBeGreaterThan(200_000);
     expect(a.metrics.value('messages_compressed')).toBe(2);
   });
@@ -80,11 +80,11 @@ describe('compression', () => {
   it.each([
     [2000, 60],
     [50_000, 0],
-  ])('is on by default where the path is slow: at %i bytes a millisecond', (bytesPerMs, compressed) => {
+  ])('is on by default on a slow path: at %i bytes per millisecond', (bytesPerMs, compressed) => {
     const { world, a, got } = stage({}, {});
     world.network.bytesPerMs = bytesPerMs;
     const bytes = mixed(50_000);
-    // So much in a row shows how fast the path is.
+    // This much consecutive traffic measures the path's rate.
     for (let i = 0; i < 20; i++) a.engine.post('b', type, bytes);
     world.run(2000);
     for (let i = 0; i < 60; i++) a.engine.post('b', type, bytes, 'Normal', undefined, true);
@@ -97,7 +97,7 @@ describe('compression', () => {
     ['by default, while the path is not known', {}, {}],
     ['with a peer that has it off', on, off],
     ['where it is off and the peer has it on', off, on],
-  ])('is off %s: what asks for it goes as it is', (_when, optionsA, optionsB) => {
+  ])('is off %s: messages that request it are sent uncompressed', (_when, optionsA, optionsB) => {
     const { world, a, b, got } = stage(optionsA, optionsB, true);
     const bytes = new Uint8Array(50_000);
     let answered = 0;
@@ -108,7 +108,7 @@ describe('compression', () => {
     expect(a.metrics.value('bytes_sent')).toBeGreaterThan(50_000);
   });
 
-  it('cannot be on where nothing is there to do it', () => {
+  it('cannot be enabled without a compressor', () => {
     const ports = { clock: new EngineWorld(1).clock, directory: { lookup: () => undefined } };
     const port = new EngineWorld(1).network.port({ clusterName: 'prod', role: 'node', id: 'a' });
     const make = (): TransportEngine =>
@@ -119,7 +119,7 @@ describe('compression', () => {
     expect(make).toThrow(expect.objectContaining({ code: 'TRANSPORT_CONFIG_INVALID' }));
   });
 
-  it('leaves alone what is small, what is very large, and what would not shrink', () => {
+  it('skips small, very large and incompressible messages', () => {
     const { world, a, got } = stage({ ...on, compressionBytesMin: 1000, compressionBytesMax: 100_000 });
     const noise = Prng.fromSeed(1);
     const bodies = [
@@ -138,7 +138,7 @@ describe('compression', () => {
     expect(a.metrics.value('messages_compressed')).toBe(2);
   });
 
-  it('takes the trace context in', () => {
+  it('includes the trace context', () => {
     const world = new EngineWorld(1);
     const [a, b] = [world.boot('a', on), world.boot('b', on)];
     const seen: unknown[] = [];
@@ -152,7 +152,7 @@ describe('compression', () => {
     expect(a.metrics.value('messages_compressed')).toBe(1);
   });
 
-  it('gives a sender no more room: a message is charged for what it was', () => {
+  it('gives a sender no extra credit: a message is charged at its uncompressed size', () => {
     const world = new EngineWorld(1);
     const window = { streamWindowBytes: 200_000, sessionWindowBytes: 300_000 };
     const [a, b] = [world.boot('a', on), world.boot('b', { ...on, ...window })];
@@ -161,7 +161,7 @@ describe('compression', () => {
       held.push(() => answer({ ok: true, value: undefined }));
     });
     const used = (): number => a.engine.channels()[0]?.windowUsedBytes.Normal ?? -1;
-    // More than the window by itself, in chunks and whole: it has room where nothing is.
+    // Larger than the window, chunked or not: it fits when the window is empty.
     for (const bytes of [mixed(250_000), new Uint8Array(150_000), new Uint8Array(150_000)])
       a.engine.post('b', type, bytes, 'Normal', undefined, true);
     world.run(500);
@@ -175,7 +175,7 @@ describe('compression', () => {
     expect(b.metrics.value('frames_rejected', { reason: 'credit' })).toBe(0);
   });
 
-  it('goes on after a reconnect, wherever in a message the connection broke', () => {
+  it('continues after a reconnect, wherever in a message the connection broke', () => {
     const patient = { ...on, retriesMax: 1000, dialAttemptsMax: 1000, backoffMaxMs: 200 };
     const { world, a, b, got } = stage(patient, patient);
     const prng = Prng.fromSeed(3, 'cuts');
@@ -193,14 +193,14 @@ describe('compression', () => {
     expect(b.metrics.value('messages_expanded')).toBe(12);
   });
 
-  it('of a message that was on its way to a process that has it on is undone for the next, which has it off', () => {
+  it('of an in-flight message is undone if the peer restarts with compression off', () => {
     const { world, a, b } = stage();
     const bytes = mixed(1_000_000);
     world.network.latencyMs = 50;
     a.engine.post('b', type, bytes, 'Normal', undefined, true);
     world.run(220);
     expect(a.metrics.value('messages_compressed')).toBe(1);
-    // Of about half a megabyte as much has left as the socket takes.
+    // Of about half a megabyte, only what the socket accepts has been sent.
     expect(a.metrics.value('bytes_sent')).toBeLessThan(400_000);
     b.kill();
     const got: Uint8Array[] = [];
@@ -212,7 +212,7 @@ describe('compression', () => {
   });
 });
 
-describe('compressed bytes of a peer', () => {
+describe('compressed bytes from a peer', () => {
   const body = (claimed: number, packed: Uint8Array): Uint8Array =>
     Uint8Array.from([...number(claimed), ...packed]);
   const deflated = (length: number): Uint8Array => deflateRawSync(new Uint8Array(length));
@@ -224,7 +224,7 @@ describe('compressed bytes of a peer', () => {
     return bytes;
   }
 
-  /** `x` says this to `b`, whose reading of it is what is asked. */
+  /** `x` sends this to `b`, whose handling of it is under test. */
   function attack(
     said: readonly Uint8Array[],
     options: BootOptions = on,
@@ -250,13 +250,13 @@ describe('compressed bytes of a peer', () => {
     return { b, got, heard: Buffer.concat(heard).toString('latin1') };
   }
 
-  it('that are what they say are taken', () => {
+  it('that match their header are accepted', () => {
     const { b, got } = attack([frame(body(60_000, deflated(60_000)))]);
     expect(got).toEqual([new Uint8Array(60_000)]);
     expect(b.metrics.value('messages_expanded')).toBe(1);
   });
 
-  it('that are said to be an answer are not expanded, when nobody waits for it', () => {
+  it('in a response are not decompressed if no call awaits it', () => {
     const answer = frame(body(60_000, deflated(60_000)));
     answer[4] = frameTypes.response;
     const { b, got, heard } = attack([answer, frame(body(60_000, deflated(60_000)), 2)]);
@@ -281,24 +281,27 @@ describe('compressed bytes of a peer', () => {
     ['are too short to say how long they were', 'compression', number(5)],
     ['say that they were larger than a message may be', 'expanded_oversized', body(65_537, deflated(65_537))],
     ['say that they were 4 GiB', 'expanded_oversized', body(0xffff_ffff, deflated(65_537))],
-  ])('that %s end its connection, counted as %s, and it is told why', (_what, reason, payload) => {
-    const { b, got, heard } = attack([frame(payload)]);
-    expect(b.metrics.value('frames_rejected', { reason })).toBe(1);
-    expect(got).toEqual([]);
-    expect(heard).toContain('TRANSPORT_COMPRESSION_REFUSED');
-    expect(b.logged).toContainEqual(expect.objectContaining({ code: 'TRANSPORT_COMPRESSION_REFUSED' }));
-  });
+  ])(
+    'that %s close the connection, are counted as %s, and the peer gets the reason',
+    (_what, reason, payload) => {
+      const { b, got, heard } = attack([frame(payload)]);
+      expect(b.metrics.value('frames_rejected', { reason })).toBe(1);
+      expect(got).toEqual([]);
+      expect(heard).toContain('TRANSPORT_COMPRESSION_REFUSED');
+      expect(b.logged).toContainEqual(expect.objectContaining({ code: 'TRANSPORT_COMPRESSION_REFUSED' }));
+    },
+  );
 
   it.each<[string, BootOptions, string[]]>([
     ['this node has it off', off, ['deflate']],
     ['the peer has not said that it does that', on, []],
-  ])('are refused where it was not agreed on: %s', (_why, options, capabilities) => {
+  ])('are rejected if compression was not negotiated: %s', (_why, options, capabilities) => {
     const { b, got } = attack([frame(body(60_000, deflated(60_000)))], options, capabilities);
     expect(b.metrics.value('frames_rejected', { reason: 'compression' })).toBe(1);
     expect(got).toEqual([]);
   });
 
-  it('count for what they become: a window is not overrun by what is small on the wire', () => {
+  it('are charged at their decompressed size, so they cannot overrun the window', () => {
     const world = new EngineWorld(1);
     const window = { messageBytesMax: 65_536, streamWindowBytes: 70_000, sessionWindowBytes: 70_000 };
     const b = world.boot('b', { ...on, ...window });
@@ -317,7 +320,7 @@ describe('compressed bytes of a peer', () => {
   });
 });
 
-describe('what a peer gives up', () => {
+describe('a message that a peer abandons', () => {
   const frame = (
     frameType: number,
     flags: number,
@@ -350,19 +353,19 @@ describe('what a peer gives up', () => {
   const begun = frame(frameTypes.chunk, 2, 70_000, 1, 65_536);
   const message = (sequence: number): Uint8Array => frame(frameTypes.message, 2, 0, sequence, 73_000);
 
-  it('wins it no room: a message given up for more than it was charged lets nothing over the window', () => {
+  it('gains no credit: abandoning more than was charged does not exceed the window', () => {
     const more = frame(frameTypes.void, 2 | flagBits.completes, 0x3000_0000, 2);
     expect(credit(begun, more, message(3), message(4))).toEqual({ handled: 1, rejected: 1 });
   });
 
-  it('is no less than what it has begun', () => {
+  it('is charged no less than the size that it announced', () => {
     const less = frame(frameTypes.void, 2 | flagBits.completes, 70_255, 2);
     expect(credit(begun, less)).toEqual({ handled: 0, rejected: 1 });
     const all = frame(frameTypes.void, 2 | flagBits.completes, 70_256, 2);
     expect(credit(begun, all, message(3))).toEqual({ handled: 1, rejected: 0 });
   });
 
-  it('of an answer wins it nothing either', () => {
+  it('gains no credit if it is a response either', () => {
     const answer = frame(frameTypes.chunk, 2, 70_000, 1, 65_536);
     answer[7] = 1;
     const given = frame(frameTypes.void, 2 | flagBits.completes, 0x3000_0000, 2);
@@ -376,12 +379,12 @@ describe('DEFLATE by zlib', () => {
   const bytes = mixed(100_000);
   const packed = zlib.deflate(bytes, 100_000) as Uint8Array;
 
-  it('gives back what it was given', () => {
+  it('round-trips its input', () => {
     expect(packed.length).toBeLessThan(60_000);
     expect(same(zlib.inflate(packed, bytes.length) ?? undefined, bytes)).toBe(true);
   });
 
-  it('makes no more than it may', () => {
+  it('never exceeds its output limit', () => {
     expect(zlib.deflate(bytes, packed.length)?.length).toBe(packed.length);
     expect(zlib.deflate(bytes, packed.length - 1)).toBeNull();
     expect(zlib.deflate(bytes, 0)).toBeNull();

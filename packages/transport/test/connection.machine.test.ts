@@ -123,12 +123,12 @@ describe('a connection', () => {
     expect(connection.params['blame']).toEqual(refusal);
   });
 
-  it('waits without a timer where another bounds the time, and where there is nothing to wait for', () => {
+  it('sets no timer when another timeout applies, or there is nothing to wait for', () => {
     for (const state of ['new', 'dialing', 'open.live', 'closed'] as const)
       expect(at(state).timers).toEqual({});
   });
 
-  it('says why it ends: nobody has used it, its keys are used up, or the peer reads nothing', () => {
+  it('reports why it closes: it is idle, its keys are exhausted, or the peer does not read', () => {
     const exhausted = at('open.live');
     exhausted.send({ type: 'EXHAUSTED' });
     expect(exhausted.params['blame']).toMatchObject({ refusal: { code: 'TRANSPORT_KEYS_EXHAUSTED' } });
@@ -140,7 +140,7 @@ describe('a connection', () => {
     expect(stalled.params['blame']).toEqual({ refusal: writeStalled });
   });
 
-  it('admits nobody twice, and nobody who was refused', () => {
+  it('never admits a peer twice, or one that was rejected', () => {
     for (const state of ['open.live', 'open.probing', 'draining', 'refusing', 'closed'] as const) {
       const connection = at(state);
       expect(connection.send({ type: 'HELLO', ...good }, { type: 'HELLO_ACK', ...good })).toEqual([]);
@@ -148,7 +148,7 @@ describe('a connection', () => {
     }
   });
 
-  it('takes a HELLO only as a listener and a HELLO_ACK only as a dialler', () => {
+  it('accepts a HELLO only as a listener and a HELLO_ACK only as a dialler', () => {
     const dialler = at('greeting');
     dialler.send({ type: 'HELLO', ...good });
     expect(dialler.state).toBe('greeting');
@@ -157,7 +157,7 @@ describe('a connection', () => {
     expect(listener.state).toBe('awaitingHello');
   });
 
-  it('is over when it is closed: nothing brings it back', () => {
+  it('stays closed once it is closed', () => {
     const connection = at('closed');
     connection.send(
       { type: 'DIAL' },

@@ -32,7 +32,7 @@ const helloOfB = (changes: Partial<Hello>): Hello => ({
   ...changes,
 });
 
-/** The core of node `a`, which is told what happens and says what it wants done. */
+/** The core of node `a`, which takes inputs and returns effects. */
 function core(): (...inputs: (TransportInput | TimerInput)[]) => TransportEffect[] {
   const ms = 1000;
   const made = new TransportCore({
@@ -62,7 +62,7 @@ function core(): (...inputs: (TransportInput | TimerInput)[]) => TransportEffect
   };
 }
 
-/** `a` has dialled `b`, and the answer of `b` says that it had dialled too, with the proposal `old`. */
+/** `a` has dialled `b`, and the response of `b` says that it had dialled too, with the proposal `old`. */
 function connected(): ReturnType<typeof core> {
   const tell = core();
   const said = tell(
@@ -83,7 +83,7 @@ const comes = (proposedId: string): TransportInput[] => [
 ];
 const kinds = (effects: readonly TransportEffect[]): string[] => effects.map(({ type }) => type);
 
-describe('a session that is over at the peer before this side has heard of it', () => {
+describe('a session that the peer has ended without this side knowing', () => {
   it('is not proposed again', () => {
     const tell = core();
     const dial = (connection: number): string => {
@@ -112,8 +112,8 @@ describe('a session that is over at the peer before this side has heard of it', 
   });
 });
 
-describe('two nodes that dial each other at once', () => {
-  it('do not let a HELLO that was overtaken end the session that has begun', () => {
+describe('two nodes that dial each other simultaneously', () => {
+  it('do not let a stale HELLO end the new session', () => {
     const effects = connected()(...comes('old'));
     expect(effects).toContainEqual(
       expect.objectContaining({
@@ -124,7 +124,7 @@ describe('two nodes that dial each other at once', () => {
     expect(kinds(effects)).not.toContain('lose');
   });
 
-  it('take a peer that really begins anew', () => {
+  it('accept a peer that really starts over', () => {
     expect(kinds(connected()(...comes('new')))).toEqual(expect.arrayContaining(['lose', 'attach']));
   });
 });

@@ -14,7 +14,7 @@ beforeAll(async () => {
   authority = await TestAuthority.create();
 });
 
-/** What keeps a node n1 from starting with these. */
+/** The error that keeps node n1 from starting with these credentials. */
 function fault(tls: TlsCredentials, listens = true): string {
   try {
     checkCredentials(tls, { nodeId: 'n1', clusterName: 'prod', listens }, { nowMs: Date.now });
@@ -28,7 +28,7 @@ function fault(tls: TlsCredentials, listens = true): string {
 const certificatesOf = (pem: string): string[] =>
   pem.match(/-----BEGIN [^-]*-----[^-]*-----END [^-]*-----/g) ?? [];
 
-/** A key on a curve that TLS 1.3 does not take, and its certificate: valid for a hundred years. */
+/** A key on a curve that TLS 1.3 does not support, and its certificate: valid for a hundred years. */
 const onKoblitzCurve = `
 -----BEGIN CERTIFICATE-----
 MIIBsTCCAVegAwIBAgIUSX5YbTTwbJcBmzA0ngyX8C5si4EwCgYIKoZIzj0EAwIw
@@ -49,20 +49,20 @@ KckWFZ9p9mpuDtVIhzHdKmy+Q8VReA==
 -----END EC PRIVATE KEY-----
 `;
 
-describe('certificates are judged at the start as peers will judge them', () => {
-  it('in both roles of a node, and in the one of a client', async () => {
+describe('certificates are validated at startup as peers will validate them', () => {
+  it('for both TLS roles of a node, and the single role of a client', async () => {
     const tls = await authority.issue('n1', 'prod', { clientOnly: true });
     expect(fault(tls)).toMatch(
       /^TRANSPORT_CERTIFICATE_UNSUITABLE: .* lacks the extended key usage serverAuth:/,
     );
     expect(fault(await authority.client('n1'), false)).toBe('none');
-    // As public authorities issue them now.
+    // As public CAs issue them now.
     expect(fault(await authority.issue('n1', 'prod', { serverOnly: true }))).toMatch(
       /^TRANSPORT_CERTIFICATE_UNSUITABLE: .* lacks the extended key usage clientAuth:/,
     );
   });
 
-  it('up to a root that is known', async () => {
+  it('up to a trusted root', async () => {
     const intermediate = await authority.intermediate('between');
     const tls = await intermediate.issue('n1');
     expect(fault(tls)).toBe('none');
@@ -71,11 +71,11 @@ describe('certificates are judged at the start as peers will judge them', () => 
       /^TRANSPORT_CERTIFICATE_UNTRUSTED: .*contains the intermediate CA.*but not its issuer/,
     );
     expect(fault({ ...tls, cert: leaf })).toMatch(/^TRANSPORT_CERTIFICATE_UNTRUSTED: .*not issued by any/);
-    // The same as peers see it: what is between may come from either side.
+    // As peers see it: intermediates may come from either side.
     expect(fault({ ...tls, cert: leaf, ca: [authority.ca, between] })).toBe('none');
   });
 
-  it('by the dates of every link', async () => {
+  it('by the validity dates of every certificate in the chain', async () => {
     const old = await TestAuthority.create('old', -1);
     expect(fault(await old.issue('n1'))).toMatch(
       /^TRANSPORT_CERTIFICATE_EXPIRED: The CA "CN=old" expired on/,
@@ -84,12 +84,12 @@ describe('certificates are judged at the start as peers will judge them', () => 
     expect(fault(await ended.issue('n1'))).toMatch(
       /^TRANSPORT_CERTIFICATE_EXPIRED: The intermediate CA "CN=ended"/,
     );
-    // Beside one that is good, an old one does no harm.
+    // Next to a valid CA, an old one does no harm.
     const tls = await authority.issue('n1');
     expect(fault({ ...tls, ca: [old.ca, authority.ca] })).toBe('none');
   });
 
-  it('by the curve of the key', () => {
+  it('by the key’s curve', () => {
     const [cert = '', key = ''] = certificatesOf(onKoblitzCurve);
     expect(fault({ ca: cert, cert, key })).toMatch(
       /^TRANSPORT_CERTIFICATE_UNSUITABLE: .*secp256k1, which TLS 1.3 does not support/,
@@ -97,7 +97,7 @@ describe('certificates are judged at the start as peers will judge them', () => 
   });
 });
 
-describe('a handshake with itself finds what no check names', () => {
+describe('the TLS self-test finds problems that no explicit check covers', () => {
   const start = async (tls: TlsCredentials): Promise<string> => {
     const config = { clusterName: 'prod', nodeId: 'n1', bind: { host: '127.0.0.1', port: 0 }, tls };
     try {
@@ -108,14 +108,14 @@ describe('a handshake with itself finds what no check names', () => {
     }
   };
 
-  it('in a certificate that may only encrypt keys, which no one who dials does', async () => {
+  it('in a certificate limited to key encipherment, which no dialler uses', async () => {
     const extensions = [new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyEncipherment, true)];
     expect(await start(await authority.issue('n1', 'prod', { extensions }))).toMatch(
       /^TRANSPORT_CERTIFICATE_UNSUITABLE: Peers would reject tls.cert when this node dials \(INVALID_PURPOSE\)\. .*guide/,
     );
   });
 
-  it('in one with an extension that must be understood, and is not', async () => {
+  it('in a certificate with an unknown critical extension', async () => {
     const extensions = [new x509.Extension('1.2.3.4', true, Uint8Array.of(5, 0))];
     expect(await start(await authority.issue('n1', 'prod', { extensions }))).toMatch(
       /^TRANSPORT_CERTIFICATE_UNSUITABLE: Peers would reject tls.cert when this node accepts/,
@@ -123,7 +123,7 @@ describe('a handshake with itself finds what no check names', () => {
   });
 });
 
-it('only certificates of the most common form need no handshake with itself', async () => {
+it('only certificates of the most common form skip the TLS self-test', async () => {
   const issued = async (from: TestAuthority, ...extensions: x509.Extension[]): Promise<boolean> =>
     isStandardCertificate(readTls(await from.issue('n1', 'prod', { extensions })));
   const mayOnly = (usage: x509.KeyUsageFlags): x509.Extension => new x509.KeyUsagesExtension(usage, true);
@@ -143,15 +143,15 @@ it('only certificates of the most common form need no handshake with itself', as
   expect(isStandardCertificate(readTls({ ca: cert, cert, key }))).toBe(false);
 });
 
-describe('what TLS needs of the certificates', () => {
-  it('is made once, for the connections that a node accepts and for those that it dials', async () => {
+describe('the TLS secure context', () => {
+  it('is created once, for both inbound and outbound connections', async () => {
     const tls = await authority.issue('n1');
     const { context, server } = secureSetupWithServer(tls, readTls(tls).chain, 1000);
     expect(server).toHaveProperty('_sharedCreds', context);
   });
 });
 
-describe('two authorities of one name', () => {
+describe('two CAs with the same name', () => {
   const warnings = async (ca: readonly string[]): Promise<string[]> => {
     const lines: string[] = [];
     const node = await startTransport(
@@ -167,7 +167,7 @@ describe('two authorities of one name', () => {
     return lines;
   };
 
-  it('are warned of, unless the one is the other, renewed with its key', async () => {
+  it('cause a warning, unless one is a renewal of the other with the same key', async () => {
     const [other, namesake] = [await TestAuthority.create('other'), await TestAuthority.create()];
     expect(await warnings([authority.ca, namesake.ca, other.ca])).toEqual([
       'two CAs have the same subject: CN=test authority',
@@ -177,7 +177,7 @@ describe('two authorities of one name', () => {
 });
 
 describe('a file with several certificates', () => {
-  it('may have them in any order, with the root or without', async () => {
+  it('may list them in any order, with or without the root', async () => {
     const intermediate = await authority.intermediate('between');
     const tls = await Promise.all(['n1', 'n2'].map((id) => intermediate.issue(id)));
     const addresses = new Map<string, { host: string; port: number }>();

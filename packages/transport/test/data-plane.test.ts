@@ -35,7 +35,7 @@ const open = { streamWindowBytes: 1 << 29, sessionWindowBytes: 1 << 29 };
 const sendQueue = (): SendQueue => new SendQueue(new SendCredit(open));
 
 describe('sequence numbers', () => {
-  it('compare by distance, across the wrap', () => {
+  it('compare by distance, across the wraparound', () => {
     expect(ahead(5, 3)).toBe(2);
     expect(ahead(1, 0xffff_ffff)).toBe(2);
     expect(ahead(0xffff_ffff, 1)).toBe(-2);
@@ -43,7 +43,7 @@ describe('sequence numbers', () => {
   });
 });
 
-describe('the totals of flow control', () => {
+describe('flow control totals', () => {
   it('go beyond 4 GiB, with the same bytes on the wire as in earlier releases', () => {
     const [sender, receiver] = [new SendCredit(open), new ReceiveCredit(open)];
     const cost = 400_000_001;
@@ -61,7 +61,7 @@ describe('the totals of flow control', () => {
   });
 });
 
-describe('the unacknowledged', () => {
+describe('unacknowledged frames', () => {
   it.each([1, 0xffff_ffe0])(
     'are acknowledged in order, resent in order, and keep their numbers (from %i)',
     (first) => {
@@ -96,7 +96,7 @@ describe('the unacknowledged', () => {
     },
   );
 
-  it('know an acknowledgement of what was never sent from an old one', () => {
+  it('distinguish an acknowledgement of an unsent frame from a stale one', () => {
     const unacked = new UnacknowledgedFrames({ windowMessages: 64, retriesMax: 3 });
     unacked.add(item(2));
     unacked.add(item(2));
@@ -108,7 +108,7 @@ describe('the unacknowledged', () => {
     expect(unacked.size).toBe(0);
   });
 
-  it('are given up after their last try, leaving a placeholder under their number', () => {
+  it('are dropped after their last retry, leaving a placeholder with their sequence number', () => {
     const unacked = new UnacknowledgedFrames({ windowMessages: 64, retriesMax: 3 });
     const fate: boolean[] = [];
     const one = item(2, 100, { acknowledged: () => undefined, abandoned: (sent) => void fate.push(sent) });
@@ -140,7 +140,7 @@ describe('the unacknowledged', () => {
 });
 
 describe('the send queue', () => {
-  it('gives Critical first and lets the others share 8 : 4 : 1 by bytes', () => {
+  it('sends Critical first and shares the rest 8 : 4 : 1 by bytes', () => {
     const queue = sendQueue();
     for (let i = 0; i < 2000; i++) for (const priority of [3, 2, 1]) queue.push(item(priority, 1008));
     for (let i = 0; i < 10; i++) queue.push(item(0));
@@ -156,7 +156,7 @@ describe('the send queue', () => {
     expect(share[3]).toBeLessThan(120);
   });
 
-  it('never lets Critical starve the others: they get a fifth', () => {
+  it('never lets Critical starve the other priorities: they get a fifth', () => {
     const queue = sendQueue();
     for (let i = 0; i < 5000; i++) queue.push(item(0, 1008));
     for (let i = 0; i < 5000; i++) queue.push(item(3, 1008));
@@ -167,7 +167,7 @@ describe('the send queue', () => {
     expect(low).toBeLessThan(650);
   });
 
-  it('does not count the chunks of a message that has left as those of the next', () => {
+  it('does not attribute the chunks of a sent message to the next one', () => {
     const queue = sendQueue();
     queue.push(item(2, 100_000));
     queue.push(item(2, 100_000));
@@ -178,7 +178,7 @@ describe('the send queue', () => {
     expect(queue.acknowledgedChunkBytes).toBe(65_536);
   });
 
-  it('cuts what is large, and lets others between the pieces', () => {
+  it('splits large messages into chunks, and interleaves other messages', () => {
     const queue = sendQueue();
     const large = item(2, 300_000);
     queue.push(large);
@@ -197,7 +197,7 @@ describe('the send queue', () => {
     expect([queue.size, queue.bytes, queue.acknowledgedChunkBytes]).toEqual([0, 0, 0]);
   });
 
-  it('tells the peer when the rest of a message does not come, and charges it only once', () => {
+  it('notifies the peer when the rest of a message is abandoned, and charges it only once', () => {
     const credit = new SendCredit({ streamWindowBytes: 400_000, sessionWindowBytes: 400_000 });
     const queue = new SendQueue(credit);
     const large = item(2, 300_000);
@@ -207,19 +207,19 @@ describe('the send queue', () => {
     expect([queue.size, queue.bytes]).toEqual([1, 16]);
     expect(queue.next()).toMatchObject({ type: frameTypes.void, flags: 2 | 8, stream: 300_256 });
     expect([queue.size, queue.bytes, queue.acknowledgedChunkBytes]).toEqual([0, 0, 0]);
-    // Until the peer has given it back there is no room for as much again.
+    // Until the peer returns the credit, another message of that size does not fit.
     queue.push(item(2, 300_000));
     expect(queue.next()).toBeUndefined();
     expect(credit.announced(2, 300_257)).toBe(false);
     expect(credit.announced(2, 300_256)).toBe(true);
     expect(queue.next()).toMatchObject({ type: frameTypes.chunk });
-    // A new session begins anew what was under way.
+    // A new session restarts the partly sent message.
     queue.restart(new SendCredit(open));
     expect([queue.bytes, queue.acknowledgedChunkBytes]).toEqual([300_016, 0]);
     expect(queue.next()).toMatchObject({ type: frameTypes.chunk, length: 65_536 });
   });
 
-  it('compresses what asks for it when it begins to leave, and begins with it anew as it was before', () => {
+  it('compresses a message when it starts sending it, and restarts from the uncompressed original', () => {
     const credit = new SendCredit({ streamWindowBytes: 400_000, sessionWindowBytes: 400_000 });
     const queue = new SendQueue(credit);
     const asked: number[] = [];
@@ -233,14 +233,14 @@ describe('the send queue', () => {
     expect([asked, queue.bytes]).toEqual([[], 300_332]);
     expect(queue.next()).toMatchObject({ type: frameTypes.message, flags: 2, length: 300 });
     expect(queue.next()).toMatchObject({ type: frameTypes.chunk, stream: 150_000, flags: 2 });
-    // It is charged for what it was before.
+    // It is charged at its uncompressed size.
     expect([asked, queue.bytes, credit.used(2)]).toEqual([
       [300, 300_000],
-      // Until all of it has left: it may have to begin anew.
+      // Until all of it has been sent, because it may have to restart.
       16 + 300_000 - 65_536,
       300_256 + 556,
     ]);
-    // The peer that comes next may not take what is compressed.
+    // The next peer may not accept compressed messages.
     queue.compress = null;
     queue.restart(new SendCredit(open));
     expect(queue.bytes).toBe(300_016);
@@ -251,7 +251,7 @@ describe('the send queue', () => {
     expect([queue.size, queue.bytes]).toEqual([0, 0]);
   });
 
-  it('says of a compressed message whose rest does not come what it was charged', () => {
+  it('reports the charged size of an abandoned compressed message', () => {
     const queue = sendQueue();
     queue.compress = (bytes) => bytes.subarray(0, bytes.length / 2);
     const large = item(2, 300_000);
@@ -263,7 +263,7 @@ describe('the send queue', () => {
     expect([queue.size, queue.bytes]).toEqual([0, 0]);
   });
 
-  it('holds back a stream that is not consumed, and not the others', () => {
+  it('holds back a stream that is not consumed, but not other streams', () => {
     const queue = new SendQueue(new SendCredit({ streamWindowBytes: 3000, sessionWindowBytes: 4000 }));
     for (const priority of [0, 1, 2, 3]) for (let i = 0; i < 5; i++) queue.push(item(priority, 744));
     const taken = [0, 0, 0, 0];
@@ -273,7 +273,7 @@ describe('the send queue', () => {
     expect(taken).toEqual([3, 3, 1, 0]);
   });
 
-  it('takes no answer of a session into the next: its streams are others then', () => {
+  it('carries no response into the next session, whose streams are different', () => {
     const queue = sendQueue();
     const begun = { ...item(2, 300_000), type: frameTypes.response };
     queue.push(begun);
@@ -287,7 +287,7 @@ describe('the send queue', () => {
     expect(queue.next()).toBeUndefined();
   });
 
-  it('counts what it holds, cancelled messages not', () => {
+  it('counts queued messages, excluding cancelled ones', () => {
     const queue = sendQueue();
     const [first, second] = [item(2, 84), item(2, 84)];
     queue.push(first);
@@ -302,15 +302,15 @@ describe('the send queue', () => {
   });
 });
 
-describe('the table of calls', () => {
+describe('the call table', () => {
   it.each([1, 0xffff_ff00])(
-    'finds each by its number and gives out none that is taken, also round the end (from %i)',
+    'finds each call by ID and never reuses a live ID, even across the wraparound (from %i)',
     (first) => {
       const prng = Prng.fromSeed(first);
       const table = new CallTable<{ readonly stream: number }>(first);
       const model = new Map<number, { readonly stream: number }>();
       for (let step = 0; step < 6000; step++) {
-        // Some stay for long, most are over soon.
+        // Some calls stay for long; most end soon.
         if (model.size < 200 && prng.chance(0.52)) {
           const call = { stream: table.nextStream() };
           assert.equal(model.has(call.stream), false);
@@ -337,8 +337,8 @@ describe('the table of calls', () => {
   );
 });
 
-describe('the assembly of a large message', () => {
-  it('takes a piece where it was read to, and any other by copying it there', () => {
+describe('reassembly of a large message', () => {
+  it('uses a chunk that was read in place, and copies any other', () => {
     const assembly = new Assembly();
     expect(assembly.place(2, 3)).toBeNull();
     expect(assembly.add(2, 8, Uint8Array.of(1, 2))).toBe(true);
@@ -350,7 +350,7 @@ describe('the assembly of a large message', () => {
     expect(assembly.add(2, 8, Uint8Array.of(6))).toBe(true);
     const last = assembly.place(2, 2) as Uint8Array;
     last.set([7, 8]);
-    // What was not read to its place counts, and not what was written there before.
+    // A chunk that was not read in place counts, not the previous content of that place.
     const whole = assembly.finish(2, Uint8Array.of(9, 10)) as Uint8Array;
     expect([...whole]).toEqual([1, 2, 3, 4, 5, 6, 9, 10]);
     expect(whole.buffer).toBe(place.buffer);
@@ -358,21 +358,21 @@ describe('the assembly of a large message', () => {
 });
 
 describe('token buckets', () => {
-  it('of too many are forgotten, full ones first, because that changes nothing', () => {
+  it('above the limit are evicted, full ones first, because that changes nothing', () => {
     const buckets = new TokenBuckets({ perSecond: 1, burst: 2 }, 3);
     const taken = (name: string, nowMs: number): number =>
       [1, 2, 3].filter(() => buckets.take(name, nowMs)).length;
     expect([taken('a', 0), taken('b', 0), buckets.take('c', 500)]).toEqual([2, 2, true]);
     expect(buckets.take('a', 1000)).toBe(true);
-    // c is full, and goes; b, which was asked before it, does not.
+    // c is full, and is evicted; b, which was used before it, is not.
     expect(taken('d', 1500)).toBe(2);
     expect(taken('b', 1500)).toBe(1);
-    // None is full: that of a was asked longest ago.
+    // None is full: a's bucket is the least recently used.
     expect(taken('e', 1600)).toBe(2);
     expect(taken('a', 1600)).toBe(2);
   });
 
-  it('has what a piece was gathered in written to again, and never what the whole stands in', () => {
+  it('reassembly reuses the buffers of chunks, but never that of the complete message', () => {
     let made = 0;
     const bodies = new PayloadPool((bytes) => {
       made++;
@@ -389,12 +389,12 @@ describe('token buckets', () => {
       expect([whole[0], whole[65_536], whole[131_072], whole.at(-1)]).toEqual([1, 2, 3, 3]);
       for (const body of [whole, other]) bodies.give(body);
     }
-    // One to gather in, one for the ends, two for the wholes.
+    // One for assembly, one for the last chunks, and two for the complete messages.
     expect(made).toBe(4);
   });
 });
 
-describe('the deadlines of calls', () => {
+describe('call deadlines', () => {
   it('expire in order, never early and at most 10 ms late, unless they were deleted', async () => {
     const clock = new CountingClock();
     const deadlines = callDeadlines({ clock });

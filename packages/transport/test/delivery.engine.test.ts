@@ -6,7 +6,7 @@ import { type Booted, EngineWorld, number, toNumber } from './engine-world.ts';
 const type = 64;
 const answerType = 65;
 
-/** Counts what a node receives, and answers requests with the number they carry. */
+/** Counts what a node receives, and responds to requests with the number that they carry. */
 function listen({ engine }: Booted): { posts: Map<string, number[]>; requests: number[] } {
   const posts = new Map<string, number[]>();
   const requests: number[] = [];
@@ -27,7 +27,7 @@ function listen({ engine }: Booted): { posts: Map<string, number[]>; requests: n
 const count = (upTo: number): number[] => Array.from({ length: upTo }, (_, i) => i);
 const patient = { retriesMax: 1000, dialAttemptsMax: 1000, backoffMaxMs: 200, requestTimeoutMs: 3_600_000 };
 
-/** Two nodes talk while every connection between them is cut at random moments. Returns how many frames went twice. */
+/** Two nodes exchange messages while every connection between them breaks at random moments. Returns how many frames were resent. */
 function talkOverCuts(seed: number): number {
   const world = new EngineWorld(seed);
   const prng = Prng.fromSeed(seed, 'cuts');
@@ -66,10 +66,10 @@ function talkOverCuts(seed: number): number {
   return nodes.a.metrics.value('resends') + nodes.b.metrics.value('resends');
 }
 
-describe('delivery over connections that break', () => {
+describe('delivery over breaking connections', () => {
   // Cuts fall anywhere: in a dial, in the handshake, in the middle of a frame, before an acknowledgement.
   it.each(count(10))(
-    'loses nothing, delivers nothing twice and keeps the order, wherever the cuts fall (seeds from %i0)',
+    'has no loss, duplicates or reordering, wherever the connection breaks (seeds from %i0)',
     (block) => {
       let resent = 0;
       for (const seed of count(10)) resent += talkOverCuts(block * 10 + seed);
@@ -77,7 +77,7 @@ describe('delivery over connections that break', () => {
     },
   );
 
-  it('wakes no timer for acknowledgements that travel with heartbeats and their answers', () => {
+  it('fires no timer for acknowledgements piggybacked on heartbeats and their responses', () => {
     const world = new EngineWorld(3);
     const [a, b] = [world.boot('a', { ackDelayMs: 100 }), world.boot('b', { ackDelayMs: 100 })];
     listen(a);
@@ -120,7 +120,7 @@ describe('delivery over connections that break', () => {
     expect([isClosed, a.metrics.value('messages_dropped')]).toEqual([true, 0]);
   });
 
-  it('tells at once that handlers have made much room, however long acknowledgements may wait', () => {
+  it('sends a window update immediately when handlers free much space, whatever the acknowledgement delay', () => {
     const world = new EngineWorld(3);
     const config = { ackDelayMs: 1500, streamWindowBytes: 65_536 };
     const [a, b] = [world.boot('a', config), world.boot('b', config)];
@@ -132,7 +132,7 @@ describe('delivery over connections that break', () => {
     expect(b.metrics.value('messages_received')).toBe(10);
   });
 
-  it('drops what arrives again, when only the acknowledgement was lost', () => {
+  it('drops a retransmission when only the acknowledgement was lost', () => {
     const world = new EngineWorld(3);
     const [a, b] = [
       world.boot('a', { ...patient, ackDelayMs: 1000 }),
@@ -141,7 +141,7 @@ describe('delivery over connections that break', () => {
     const [back, heard] = [listen(a), listen(b)];
     a.engine.post('b', type, number(0));
     world.run(20);
-    // They pass each other on the way, so that neither acknowledges the other.
+    // They cross in flight, so that neither acknowledges the other.
     a.engine.post('b', type, number(1));
     b.engine.post('a', type, number(2));
     world.run(20);
@@ -163,7 +163,7 @@ describe('delivery over connections that break', () => {
     expect(a.engine.peers()).toMatchObject([{ unacknowledged: 0 }]);
   });
 
-  it('gives a message up after three more tries, says so, and goes on with the next', () => {
+  it('drops a message after three retries, reports it, and continues with the next', () => {
     const world = new EngineWorld(4);
     const [a, b] = [world.boot('a', { dialAttemptsMax: 1000, requestTimeoutMs: 600_000 }), world.boot('b')];
     const heard = listen(b);
@@ -194,8 +194,8 @@ describe('delivery over connections that break', () => {
   });
 });
 
-describe('a peer that starts anew', () => {
-  it('fails what was in flight as perhaps delivered, and takes what was never sent', () => {
+describe('a peer that restarts', () => {
+  it('fails in-flight messages as maybe delivered, and receives those that were never sent', () => {
     const world = new EngineWorld(5);
     const a = world.boot('a', patient);
     const first = world.boot('b');
@@ -215,7 +215,7 @@ describe('a peer that starts anew', () => {
     expect(heard.requests).toEqual([2]);
   });
 
-  it('is given up after a first dial and three more: callers learn what is certain and what is not', () => {
+  it('is declared unreachable after one dial and three retries: callers learn which outcomes are certain', () => {
     const world = new EngineWorld(6);
     const a = world.boot('a');
     const b = world.boot('b');
@@ -242,7 +242,7 @@ describe('a peer that starts anew', () => {
     expect(a.metrics.value('messages_dropped')).toBe(1);
   });
 
-  it('and a message that was resent three times is given up: whoever sent it one way finds it counted and in the log', () => {
+  it('a one-way message that was resent three times is dropped, counted and logged at the sender', () => {
     const world = new EngineWorld(8);
     const [a, b] = [world.boot('a'), world.boot('b')];
     b.engine.handle(type, () => undefined);
@@ -250,7 +250,7 @@ describe('a peer that starts anew', () => {
     world.run(100);
     const outcomes: Outcome<Uint8Array>[] = [];
     for (let sent = 0; sent < 5; sent++) {
-      // What leaves on a connection is lost with it.
+      // Everything sent on a connection is lost with it.
       world.network.swallowAll();
       if (sent === 0) {
         a.engine.post('b', type, number(2));
@@ -277,7 +277,7 @@ describe('a peer that starts anew', () => {
     );
   });
 
-  it('is told apart from a peer that is merely unknown', () => {
+  it('is distinguished from a peer that is merely unknown', () => {
     const world = new EngineWorld(7);
     const a = world.boot('a');
     const outcomes: Outcome<Uint8Array>[] = [];
@@ -288,7 +288,7 @@ describe('a peer that starts anew', () => {
   });
 });
 
-describe('two nodes that dial each other at once', () => {
+describe('two nodes that dial each other simultaneously', () => {
   it.each(count(60))('settle on one connection, without losing a message (seed %i)', (seed) => {
     const world = new EngineWorld(seed);
     world.network.latencyMs = 1 + (seed % 7);
@@ -311,7 +311,7 @@ describe('large messages', () => {
   const pattern = (length: number, salt: number): Uint8Array =>
     Uint8Array.from({ length }, (_, i) => (i * 31 + (i >> 8) + salt) & 255);
 
-  it.each(count(6))('come whole and in order over connections that break anywhere (seed %i)', (seed) => {
+  it.each(count(6))('arrive intact and in order over connections that break anywhere (seed %i)', (seed) => {
     const world = new EngineWorld(seed);
     const prng = Prng.fromSeed(seed, 'large');
     const [a, b] = [world.boot('a', patient), world.boot('b', patient)];
@@ -338,14 +338,14 @@ describe('large messages', () => {
     world.run(60_000);
     expect(got.map((bytes) => bytes.length)).toEqual(sizes);
     for (const [i, bytes] of got.entries()) expect(Buffer.compare(bytes, pattern(bytes.length, i))).toBe(0);
-    // Large answers go beside the small ones.
+    // Large responses use a separate lane from small ones.
     const ascending = (x: number, y: number): number => x - y;
     expect(answers.map((bytes) => bytes?.length ?? -1).toSorted(ascending)).toEqual(
       sizes.toSorted(ascending),
     );
   });
 
-  it('let a more urgent message through between their pieces', () => {
+  it('let a higher-priority message through between their chunks', () => {
     const world = new EngineWorld(1);
     const [a, b] = [world.boot('a'), world.boot('b')];
     const order: string[] = [];
@@ -361,7 +361,7 @@ describe('large messages', () => {
     expect(order).toEqual(['Critical 4', 'High 4', 'Normal 2000000']);
   });
 
-  it('do not fill the buffers of systems: more leaves when the peer acknowledges, and Critical waits for nothing', () => {
+  it('do not fill OS buffers: more is sent as the peer acknowledges, and Critical does not wait', () => {
     const world = new EngineWorld(1);
     const [a, b] = [world.boot('a'), world.boot('b')];
     world.network.latencyMs = 10;
@@ -390,7 +390,7 @@ describe('large messages', () => {
     expect(a.engine.channels()).toMatchObject([{ inFlightBytes: 0, roundTripMs: 20 }]);
   });
 
-  it('wait with what is Critical, too, when much of that is under way', () => {
+  it('wait even at Critical priority, when much Critical data is in flight', () => {
     const world = new EngineWorld(1);
     const [a] = [world.boot('a'), world.boot('b')];
     world.network.latencyMs = 10;
@@ -412,7 +412,7 @@ describe('large messages', () => {
     expect(a.engine.peers()).toMatchObject([{ queued: 0 }]);
   });
 
-  it('stop in the middle when their caller gives up, and leave room for the next', () => {
+  it('stop midway when their caller cancels, and leave room for the next', () => {
     const world = new EngineWorld(1);
     const [a, b] = [world.boot('a'), world.boot('b')];
     const heard: number[] = [];
@@ -440,7 +440,7 @@ describe('large messages', () => {
 });
 
 describe('a reader that stops consuming', () => {
-  it('costs its caller nothing of what it has, and hears when the caller gives up', () => {
+  it('pins none of the caller’s memory for what it has received, and is notified when the caller cancels', () => {
     const world = new EngineWorld(1);
     const [a, b] = [world.boot('a', patient), world.boot('b', patient)];
     let cancelled = 0;
@@ -459,7 +459,7 @@ describe('a reader that stops consuming', () => {
     expect([outcomes, cancelled]).toEqual([['TRANSPORT_ABORTED'], 1]);
   });
 
-  it('holds the sender back by the window, not the other priorities, and all goes on when it goes on', () => {
+  it('blocks the sender at the window, but not other priorities, and everything resumes when it does', () => {
     const world = new EngineWorld(1);
     const windows = { streamWindowBytes: 100_000, sessionWindowBytes: 200_000 };
     const [a, b] = [world.boot('a', patient), world.boot('b', { ...patient, ...windows })];

@@ -33,11 +33,11 @@ export class EngineWorld {
   readonly #ports = new Map<string, number>();
   #boots = 0;
 
-  /** Dials that did not find their node, as directories were told: its id and the port. */
+  /** Dials that missed their node, as reported to directories: its ID and the port. */
   readonly missed: string[] = [];
   readonly #aliases: Readonly<Record<string, string | null>>;
 
-  /** @param aliases for wrong directories: whose address others have for a node; null: they have none. */
+  /** @param aliases for wrong directories: the node whose address other nodes have for a given node; null: they have none. */
   constructor(seed = 1, aliases: Readonly<Record<string, string | null>> = {}) {
     this.#aliases = aliases;
     this.network = new MemoryNetwork(this.clock, seed);

@@ -14,7 +14,7 @@ const pair = (a: BootOptions = {}, b: BootOptions = {}): { world: EngineWorld; a
 const echo = ({ engine }: Booted): void =>
   engine.handle(type, (bytes, _context, answer) => answer({ ok: true, value: bytes.slice() }));
 
-/** Calls, and keeps what comes of it. */
+/** Makes a call, and records its outcome. */
 function call({ engine }: Booted, to: string, bytes = number(1), options = {}): Outcome<Uint8Array>[] {
   const outcomes: Outcome<Uint8Array>[] = [];
   engine.call(to, type, bytes, options, (outcome) => void outcomes.push(outcome));
@@ -22,7 +22,7 @@ function call({ engine }: Booted, to: string, bytes = number(1), options = {}): 
 }
 const failure = (code: string): object[] => [{ ok: false, error: { code } }];
 
-describe('a session whose time is up while its peer may be answering the HELLO', () => {
+describe('a session that times out while its peer may be responding to the HELLO', () => {
   it.each([
     ['goes on when the answer comes', 100, [{ ok: true, value: number(2) }]],
     ['ends a handshake later when none comes', 60_000, failure('TRANSPORT_MAYBE_DELIVERED')],
@@ -54,7 +54,7 @@ describe('a session whose time is up while its peer may be answering the HELLO',
   });
 });
 
-describe('a handshake that is refused', () => {
+describe('a rejected handshake', () => {
   it.each<[string, BootOptions, string, string]>([
     [
       'another cluster name',
@@ -96,7 +96,7 @@ describe('a handshake that is refused', () => {
     expect(world.network.live).toBe(0);
   });
 
-  it('tells the peer why its certificate was not taken', () => {
+  it('tells the peer why its certificate was rejected', () => {
     const expired = { code: 'TRANSPORT_CERTIFICATE_EXPIRED', reason: 'expired yesterday' };
     const { world, a, b } = pair({}, { judge: () => expired });
     const outcomes = call(a, 'b');
@@ -105,7 +105,7 @@ describe('a handshake that is refused', () => {
     expect(b.metrics.value('connections_rejected', { reason: 'certificate_expired' })).toBe(1);
   });
 
-  it('is not tried again at once: the caller learns the reason from the first dial', () => {
+  it('is not retried immediately: the caller gets the reason from the first dial', () => {
     const { world, a } = pair({}, { certificate: { id: 'c' } });
     call(a, 'b');
     world.run(5000);
@@ -115,7 +115,7 @@ describe('a handshake that is refused', () => {
     expect(later.length + world.network.dials).toBeGreaterThan(1);
   });
 
-  it('leaves codecs alone that only one side knows', () => {
+  it('ignores codecs that only one side knows', () => {
     const { world, a, b } = pair({ codecHashes: { raft: 'h1' } }, { codecHashes: { sql: 'h2' } });
     echo(b);
     const outcomes = call(a, 'b');
@@ -123,7 +123,7 @@ describe('a handshake that is refused', () => {
     expect(outcomes).toMatchObject([{ ok: true }]);
   });
 
-  it('ends in time when the peer says nothing', () => {
+  it('times out when the peer is silent', () => {
     const { world, b } = pair();
     const told: string[] = [];
     const silent = world.network.port({ clusterName: 'prod', role: 'node', id: 'x' });
@@ -140,7 +140,7 @@ describe('a handshake that is refused', () => {
     expect(b.metrics.value('connections_rejected', { reason: 'handshake_timeout' })).toBe(1);
   });
 
-  it('is not held against a peer that answers too late', () => {
+  it('is not held against a peer that responds too late', () => {
     const world = new EngineWorld();
     const a = world.boot('a', { handshakeTimeoutMs: 100, dialAttemptsMax: 1 });
     const b = world.boot('b');
@@ -154,7 +154,7 @@ describe('a handshake that is refused', () => {
     expect(a.metrics.value('dials_failed', { reason: 'handshake_timeout' })).toBeGreaterThan(0);
   });
 
-  it('holds a bounded number of strangers, who keep nobody out', () => {
+  it('keeps a bounded number of unidentified connections, which lock no peer out', () => {
     const { world, a, b } = pair({}, { handshakesMax: 4 });
     echo(b);
     const stranger = world.network.port({ clusterName: 'prod', role: 'node', id: 'x' });
@@ -170,7 +170,7 @@ describe('a handshake that is refused', () => {
 });
 
 describe('hostile frames', () => {
-  /** A peer with a good certificate and a HELLO, then these bytes. */
+  /** A peer with a valid certificate sends a HELLO, then these bytes. */
   function attack(bytes: Uint8Array): { booted: Booted; world: EngineWorld } {
     const { world, b } = pair();
     echo(b);
@@ -233,13 +233,13 @@ describe('hostile frames', () => {
     ['credit', overrunOfAll()],
     ['oversized', frame(0, frameTypes.chunk, 1, 0x7fff_ffff)],
     ['chunk', frame(0, frameTypes.chunk, 1, 100)],
-    // Of a whole that changes; smaller or larger than chunks are; more than the whole.
+    // A total length that changes; the wrong chunk size; more than the total.
     ['chunk', Buffer.concat([chunk(200_000, 1), chunk(200_001, 2)])],
     ['chunk', chunk(200_000, 1, 2, 65_535)],
     ['chunk', chunk(200_000, 1, 2, 65_537)],
     ['chunk', Buffer.concat([chunk(100_000, 1), chunk(100_000, 2)])],
     ['chunk', frame(0, frameTypes.message, 1, 0, 8)],
-  ])('end their connection, and are counted as %s', (reason, bytes) => {
+  ])('close their connection, and are counted as %s', (reason, bytes) => {
     const { booted, world } = attack(bytes);
     expect(booted.metrics.value('frames_rejected', { reason })).toBe(1);
     expect(booted.events.map((event) => event.type)).toEqual(['up', 'down']);
@@ -256,7 +256,7 @@ describe('hostile frames', () => {
     expect(booted.events).toMatchObject([{ type: 'up' }]);
   });
 
-  it('of a type nobody handles change nothing but a counter', () => {
+  it('of a type without a handler only increment a counter', () => {
     const bytes = frame(0, frameTypes.message, 1);
     bytes[7] = 99;
     const { booted } = attack(bytes);
@@ -273,7 +273,7 @@ describe('hostile frames', () => {
     b.engine.handle(type, (_bytes, _context, answer) => {
       started++;
       runningMax = Math.max(runningMax, ++running);
-      // It does not listen to cancels: 100 ms of work.
+      // It ignores cancellation: 100 ms of work.
       world.clock.setTimer(100, () => {
         running--;
         answer({ ok: true, value: undefined });
@@ -298,7 +298,7 @@ describe('hostile frames', () => {
     expect(running).toBe(0);
   });
 
-  it('of requests and messages start no more handlers in other sessions, and leaving wins no others', () => {
+  it('with requests and messages cannot start more handlers through other sessions or by disconnecting', () => {
     const world = new EngineWorld(1);
     const limits = { streamWindowBytes: 65_536, sessionWindowBytes: 65_536, messageBytesMax: 1024 };
     const b = world.boot('b', { inboundCallsMax: 10, ...limits });
@@ -332,7 +332,7 @@ describe('hostile frames', () => {
     expect(answers).toHaveLength(10);
   });
 
-  it('that ask whether we live, and are not read, end the connection', () => {
+  it('that ping without reading the replies close the connection', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b', { controlFramesMax: 64 });
     const port = world.network.port({ clusterName: 'prod', role: 'node', id: 'x' });
@@ -351,7 +351,7 @@ describe('hostile frames', () => {
     expect(b.events).toMatchObject([{ type: 'up' }, { type: 'down', reason: 'TRANSPORT_CONTROL_FLOOD' }]);
   });
 
-  it('that come one byte at a time are read all the same', () => {
+  it('that arrive one byte at a time are still parsed', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b');
     let handled = 0;
@@ -372,7 +372,7 @@ describe('hostile frames', () => {
     expect(b.events).toMatchObject([{ type: 'up' }]);
   });
 
-  it('before the HELLO end the connection', () => {
+  it('before the HELLO close the connection', () => {
     const { world, b } = pair();
     const port = world.network.port({ clusterName: 'prod', role: 'node', id: 'x' });
     const handlers = { onData: () => undefined, onEnd: () => undefined, onClose: () => undefined };
@@ -386,7 +386,7 @@ describe('hostile frames', () => {
 });
 
 describe('calls', () => {
-  it('to a type nobody handles are answered with an error', () => {
+  it('to a type without a handler fail with an error', () => {
     const { world, a, b } = pair();
     const outcomes = call(a, 'b');
     world.run(100);
@@ -412,7 +412,7 @@ describe('calls', () => {
     expect(b.metrics.value('handler_errors')).toBe(1);
   });
 
-  it('meet their deadline, sent or not, and tell the handler', () => {
+  it('time out at their deadline, sent or not, and notify the handler', () => {
     const { world, a, b } = pair();
     const cancelled: number[] = [];
     b.engine.handle(type, (_bytes, { request }) => {
@@ -432,7 +432,7 @@ describe('calls', () => {
     expect(a.engine.peers()[0]?.queued).toBe(0);
   });
 
-  it('can be taken back', () => {
+  it('can be cancelled', () => {
     const { world, a, b } = pair();
     let cancelled = false;
     b.engine.handle(type, (_bytes, { request }) => {
@@ -449,7 +449,7 @@ describe('calls', () => {
     expect(outcomes).toHaveLength(1);
   });
 
-  it('that only want to arrive do not wait for the handler', () => {
+  it('that only await receipt do not wait for the handler', () => {
     const { world, a, b } = pair();
     b.engine.handle(type, () => undefined);
     const arrived = call(a, 'b', number(1), { until: 'arrival' });
@@ -459,7 +459,7 @@ describe('calls', () => {
     expect(handled).toEqual([]);
   });
 
-  it('of a role that may not are refused', () => {
+  it('from an unauthorised role are rejected', () => {
     const { world, b } = pair();
     const client = world.boot('c', { role: 'client' });
     b.engine.handle(type, (_bytes, _context, answer) => answer({ ok: true, value: undefined }), {
@@ -470,7 +470,7 @@ describe('calls', () => {
     expect(outcomes).toMatchObject([{ ok: false, error: { remoteCode: 'TRANSPORT_NOT_AUTHORIZED' } }]);
   });
 
-  it('measure the round trip', () => {
+  it('measure the round-trip time', () => {
     const { world, a } = pair();
     world.network.latencyMs = 20;
     const times: Outcome<number>[] = [];
@@ -483,7 +483,7 @@ describe('calls', () => {
 });
 
 describe('a client', () => {
-  it('is answered and posted to over its own connection, and cannot pass for a node of its name', () => {
+  it('gets responses and posts over its own connection, and cannot impersonate a node with its name', () => {
     const { world, a, b } = pair();
     const client = world.boot('a', { role: 'client' });
     const got: number[] = [];
@@ -502,7 +502,7 @@ describe('a client', () => {
     expect(call(a, 'b')).toEqual([]);
     world.run(100);
     expect(from[1]).toBe('node a');
-    // Nobody dials a client.
+    // A client is never dialled.
     world.network.cutAll();
     client.kill();
     world.run(40_000);
@@ -511,7 +511,7 @@ describe('a client', () => {
 });
 
 describe('a connection that goes quiet', () => {
-  it('is pinged, kept while anything comes back, and dead when nothing does', () => {
+  it('is pinged, kept while anything is received, and declared dead otherwise', () => {
     const { world, a, b } = pair();
     echo(b);
     call(a, 'b');
@@ -540,14 +540,14 @@ describe('a connection that goes quiet', () => {
   });
 });
 
-describe('a node that is dead', () => {
-  it('costs its peers a dial now and then: one a wait, and the waits grow', () => {
+describe('a dead node', () => {
+  it('costs its peers one dial per backoff period, and the backoff grows', () => {
     const world = new EngineWorld(2);
     const a = world.boot('a');
     world.network.down.add(world.portOf('b'));
     const dialsPerMinute = [0, 0, 0].map(() => {
       const before = world.network.dials;
-      // Somebody wants to talk to it all the time.
+      // A caller keeps sending to it.
       for (let i = 0; i < 1200; i++) {
         a.engine.post('b', type, number(i));
         world.run(50);
@@ -557,7 +557,7 @@ describe('a node that is dead', () => {
     expect(dialsPerMinute[2]).toBeLessThan(30);
     expect(dialsPerMinute[2]).toBeGreaterThan(3);
     expect(a.engine.peers()[0]?.lastFailure).toBe('TRANSPORT_CONNECT_FAILED');
-    // It answers as soon as it is there and the wait is over.
+    // It responds as soon as it is back and the backoff has ended.
     world.network.down.clear();
     const b = world.boot('b');
     echo(b);
@@ -570,7 +570,7 @@ describe('a node that is dead', () => {
     expect(b.metrics.value('messages_received')).toBeGreaterThan(0);
   });
 
-  it('is found within a second of its return, when its machine was there all the time', () => {
+  it('is reconnected within a second of its return, if its host stayed up', () => {
     const world = new EngineWorld(2);
     const a = world.boot('a');
     world.portOf('b');
@@ -587,7 +587,7 @@ describe('a node that is dead', () => {
     expect(a.events).toMatchObject([{ type: 'up', peer: 'b' }]);
   });
 
-  it('makes room for others when the table is full', () => {
+  it('is evicted when the peer table is full', () => {
     const world = new EngineWorld(2);
     const a = world.boot('a', { peersMax: 2 });
     for (const dead of ['x', 'y', 'z']) {
@@ -604,8 +604,8 @@ describe('a node that is dead', () => {
   });
 });
 
-describe('answers', () => {
-  it('too large for the caller become an error, and the connection stays', () => {
+describe('responses', () => {
+  it('too large for the caller become an error, and the connection stays open', () => {
     const { world, a, b } = pair({ messageBytesMax: 2048 });
     b.engine.handle(type, (_bytes, _context, answer) => answer({ ok: true, value: new Uint8Array(4096) }));
     const outcomes = call(a, 'b');
@@ -614,7 +614,7 @@ describe('answers', () => {
     expect(a.events).toMatchObject([{ type: 'up' }]);
   });
 
-  it('that nobody reads end the connection before they fill the memory', () => {
+  it('that the peer does not read close the connection before they exhaust memory', () => {
     const limits = { queueBytesMax: 131_072, messageBytesMax: 65_536, queueMessagesMax: 1000 };
     const { world, b } = pair({}, limits);
     b.engine.handle(type, (_bytes, _context, answer) => answer({ ok: true, value: new Uint8Array(1000) }));
@@ -646,7 +646,7 @@ describe('answers', () => {
 });
 
 describe('a listener', () => {
-  it('of peers that throws disturbs nobody', () => {
+  it('for peer events that throws affects nothing else', () => {
     const { world, a, b } = pair();
     echo(b);
     a.engine.onPeer(() => {
@@ -660,7 +660,7 @@ describe('a listener', () => {
 });
 
 describe('a peer that does not read', () => {
-  it('fills a bounded queue, and what is refused is said', () => {
+  it('fills a bounded queue, and rejected sends are reported', () => {
     const { world, a, b } = pair({ queueBytesMax: 131_072, messageBytesMax: 65_536 });
     b.engine.handle(type, () => undefined);
     a.engine.post('b', type, number(0));
@@ -675,7 +675,7 @@ describe('a peer that does not read', () => {
     expect(call(a, 'b', new Uint8Array(65_537))).toMatchObject(failure('TRANSPORT_MESSAGE_TOO_LARGE'));
   });
 
-  it('is sent no more than it takes', () => {
+  it('is sent no more than it accepts', () => {
     const { world, a } = pair({}, { messageBytesMax: 2048 });
     call(a, 'b');
     world.run(50);
@@ -685,7 +685,7 @@ describe('a peer that does not read', () => {
 });
 
 describe('priorities', () => {
-  it('count when the socket is full: Critical first, then by weight, nothing starves', () => {
+  it('apply when the socket is full: Critical first, then by weight, without starvation', () => {
     const { world, a, b } = pair();
     const order: string[] = [];
     b.engine.handle(type, (_bytes, { priority }) => void order.push(priority));
@@ -717,7 +717,7 @@ describe('priorities', () => {
 });
 
 describe('closing', () => {
-  it('lets handlers finish, tells the peers, and takes nothing new', () => {
+  it('lets handlers finish, notifies the peers, and accepts nothing new', () => {
     const { world, a, b } = pair();
     b.engine.handle(type, (bytes, _context, answer) => {
       world.clock.setTimer(300, () => answer({ ok: true, value: bytes.slice() }));
@@ -739,7 +739,7 @@ describe('closing', () => {
     expect(closed).toBe(2);
   });
 
-  it('sends nothing more of what it has called safe to repeat', () => {
+  it('never sends a message that it has failed as safe to retry', () => {
     const { world, a, b } = pair();
     let handled = 0;
     b.engine.handle(type, (_bytes, _context, answer) => {
@@ -755,7 +755,7 @@ describe('closing', () => {
     expect(handled).toBe(1);
   });
 
-  it('ends the dials under way, and makes no more', () => {
+  it('aborts dials in flight, and starts no more', () => {
     const { world, a } = pair();
     a.engine.ping('b', 100_000, () => undefined);
     let closed = false;
@@ -818,7 +818,7 @@ describe('the control core', () => {
 });
 
 describe('a frame', () => {
-  it('shows in the trace of both sides, by one name, from its number to its acknowledgement', () => {
+  it('has the same ID in the traces of both sides, from sequencing to acknowledgement', () => {
     const world = new EngineWorld(3);
     const [sender, receiver] = [new ListRecorder(), new ListRecorder()];
     const a = world.boot('a', { tracer: new Tracer({ sink: sender }) });
@@ -830,7 +830,7 @@ describe('a frame', () => {
       );
     a.engine.post('b', type, number(1));
     world.run(100);
-    // The connection breaks with the second message on its way, and again with each of its resends.
+    // The connection breaks with the second message in flight, and again with each of its resends.
     world.network.latencyMs = 20;
     a.engine.post('b', type, number(2));
     for (let sent = 3; sent < 7; sent++) {
@@ -859,7 +859,7 @@ describe('a frame', () => {
 });
 
 describe('a live node', () => {
-  it('records a frame only when it is sent again', () => {
+  it('records a frame only when it is retransmitted', () => {
     const world = new EngineWorld(3);
     const recorder = new ListRecorder();
     const a = world.boot('a', { tracer: new Tracer({ sink: recorder }), tracesFrames: false });
@@ -881,7 +881,7 @@ describe('a live node', () => {
 });
 
 describe('backpressure', () => {
-  it('shows in ready(): it waits while the peer takes nothing, and goes on when it does', () => {
+  it('shows in ready(), which waits while the peer does not read, and resolves when it does', () => {
     const { world, a, b } = pair({ readyBytes: 100_000 });
     let received = 0;
     b.engine.handle(type, () => void received++);
@@ -898,7 +898,7 @@ describe('backpressure', () => {
     expect(received).toBe(200);
   });
 
-  it('ends with the reason when the peer cannot be reached, is unknown, or the transport closes', () => {
+  it('ends with the reason when the peer is unreachable or unknown, or the transport closes', () => {
     const world = new EngineWorld(2);
     const a = world.boot('a', { readyBytes: 1024 });
     world.portOf('b');
@@ -935,7 +935,7 @@ it('no timer outlives a transport that still owed an acknowledgement to a lost p
 });
 
 describe('a lone message', () => {
-  it('leaves at the end of the callback; what follows in the same turn leaves together at its end', () => {
+  it('is sent at the end of the callback; later ones in the same event-loop turn are sent together at its end', () => {
     const world = new EngineWorld(1);
     const soon: (() => void)[] = [];
     const a = world.boot('a', { soon: (run) => void soon.push(run) });
@@ -966,7 +966,7 @@ describe('a lone message', () => {
     expect(sent() - before).toBe(5);
   });
 
-  it('does not wait for the end of a turn when it is large, once in a turn', () => {
+  it('does not wait for the end of the event-loop turn when it is large, once per turn', () => {
     const world = new EngineWorld(1);
     const soon: (() => void)[] = [];
     const a = world.boot('a', { soon: (run) => void soon.push(run) });
@@ -983,7 +983,7 @@ describe('a lone message', () => {
     expect([4, 20_000, 20_000].map(sentAfter)).toEqual([1, 2, 2]);
   });
 
-  it('does not wait for the end of a turn when it is Critical, whatever else is queued', () => {
+  it('does not wait for the end of the event-loop turn when it is Critical, whatever else is queued', () => {
     const world = new EngineWorld(1);
     const soon: (() => void)[] = [];
     const a = world.boot('a', { soon: (run) => void soon.push(run) });
@@ -1021,8 +1021,8 @@ describe('a lone message', () => {
   });
 });
 
-describe('much for one peer', () => {
-  it('begins to leave before the turn is over, if nothing of it waits in the socket', () => {
+describe('a large burst to one peer', () => {
+  it('starts being sent before the event-loop turn ends, if none of it waits in the socket', () => {
     const { world, a, b } = pair();
     echo(b);
     call(a, 'b');
@@ -1035,7 +1035,7 @@ describe('much for one peer', () => {
     post(4);
     expect(sent() - before).toBe(0);
     post(6);
-    // Five are enough for a part; the rest leaves together.
+    // Five are enough for an early write; the rest are sent together.
     expect(sent() - before).toBe(5);
     world.run(0);
     expect(sent() - before).toBe(10);
@@ -1046,8 +1046,8 @@ describe('much for one peer', () => {
   });
 });
 
-describe('what a peer may send', () => {
-  it('is limited by type: more is counted, answered with an error, and reaches no handler', () => {
+describe('inbound traffic from a peer', () => {
+  it('is rate-limited by type: the excess is counted, gets an error response, and reaches no handler', () => {
     const { world, a, b } = pair();
     let handled = 0;
     const handler = (
@@ -1069,7 +1069,7 @@ describe('what a peer may send', () => {
     expect(late.at(-1)).toMatchObject([
       { ok: false, error: { remoteCode: 'TRANSPORT_RATE_LIMITED', code: 'TRANSPORT_REMOTE_ERROR' } },
     ]);
-    // Other types and peers are not concerned; a reconnect refills nothing.
+    // Other types and peers are not affected; a reconnect refills nothing.
     a.engine.post('b', type + 1, number(1));
     const c = world.boot('c');
     call(c, 'b');
@@ -1084,7 +1084,7 @@ describe('what a peer may send', () => {
     expect(handled - before).toBe(5);
   });
 
-  it('is limited by who it is: leaving and coming again, or another process of the name, refills nothing', () => {
+  it('is rate-limited by identity: neither a reconnect nor another process with that name refills the bucket', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b', { peersMax: 2, pastSessionsMax: 16 });
     let handled = 0;
@@ -1100,7 +1100,7 @@ describe('what a peer may send', () => {
     );
     const acceptor = (): typeof accept => (opened++, accept);
     b.engine.streams.handle(type, acceptor, { limit: { perSecond: 0.1, burst: 3 } });
-    /** One process of this name from its first word to its farewell: at once forgotten. */
+    /** One process with this name, from its HELLO to its shutdown, after which it is forgotten immediately. */
     const visit = (role: 'node' | 'client', id: string): readonly [number, number] => {
       [handled, opened] = [0, 0];
       const visitor = world.boot(id, { role });
@@ -1114,18 +1114,18 @@ describe('what a peer may send', () => {
     };
     expect(visit('node', 'a')).toEqual([5, 3]);
     expect(visit('node', 'a')).toEqual([0, 0]);
-    // A client of the name is somebody else.
+    // A client with that name is a different peer.
     expect(visit('client', 'a')).toEqual([5, 3]);
     world.run(20_000);
     expect(visit('node', 'a')).toEqual([2, 2]);
-    // So many are remembered, here 18: then who was there longest ago is forgotten first.
+    // Up to 18 are remembered here; then the least recently seen is evicted first.
     for (let i = 0; i < 17; i++) visit('client', `c${i}`);
     expect(visit('client', 'c16')).toEqual([0, 0]);
     expect(visit('node', 'a')).toEqual([0, 0]);
     expect(visit('client', 'a')).toEqual([5, 3]);
   });
 
-  it('follows from the role in its certificate, for one-way messages too', () => {
+  it('is authorised by the role in its certificate, for one-way messages too', () => {
     const { world, a, b } = pair();
     const heard: string[] = [];
     const client = world.boot('c', { role: 'client' });
@@ -1153,7 +1153,7 @@ describe('what a peer may send', () => {
     expect(a.metrics.value('posts_refused', { reason: 'not_authorized' })).toBe(0);
   });
 
-  it('and reaches no handler is an error for whoever waits for its arrival, and not before it is one', () => {
+  it('that reaches no handler fails a caller that awaits receipt, but only once it is actually rejected', () => {
     const { world, a, b } = pair();
     b.engine.handle(type, () => undefined, { roles: ['client'] });
     b.engine.handle(type + 1, () => undefined, { limit: { perSecond: 1, burst: 2 } });
@@ -1184,7 +1184,7 @@ describe('what a peer may send', () => {
 });
 
 describe('a transport that stops on a bug', () => {
-  it('says so once to who has started it, and is closed', () => {
+  it('reports the failure once to its owner, and is closed', () => {
     const failures: string[] = [];
     let isBroken = false;
     const record = (): void => {
@@ -1205,8 +1205,8 @@ describe('a transport that stops on a bug', () => {
   });
 });
 
-describe('what fails is counted', () => {
-  it('as errors of connections and as sends that did not get through, not what a handler answers', () => {
+describe('failures are counted', () => {
+  it('as connection errors and failed sends, excluding handler errors', () => {
     const world = new EngineWorld(1);
     const a = world.boot('a');
     const b = world.boot('b');
@@ -1219,7 +1219,7 @@ describe('what fails is counted', () => {
     call('b');
     world.run(50);
     expect([outcomes.length, counts()]).toEqual([1, [0, 0, 1]]);
-    // The connection breaks, and nobody takes the next.
+    // The connection breaks, and the next one is not accepted.
     b.kill();
     world.run(50);
     expect(counts()[0]).toBeGreaterThan(0);

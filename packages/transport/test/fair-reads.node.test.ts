@@ -8,7 +8,7 @@ const spin = (ms: number): void => {
   while (performance.now() < untilMs);
 };
 
-it('a socket whose bytes take long to handle lets others go first, and loses none', async () => {
+it('a socket whose bytes are slow to process yields to other sockets, and loses no data', async () => {
   const handled: number[] = [];
   const socket = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
   const handle = withTimeSlices(socket as Socket, ([first = 0]) => {
@@ -26,6 +26,6 @@ it('a socket whose bytes take long to handle lets others go first, and loses non
   }
   await ended;
   expect(handled).toEqual([0, 1, 2, 3]);
-  // Others had a turn after each of them.
+  // Other sockets had a turn after each of them.
   expect([...new Set(before)]).toEqual([0, 1, 2, 3]);
 });

@@ -1,4 +1,4 @@
-/** The HELLO of a node `x` to `b`, from a peer that speaks for itself. */
+/** The HELLO of a node `x` to `b`, for scripted peers. */
 export function greeting(
   changes: { readonly limits?: Readonly<Record<string, number>>; readonly [key: string]: unknown } = {},
 ): Uint8Array {

@@ -1,4 +1,4 @@
-/** What peers say about themselves, judged by whoever hears it: one code for each thing that does not fit, on both sides. */
+/** Validation of what peers claim about themselves: one code for each mismatch, on both sides. */
 import { describe, expect, it } from 'vitest';
 import type { Outcome } from '@cluster/core';
 import type { SecureStream } from '@cluster/transport';
@@ -8,7 +8,7 @@ import { greeting } from './greeting.ts';
 
 const type = 64;
 
-/** Keeps the code of the REFUSED that comes. */
+/** Records the code of each REFUSED frame received. */
 function listener(): { readonly codes: string[]; readonly onData: (bytes: Uint8Array) => void } {
   const codes: string[] = [];
   const parser = new FrameParser(16_384, {
@@ -33,8 +33,8 @@ const cases: readonly [string, string, Readonly<Record<string, unknown>>][] = [
   ['another structure of a codec', 'TRANSPORT_CODEC_MISMATCH', { codecHashes: { raft: 'h2' } }],
 ];
 
-describe('a peer that says', () => {
-  it.each(cases)('%s, dialling: both sides know it as %s', (_what, code, changes) => {
+describe('a peer that claims', () => {
+  it.each(cases)('%s, dialling: both sides report %s', (_what, code, changes) => {
     const world = new EngineWorld(1);
     const b = world.boot('b', { codecHashes: { raft: 'h1' } });
     const heard = listener();
@@ -52,14 +52,14 @@ describe('a peer that says', () => {
     expect(b.events).toEqual([]);
   });
 
-  it.each(cases)('%s, listening: both sides know it as %s', (_what, code, changes) => {
+  it.each(cases)('%s, listening: both sides report %s', (_what, code, changes) => {
     const world = new EngineWorld(1);
     const a = world.boot('a', { codecHashes: { raft: 'h1' } });
     const heard = listener();
     const port = world.network.port({ clusterName: 'prod', role: 'node', id: 'x' });
     const accept = (stream: SecureStream): void => {
       stream.handlers = { onData: heard.onData, onEnd: nothing, onClose: nothing };
-      // Its answer would be to a HELLO of `a`.
+      // It responds as if to a HELLO from `a`.
       const answer = greeting({ expectedId: 'a', sessionId: 'p1', ...changes });
       stream.write(encodeFrame(frameTypes.helloAck, answer));
     };
@@ -77,7 +77,7 @@ describe('a peer that says', () => {
   it.each([
     ['itself', 'boot-1', 'TRANSPORT_SELF_DIALLED'],
     ['another process of its name', 'boot-2', 'TRANSPORT_NAME_IN_USE'],
-  ])('to be this node, and is %s, is known by its boot id', (_who, bootId, code) => {
+  ])('to be this node, and is %s, is identified by its boot ID', (_who, bootId, code) => {
     const world = new EngineWorld(1);
     const b = world.boot('b');
     const heard = listener();
@@ -94,7 +94,7 @@ describe('a peer that says', () => {
     expect(b.metrics.value('connections_rejected', { reason: label(code) })).toBe(1);
   });
 
-  it('is this node itself, at the address of another, is not taken for that one', () => {
+  it('to be this node, at another node’s address, is not mistaken for that node', () => {
     const world = new EngineWorld(1);
     const port = world.portOf('b');
     const a = world.boot('a', { bind: { host: 'memory', port } });

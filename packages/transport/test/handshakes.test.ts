@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Handshakes } from '../src/handshakes.ts';
 
-it('whoever opens many connections and says nothing loses the oldest of them, and nobody else loses one', () => {
+it('a peer that opens many silent connections loses its oldest, and other peers lose none', () => {
   const handshakes = new Handshakes<string>(4);
   expect([handshakes.add('good', 'g1'), handshakes.add('bad', 'b1')]).toEqual([null, null]);
   const gone = Array.from({ length: 5 }, (_, i) => handshakes.add('bad', `b${i + 2}`));

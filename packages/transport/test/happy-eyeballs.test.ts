@@ -15,7 +15,7 @@ const clock: Clock = {
   },
 };
 
-/** Connects to a host with these addresses; each answers after so many ms, with an error where the number is negative. */
+/** Connects to a host with these addresses; each responds after that many ms, with an error if the number is negative. */
 function connectTo(addresses: Readonly<Record<string, number>>): {
   readonly said: string[];
   readonly stop: () => void;
@@ -39,7 +39,7 @@ function connectTo(addresses: Readonly<Record<string, number>>): {
 }
 
 describe('connecting to a host with several addresses', () => {
-  it('waits for a slow one as long as it takes, and tries the next beside it', () => {
+  it('keeps waiting for a slow address, and tries the next in parallel', () => {
     const { said } = connectTo({ '10.0.0.1': 800, 'fd00::1': -1 });
     vi.advanceTimersByTime(249);
     expect(said).toEqual(['tries 10.0.0.1']);
@@ -47,19 +47,19 @@ describe('connecting to a host with several addresses', () => {
     expect(said).toEqual(['tries 10.0.0.1', 'tries fd00::1', 'connected']);
   });
 
-  it('takes the one that answers first, and drops the others', () => {
+  it('uses the first address that connects, and drops the other attempts', () => {
     const { said } = connectTo({ 'fd00::1': 60_000, '10.0.0.1': 30 });
     vi.advanceTimersByTime(60_000);
     expect(said).toEqual(['tries fd00::1', 'tries 10.0.0.1', 'drops fd00::1', 'connected']);
   });
 
-  it('tries the next at once when one refuses, and names the reasons when all do', () => {
+  it('tries the next address immediately when one refuses, and reports all reasons when all do', () => {
     const { said } = connectTo({ 'fd00::1': -5, '10.0.0.1': -5 });
     vi.advanceTimersByTime(10);
     expect(said.at(-1)).toBe('failed: fd00::1 refuses; 10.0.0.1 refuses');
   });
 
-  it('ends without a word when it is stopped', () => {
+  it('ends silently when it is stopped', () => {
     const { said, stop } = connectTo({ 'fd00::1': 300, '10.0.0.1': 300 });
     vi.advanceTimersByTime(260);
     stop();
@@ -67,7 +67,7 @@ describe('connecting to a host with several addresses', () => {
     expect(said).toEqual(['tries fd00::1', 'tries 10.0.0.1', 'drops fd00::1', 'drops 10.0.0.1']);
   });
 
-  it('takes the families in turn, the preferred one first', () => {
+  it('alternates address families, the preferred one first', () => {
     expect(alternate(['fd00::1', 'fd00::2', 'fd00::3', '10.0.0.1'])).toEqual([
       'fd00::1',
       '10.0.0.1',

@@ -1,4 +1,4 @@
-/** The table of hostile peers is true: every row names tests that exist and run. */
+/** Validates the table of hostile peers: every row names tests that exist and run. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
@@ -14,7 +14,7 @@ function titlesOf(file: string): ReadonlySet<string> {
   const source = readFileSync(new URL(`test/${file}`, folder), 'utf8');
   const plain = source.matchAll(/\bit\(\s*(['"])((?:(?!\1).)+)\1/g);
   const cased = source.matchAll(/\bit\.each(?:<[^(]*>)?\([^)]*\)\(\s*(['"])((?:(?!\1).)+)\1/g);
-  // Cases that are calls themselves: the title stands alone behind their end.
+  // Cases that contain calls: the title stands alone after their end.
   const behind = source.matchAll(/\n {2}\]\)\(\s*(['"])((?:(?!\1).)+)\1/g);
   return new Set([...plain, ...cased, ...behind].map((match) => match[2] as string));
 }

@@ -1,4 +1,4 @@
-/** Peers with a good certificate and bad manners. */
+/** Misbehaving peers with a valid certificate. */
 import { describe, expect, it } from 'vitest';
 import type { PeerIdentity, SecureStream } from '@cluster/transport';
 import { encodeFrame, flagBits, frameTypes, headerBytes, writeHeader } from '@cluster/transport/internal';
@@ -20,13 +20,13 @@ function frame(
   return bytes;
 }
 
-/** What `x` has begun to say. */
+/** A connection on which `x` has started to send. */
 interface Spoken {
   readonly ended: boolean;
   more(...said: Uint8Array[]): void;
-  /** Of the frames that it has heard. */
+  /** The types of the frames that it has received. */
   types(): unknown[];
-  /** The stream of the first frame of that type that it has heard. */
+  /** The stream of the first frame of that type that it has received. */
   streamOf(frameType: number): number;
 }
 
@@ -46,7 +46,7 @@ function streamOf(bytes: Uint8Array, frameType: number): number {
   return new DataView(bytes.buffer).getUint32(at + 8);
 }
 
-/** A node `b`, which keeps what it has handled, and strangers who say what they like to it. */
+/** A node `b`, which records what it has handled, and scripted peers that send it arbitrary frames. */
 class Stage {
   readonly world = new EngineWorld(1);
   readonly handled: number[] = [];
@@ -60,12 +60,12 @@ class Stage {
     });
   }
 
-  /** `x` says this; what became of its connection. */
+  /** `x` sends this; returns the state of its connection. */
   say(...said: Uint8Array[]): Spoken {
     return this.sayAs({ clusterName: 'prod', role: 'node', id: 'x' }, ...said);
   }
 
-  /** Who has this certificate says it. */
+  /** Sends it with this certificate. */
   sayAs(identity: PeerIdentity, ...said: Uint8Array[]): Spoken {
     let ended = false;
     const heard: number[] = [];
@@ -96,9 +96,9 @@ class Stage {
 }
 
 describe('oversized and negative lengths', () => {
-  // The second half is negative where a number of 32 bits has a sign.
+  // The second half is negative as a signed 32-bit integer.
   it.each([73_729, 0x7fff_ffff, 0x8000_0000, 0xffff_ffff])(
-    'of %i bytes end the connection before anything is allocated',
+    'of %i bytes close the connection before anything is allocated',
     (length) => {
       const allocated: number[] = [];
       const allocate = (bytes: number): Uint8Array => {
@@ -110,14 +110,14 @@ describe('oversized and negative lengths', () => {
       writeHeader(header, 0, length, frameTypes.message, 2, type, 0, 1);
       const before = allocated.length;
       expect(stage.say(hello(), header).ended).toBe(true);
-      // Its own answer takes a block of the usual size.
+      // Its own response takes a block of the usual size.
       expect(Math.max(0, ...allocated.slice(before))).toBeLessThan(73_729);
       expect(stage.b.metrics.value('frames_rejected', { reason: 'oversized' })).toBe(1);
       expect(stage.handled).toEqual([]);
     },
   );
 
-  it('of a message in chunks end it too, by what its first chunk claims', () => {
+  it('declared in the first chunk of a message close it too', () => {
     const stage = new Stage();
     const chunk = frame(frameTypes.chunk, 1, new Uint8Array(65_536), 0xffff_ffff);
     chunk[6] = 0;
@@ -127,9 +127,9 @@ describe('oversized and negative lengths', () => {
   });
 });
 
-describe('large answers', () => {
+describe('large responses', () => {
   const MiB = 1024 * 1024;
-  /** The frames of an answer: it begins with a chunk that claims so many bytes. */
+  /** The frames of a response: it begins with a chunk that declares this many bytes. */
   function answer(priority: number, sequence: number, claimed = 16 * MiB): Uint8Array {
     const chunk = frame(frameTypes.chunk, sequence, new Uint8Array(65_536));
     writeHeader(chunk, 0, 65_536, frameTypes.chunk, priority, 1, claimed, sequence);
@@ -144,7 +144,7 @@ describe('large answers', () => {
     return { stage: new Stage({ allocate }), large };
   }
 
-  it('that nobody has asked for are passed over: nothing is gathered, whatever they claim', () => {
+  it('that were not requested are skipped without buffering, whatever size they declare', () => {
     const { stage: one, large } = stage();
     const chunks = [0, 1, 2, 3].map((priority) => answer(priority, priority + 1));
     expect(one.say(hello(), ...chunks, frame(frameTypes.message, 5, number(1))).ended).toBe(false);
@@ -152,7 +152,7 @@ describe('large answers', () => {
     expect(one.handled).toEqual([1]);
   });
 
-  it('to a request are gathered, one of its priority; when all requests have ended, no more', () => {
+  it('to a request are reassembled, one per priority, and no longer once all requests have ended', () => {
     const { stage: one, large } = stage();
     const x = one.say(hello());
     const outcomes: string[] = [];
@@ -161,7 +161,7 @@ describe('large answers', () => {
     });
     one.world.run(50);
     expect(x.types()).toContain(frameTypes.request);
-    // In other priorities nothing was asked, a ping is no question, and of each there is one lane.
+    // Other priorities have no request, a ping is not a request, and each priority has one lane.
     one.b.engine.ping('x', 500, () => undefined);
     x.more(answer(0, 1), answer(2, 2));
     expect(large).toEqual([]);
@@ -176,7 +176,7 @@ describe('large answers', () => {
     expect(x.ended).toBe(false);
   });
 
-  it("that began before anything was asked are nobody's answer, wherever they end", () => {
+  it('that began before any request match no request, wherever they end', () => {
     const { stage: one } = stage();
     const x = one.say(hello(), answer(2, 1, 70_000));
     const outcomes: string[] = [];
@@ -194,20 +194,20 @@ describe('large answers', () => {
     expect(outcomes).toEqual([]);
     x.more(answer(2, 3, 70_000), last(4));
     expect(outcomes).toEqual(['70000 bytes']);
-    // They have to add up all the same.
+    // Their lengths still have to add up.
     x.more(answer(2, 5, 200_000), answer(2, 6, 200_001));
     expect(x.ended).toBe(true);
   });
 });
 
-describe('a certificate of the right authority', () => {
+describe('a certificate from the trusted CA', () => {
   const prod = { clusterName: 'prod', role: 'node', id: 'b' } as const;
 
   it.each([
     ['for another node', { ...prod, id: 'c' }, 'TRANSPORT_IDENTITY_MISMATCH'],
     ['for a client of the name', { ...prod, role: 'client' as const }, 'TRANSPORT_IDENTITY_MISMATCH'],
     ['for another cluster', { ...prod, clusterName: 'test' }, 'TRANSPORT_CLUSTER_MISMATCH'],
-  ])('%s: who is dialled is told so and nothing else, whatever it says', (_what, identity, code) => {
+  ])('%s: the listener gets that error and nothing else, whatever it sends', (_what, identity, code) => {
     const world = new EngineWorld(1);
     const a = world.boot('a', { dialAttemptsMax: 1 });
     const heard: number[] = [];
@@ -217,7 +217,7 @@ describe('a certificate of the right authority', () => {
         onEnd: () => undefined,
         onClose: () => undefined,
       };
-      // It takes whatever comes for meant for it.
+      // It accepts every connection as meant for itself.
       for (const nodeId of ['c', 'b']) {
         const ack = greeting({ nodeId, expectedId: 'a', sessionId: 'p1', proposedId: null });
         stream.write(encodeFrame(frameTypes.helloAck, ack));
@@ -238,9 +238,9 @@ describe('a certificate of the right authority', () => {
   it.each([
     ['for another node', { ...prod, id: 'c' }, 'identity_mismatch'],
     ['for another cluster', { ...prod, clusterName: 'test', id: 'x' }, 'cluster_mismatch'],
-  ])('%s: who has dialled is told so and nothing else, whatever it says', (_what, identity, reason) => {
+  ])('%s: the dialler gets that error and nothing else, whatever it sends', (_what, identity, reason) => {
     const stage = new Stage();
-    // It says that it is x, of this cluster.
+    // It claims to be x, of this cluster.
     const x = stage.sayAs(identity, hello(), frame(frameTypes.message, 1, number(1)));
     expect(x.ended).toBe(true);
     expect(x.types()).toEqual([frameTypes.refused]);
@@ -255,7 +255,7 @@ describe('silence in the middle of the handshake', () => {
     ['before the HELLO', new Uint8Array(0)],
     ['in its header', hello().subarray(0, 9)],
     ['in its body', hello().subarray(0, 100)],
-  ])('%s ends with its time, or for the next connection', (_where, bytes) => {
+  ])('%s times out, or is evicted for the next connection', (_where, bytes) => {
     const stage = new Stage({ handshakesMax: 1, handshakeTimeoutMs: 1000 });
     const silent = stage.say(bytes);
     stage.world.run(3000);
@@ -268,7 +268,7 @@ describe('silence in the middle of the handshake', () => {
     expect(stage.handled).toEqual([-1]);
   });
 
-  it('of a listener ends the dial, and the caller learns why', () => {
+  it('from a listener fails the dial, and the caller gets the reason', () => {
     const world = new EngineWorld(1);
     const a = world.boot('a', { handshakeTimeoutMs: 1000, dialAttemptsMax: 1 });
     const silent = world.network.port({ clusterName: 'prod', role: 'node', id: 'b' });
@@ -294,23 +294,23 @@ describe('silence in the middle of the handshake', () => {
 describe('duplicated and replayed frames', () => {
   const said = [1, 2, 3].map((i) => frame(frameTypes.message, i, number(i)));
 
-  it('are handled once, on one connection and over several', () => {
+  it('are handled once, on one connection and across several', () => {
     const stage = new Stage();
     stage.say(hello(), ...said, ...said);
-    // A whole recorded connection again, its HELLO included: it goes on with the session that this HELLO began.
+    // Replays a whole recorded connection, HELLO included: it resumes the session that this HELLO began.
     stage.say(hello(), ...said);
     stage.say(hello(), ...said, frame(frameTypes.message, 4, number(4)));
     expect(stage.handled).toEqual([1, 2, 3, 4]);
     expect(stage.b.metrics.value('duplicates_dropped')).toBe(9);
   });
 
-  /** Everything that `x` has said, once more; what is counted of it. */
+  /** Replays everything that `x` has sent, and returns the resulting count. */
   function replay(stage: Stage, reason: string): number {
     stage.say(hello(), ...said);
     return stage.b.metrics.value('connections_rejected', { reason });
   }
 
-  it('of a session that is over are refused, until that is too long ago to be remembered', () => {
+  it('from an ended session are rejected for as long as the session is remembered', () => {
     const stage = new Stage({ resumeTimeoutMs: 1000, pastSessionsMs: 60_000 });
     stage.say(hello(), ...said);
     stage.world.network.cutAll();
@@ -329,7 +329,7 @@ describe('duplicated and replayed frames', () => {
     expect(stage.handled).toHaveLength(9);
   });
 
-  it('of a boot that another has followed are refused, whatever session they propose', () => {
+  it('from a superseded boot are rejected, whatever session they propose', () => {
     const stage = new Stage();
     stage.say(hello(), ...said);
     stage.say(hello({ bootId: 'x2', proposedId: 'p2' }), ...said);
@@ -337,14 +337,14 @@ describe('duplicated and replayed frames', () => {
     stage.say(hello({ proposedId: 'p3' }), ...said);
     expect(stage.b.metrics.value('connections_rejected', { reason: 'boot_ended' })).toBe(2);
     expect(stage.handled).toEqual([1, 2, 3, 1, 2, 3]);
-    // The boot that is there is not disturbed.
+    // The current boot is not affected.
     expect(stage.b.engine.peers()).toMatchObject([{ peer: 'x', pool: 'connected' }]);
   });
 
-  it('are remembered up to a number: the oldest are forgotten first', () => {
+  it('are remembered up to a limit, and the oldest are evicted first', () => {
     const stage = new Stage({ resumeTimeoutMs: 1000, pastSessionsMax: 16 });
     for (let i = 1; i <= 17; i++) stage.say(hello({ proposedId: `p${i}` }), ...said);
-    // The last is under way; of those before it, the first has been there for as long as can be.
+    // The last session is active; of those before it, the first is the oldest that is still remembered.
     expect(replay(stage, 'session_ended')).toBe(1);
     stage.say(hello({ proposedId: 'p18' }));
     expect(replay(stage, 'session_ended')).toBe(1);
@@ -353,7 +353,7 @@ describe('duplicated and replayed frames', () => {
 });
 
 describe('half-open connections', () => {
-  it('are noticed by the side that still believes in them, and what waits is resent on the next', () => {
+  it('are detected by the side that still has them open, and pending messages are resent on the next', () => {
     const world = new EngineWorld(1);
     const [a, b] = [world.boot('a'), world.boot('b')];
     const handled: number[] = [];

@@ -1,4 +1,4 @@
-/** Peers whose certificate is not good, over TLS 1.3, where a dialler learns nothing by itself: both sides name the reason. */
+/** Peers with invalid certificates, over TLS 1.3, where a dialler learns nothing by itself: both sides report the reason. */
 import { connect } from 'node:tls';
 import { until } from '@cluster/sim/testing';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -21,7 +21,7 @@ interface Logged {
   readonly code: unknown;
 }
 
-/** A node with a log and numbers of its own. */
+/** A node with its own log output and metrics. */
 interface Party {
   readonly transport: NodeTransport;
   readonly logged: Logged[];
@@ -60,13 +60,13 @@ const ask = ({ transport }: Party, to: string): Promise<unknown> =>
     (error: unknown) => (error as { code?: unknown }).code,
   );
 
-/** What is wrong with one of two: how the node `id` starts with it. */
+/** The faults of one of two peers: how the node `id` starts with each. */
 const faults: readonly [string, string, (id: string) => Promise<Party>][] = [
   [
     'foreign authority',
     'TRANSPORT_CERTIFICATE_UNTRUSTED',
     async (id) => {
-      // It knows the authority of the others, who do not know its own.
+      // It trusts the other nodes' CA, but they do not trust its CA.
       const tls = await foreign.issue(id);
       return start(id, { tls: { ...tls, ca: [foreign.ca, authority.ca] } });
     },
@@ -94,7 +94,7 @@ interface Pair {
   readonly listener: Party;
 }
 
-/** Each of them with the dialler, and with the listener. */
+/** Each fault at the dialler, and at the listener. */
 const cases: readonly [string, string, () => Promise<Pair>][] = [
   ...faults.flatMap(([fault, code, make]): [string, string, () => Promise<Pair>][] => [
     [
@@ -113,14 +113,14 @@ const cases: readonly [string, string, () => Promise<Pair>][] = [
     'TRANSPORT_IDENTITY_MISMATCH',
     async () => {
       const listener = await start('c');
-      // Where b should be there is c.
+      // c listens at the address of b.
       addresses.set('b', listener.transport.local);
       return { dialler: await start('a'), listener };
     },
   ],
 ];
 
-describe('a peer whose certificate is not good', () => {
+describe('a peer with an invalid certificate', () => {
   it.each(cases)('%s: dialler and listener both log and surface %s', async (_name, code, make) => {
     const { dialler, listener } = await make();
     expect(await ask(dialler, 'b')).toBe(code);
@@ -131,7 +131,7 @@ describe('a peer whose certificate is not good', () => {
     expect(listener.metrics.value('connections_open')).toBe(0);
   });
 
-  it('right authority but wrong node id, of a dialler: the listener logs it, and tells it so', async () => {
+  it('a dialler with a trusted CA but the wrong node ID: the listener logs it, and notifies the dialler', async () => {
     const listener = await start('b');
     // A node of ours would not start with it.
     const { ca, cert, key } = await authority.issue('x');
@@ -150,12 +150,12 @@ describe('a peer whose certificate is not good', () => {
   });
 
   it.each(['the listener', 'the dialler'])(
-    'revoked by rotation of %s: both sides log and surface it, and the peer is not let in again',
+    'revoked by rotation of %s: both sides log and surface it, and the peer is not readmitted',
     async (who) => {
       const code = 'TRANSPORT_CERTIFICATE_REVOKED';
       const both = [authority.ca, foreign.ca];
       const isListener = who === 'the listener';
-      // Of the one that stays with the old certificate, and of the one that takes others.
+      // The node that keeps the old certificate, and the one that rotates.
       const stays = await start(isListener ? 'a' : 'b', {
         tls: { ...(await authority.issue(isListener ? 'a' : 'b')), ca: both },
       });

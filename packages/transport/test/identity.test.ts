@@ -1,4 +1,4 @@
-/** Who a certificate says its holder is. */
+/** The identity in a certificate. */
 import { describe, expect, it } from 'vitest';
 import { identityOf } from '@cluster/transport';
 

@@ -5,7 +5,7 @@ const minBytes = 262_144;
 const frameBytes = 65_552;
 const limits = { inFlightBytesMin: minBytes, inFlightDelayMs: 1 };
 
-/** One way to a peer that delivers so much a millisecond, after half a round trip; acknowledgements need the other half. */
+/** A path to a peer that delivers this much per millisecond, after half a round trip; acknowledgements take the other half. */
 class Path {
   rate: number;
   roundTripMs: number;
@@ -56,8 +56,8 @@ class Path {
   }
 }
 
-describe('what may be under way', () => {
-  it('doubles each round trip until the path is full, and stays at about two round trips of what it delivers', () => {
+describe('the in-flight limit', () => {
+  it('doubles each round trip until the path is full, and stays at about twice the bandwidth-delay product', () => {
     const path = new Path(100_000, 40);
     // 4 MB fill it, sixteen times the minimum.
     path.fill(10 * 40);
@@ -66,20 +66,20 @@ describe('what may be under way', () => {
     expect(path.boundBytesMax).toBeLessThan(2.3 * 4_000_000);
   });
 
-  it('is the minimum where that is more', () => {
+  it('never falls below the minimum', () => {
     const path = new Path(1000, 20);
     expect(path.fill(5000)).toBeGreaterThan(950);
     expect(path.boundBytesMax).toBeLessThan(minBytes * 2.5);
   });
 
-  it('does not grow with the queue that it allows, and a path that is always full is filled all the same', () => {
+  it('does not grow with the queueing delay that it causes, and still fills a path that is always full', () => {
     const path = new Path(20_000, 40);
     path.fill(1000);
     expect(path.fill(60_000)).toBeGreaterThan(0.97 * 20_000);
     expect(path.boundBytesMax).toBeLessThan(2.3 * 800_000);
   });
 
-  it('follows a path that delivers less', () => {
+  it('adapts when the bandwidth drops', () => {
     const path = new Path(100_000, 40);
     path.fill(1000);
     path.rate = 20_000;
@@ -88,7 +88,7 @@ describe('what may be under way', () => {
     expect(path.fill(1000)).toBeGreaterThan(19_000);
   });
 
-  it('follows a path that has become longer, in the time for which a round trip is kept', () => {
+  it('adapts to a longer path once the old round-trip sample expires', () => {
     const path = new Path(100_000, 2);
     path.fill(1000);
     path.roundTripMs = 40;
@@ -96,7 +96,7 @@ describe('what may be under way', () => {
     expect(path.fill(1000)).toBeGreaterThan(95_000);
   });
 
-  it('stays wide for one priority after a pause of the receiver, and not on a path that has become slow', () => {
+  it('stays wide for one priority after a receiver pause, but not on a path that has become slow', () => {
     const inFlight = new InFlight(limits);
     let [sequence, total, nowMs] = [0, 0, 0];
     const round = (bytes: number, ms: number): number => {
@@ -109,7 +109,7 @@ describe('what may be under way', () => {
     expect(round(3_000_000, 3000)).toBe(32_000);
   });
 
-  it('measures nothing where little is under way, and one frame at a time', () => {
+  it('takes no samples while little is in flight, and measures one frame at a time', () => {
     const inFlight = new InFlight(limits);
     expect(inFlight.wrote(1, 0, 0, 0)).toBe(false);
     expect(inFlight.wrote(2, minBytes / 4 - 1, 0, 0)).toBe(false);
@@ -123,7 +123,7 @@ describe('what may be under way', () => {
     expect(inFlight.wrote(5, minBytes / 2, 80_000, 9)).toBe(true);
   });
 
-  it('takes acknowledgements that were late, and came together, for no faster path', () => {
+  it('does not mistake a burst of delayed acknowledgements for a faster path', () => {
     const inFlight = new InFlight(limits);
     inFlight.wrote(1, 0, 0, 0);
     // Everything up to the mark has been acknowledged before it is written, and is read after it.

@@ -18,7 +18,7 @@ function setUp() {
 }
 
 describe('failed dials', () => {
-  it('are told when they begin, when the reason changes and when they end; all are counted', () => {
+  it('are logged when they begin, when the reason changes and when they end; all are counted', () => {
     const { lines, metrics, log, fail } = setUp();
     for (let i = 0; i < 100; i++) fail('b', 'NET_REFUSED');
     fail('c', 'NET_REFUSED');
@@ -38,7 +38,7 @@ describe('failed dials', () => {
     expect(sum).toBe(112);
   });
 
-  it('of many peers are remembered for a bounded number of them', () => {
+  it('are tracked for a bounded number of peers', () => {
     const { lines, fail } = setUp();
     for (let i = 0; i <= 1024; i++) fail(`p${i}`, 'NET_REFUSED');
     lines.length = 0;
@@ -47,7 +47,7 @@ describe('failed dials', () => {
     expect(lines).toEqual(['warn cannot connect to peer: p0 NET_REFUSED']);
   });
 
-  it('of a dead peer give one line, and one more when it is back', () => {
+  it('to a dead peer log one line, and one more when it is back', () => {
     const world = new EngineWorld(1);
     const a = world.boot('a');
     world.portOf('b');

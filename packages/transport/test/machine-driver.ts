@@ -6,7 +6,7 @@ interface Said {
   readonly params?: unknown;
 }
 
-/** A machine under test: events in, what it says out, its timers fired by name. */
+/** A machine under test: events in, actions out, and its timers fired by name. */
 export class MachineDriver<M extends AnyStateMachine> {
   readonly #machine: MachineInstance<M, Said>;
   readonly #out: Sink<Said>;

@@ -20,7 +20,7 @@ interface FakeTimer {
 const isBefore = (a: FakeTimer, b: FakeTimer): boolean =>
   a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.order < b.order);
 
-/** A heap: the timer that is due first on top, and those of one time in the order in which they were set. */
+/** A min-heap of timers by due time, and by insertion order for equal times. */
 class Timers {
   readonly #heap: FakeTimer[] = [];
 
@@ -118,7 +118,7 @@ const gone = (): ClusterError =>
     advice: 'None.',
   });
 
-/** One half of a pair: bytes arrive at the other half later, in order, in pieces of any size. */
+/** One half of a pair: bytes arrive at the other half later, in order, in chunks of any size. */
 class MemoryStream implements SecureStream {
   readonly remote: Address = { host: 'memory', port: 0 };
   readonly lendsReads = true;
@@ -126,12 +126,12 @@ class MemoryStream implements SecureStream {
   handlers: DuplexHandlers;
   other: MemoryStream | null = null;
   closed = false;
-  /** Bytes vanish, and nobody is told. */
+  /** Bytes are silently dropped. */
   blackHole = false;
   #ended = false;
   #inFlight = 0;
   #blocked = false;
-  /** When the path has taken everything. */
+  /** When the path has transmitted everything. */
   #freeMs = 0;
   readonly #network: MemoryNetwork;
 
@@ -150,7 +150,7 @@ class MemoryStream implements SecureStream {
     this.#network.writes++;
     const { clock, prng, latencyMs, bytesPerMs, isDeep } = this.#network;
     this.#freeMs = Math.max(this.#freeMs, clock.nowMs());
-    // Not copied before it leaves: who writes to its memory too early is found out.
+    // Not copied before it is sent, to catch a writer that reuses its memory too early.
     const bytes = isDeep ? written.slice() : written;
     for (let at = 0; at < bytes.length;) {
       const piece = bytes.subarray(at, at + (prng.chance(0.3) ? 1 + prng.below(40) : 65_536));
@@ -168,7 +168,7 @@ class MemoryStream implements SecureStream {
     if (!this.closed && !this.blackHole && this.other?.closed === false) {
       const read = piece.slice();
       this.other.handlers.onData(read);
-      // It is read into again: who looks at it later is found out.
+      // The buffer is overwritten, to catch code that reads it later.
       read.fill(0xee);
     }
     if (this.#blocked && this.#inFlight === 0 && !this.closed && !this.blackHole) {
@@ -195,7 +195,7 @@ class MemoryStream implements SecureStream {
     this.handlers.onClose(null);
   }
 
-  /** The connection breaks: what is under way is lost. */
+  /** The connection breaks: data in flight is lost. */
   cut(): void {
     if (this.closed) return;
     this.closed = true;
@@ -211,7 +211,7 @@ export class MemoryNetwork {
   latencyMs = 1;
   /** What a connection carries in each direction. */
   bytesPerMs = Infinity;
-  /** What is written has left at once, as where a system has large buffers. */
+  /** Writes are flushed immediately, as with large OS buffers. */
   isDeep = false;
   readonly #listeners = new Map<
     number,
@@ -225,7 +225,7 @@ export class MemoryNetwork {
   readonly #pairs: MemoryStream[] = [];
   /** Connections whose ends may both be alive. */
   dials = 0;
-  /** Ports nobody can reach: dials fail. */
+  /** Unreachable ports: dials fail. */
   readonly down = new Set<number>();
 
   constructor(clock: FakeClock, seed: number) {
@@ -233,7 +233,7 @@ export class MemoryNetwork {
     this.prng = Prng.fromSeed(seed, 'network');
   }
 
-  /** The streams of one process, which shows this identity. */
+  /** The streams of one process, which presents this identity. */
   port(
     identity: PeerIdentity,
     judge: (peer: PeerIdentity) => Refusal | null = () => null,
@@ -302,12 +302,12 @@ export class MemoryNetwork {
     for (const stream of this.#pairs.splice(0, 2)) stream.cut();
   }
 
-  /** From now on who has accepted a connection is not read any more, and hears the other side all the same. */
+  /** From now on, the accepting side's data is no longer read, but it still receives from the other side. */
   stopReading(): void {
     for (const [i, stream] of this.#pairs.entries()) if (i % 2 === 1) stream.blackHole = true;
   }
 
-  /** From now on nothing arrives on the connections there are, and nobody is told. */
+  /** From now on, existing connections silently drop everything. */
   swallowAll(): void {
     for (const stream of this.#pairs) stream.blackHole = true;
   }

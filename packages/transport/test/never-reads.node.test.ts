@@ -1,6 +1,6 @@
 /**
- * A peer over TLS that has proved who it is, keeps saying that it lives, and reads nothing. On real sockets, because what systems and
- * `node:tls` hold of what was written is not in the deterministic world.
+ * An authenticated TLS peer that keeps sending keepalives, and reads nothing. On real sockets, because the deterministic simulator
+ * does not model what the OS and `node:tls` buffer.
  */
 import { type AddressInfo, Socket } from 'node:net';
 import { connect, createServer, type TLSSocket } from 'node:tls';
@@ -14,7 +14,7 @@ import { TestAuthority } from './certificates.ts';
 import { greeting } from './greeting.ts';
 
 const MiB = 1024 * 1024;
-/** What the README says may wait in the process where nothing can overtake it. */
+/** The README's limit for bytes buffered in the process, where nothing can overtake them. */
 const socketBytesMax = 128 * 1024;
 const queueBytesMax = 17 * MiB;
 const writeTimeoutMs = 400;
@@ -54,7 +54,7 @@ async function node(
   return { transport, downs };
 }
 
-/** From its greeting on it reads nothing, and says all the time that it lives. */
+/** After its HELLO it reads nothing, and keeps sending keepalives. */
 function fallDeaf(socket: TLSSocket): void {
   socket.pause();
   const alive = setInterval(() => socket.write(encodeFrame(frameTypes.pong)), 20);
@@ -71,7 +71,7 @@ const words = {
 
 const optionsOf = ({ ca, cert, key }: TlsCredentials) => ({ ca: [ca].flat(), cert, key });
 
-/** `x` listens; it answers the HELLO of who dials it. */
+/** `x` listens, and responds to the dialler's HELLO. */
 async function listen(tls: TlsCredentials): Promise<Address> {
   const server = createServer({ ...optionsOf(tls), requestCert: true }, (socket) => {
     socket.once('data', (bytes: Buffer) => {
@@ -88,7 +88,7 @@ async function listen(tls: TlsCredentials): Promise<Address> {
   return { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
 }
 
-/** `x` dials. @returns when it has been greeted. */
+/** `x` dials. @returns when the handshake is complete. */
 async function dial(tls: TlsCredentials, { host, port }: Address): Promise<Address> {
   const socket = connect({ ...optionsOf(tls), host, port, checkServerIdentity: () => undefined });
   socket.write(encodeFrame(frameTypes.hello, greeting(words)));
@@ -102,7 +102,7 @@ async function dial(tls: TlsCredentials, { host, port }: Address): Promise<Addre
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;
 function heldBytes(): number {
-  // The second waits for what the first has begun to sweep.
+  // The second GC waits for the sweep that the first has begun.
   collect();
   collect();
   return process.memoryUsage().arrayBuffers;
@@ -110,7 +110,7 @@ function heldBytes(): number {
 
 describe('a peer that never reads', () => {
   it.each(['that was dialled', 'that has dialled'])(
-    '%s costs a bounded queue and 128 KiB in the socket, and its connection ends; others are served meanwhile',
+    '%s costs a bounded queue and 128 KiB in the socket, and is disconnected; other peers are served meanwhile',
     async (which) => {
       const addresses = new Map<string, Address>();
       const [a, b] = [await node('a', addresses), await node('b', addresses)];
@@ -120,7 +120,7 @@ describe('a peer that never reads', () => {
       if (which === 'that was dialled') addresses.set('x', (x = await listen(tls)));
       else x = await dial(tls, a.transport.local);
       const waiting: number[] = [];
-      // Of every TLS socket, too.
+      // This covers every TLS socket, too.
       const write = Reflect.get(Socket.prototype, 'write') as (...args: unknown[]) => boolean;
       vi.spyOn(Socket.prototype, 'write').mockImplementation(function (this: Socket, ...args) {
         const more = Reflect.apply(write, this, args);
@@ -137,17 +137,17 @@ describe('a peer that never reads', () => {
           if (a.transport.post('x', 64, new Uint8Array(32_768))) accepted++;
           else refused++;
         }
-        // Real sockets, and their time: while an answer is under way, turns of the loop go by.
+        // Real sockets and real time: event-loop turns pass while a response is in flight.
         await a.transport.request('b', 64, new Uint8Array(100));
         answers++;
         if (refused > 0) held ??= heldBytes() - before;
       }
       expect(a.downs).toEqual(['x TRANSPORT_WRITE_STALLED']);
-      // All that it ever takes is what the queue may hold: nothing of it was acknowledged.
+      // It never accepts more than the queue may hold, since nothing was acknowledged.
       expect(accepted * 32_768).toBeLessThanOrEqual(queueBytesMax);
       expect(accepted * 32_768).toBeGreaterThan(queueBytesMax - 65_536);
       expect(refused).toBeGreaterThan(accepted);
-      // The system has stopped taking, so something has waited; never more than the bound.
+      // The OS has stopped accepting data, so some was buffered, but never more than the limit.
       expect(Math.max(...waiting)).toBeGreaterThan(65_536);
       expect(Math.max(...waiting)).toBeLessThanOrEqual(socketBytesMax);
       expect(answers).toBeGreaterThan(3);

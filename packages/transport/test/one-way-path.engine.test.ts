@@ -1,4 +1,4 @@
-/** Connections that only one side can make: the other sits behind a NAT, or others have its address wrong. */
+/** Connections that only one side can open: the other is behind a NAT, or is known under a wrong address. */
 import { describe, expect, it } from 'vitest';
 import type { Outcome } from '@cluster/core';
 import { type Booted, EngineWorld, number, toNumber } from './engine-world.ts';
@@ -18,7 +18,7 @@ interface Pair {
 /** `a` has dialled `b`; handlers take a second. */
 function pair(aliases: Readonly<Record<string, string | null>> = {}): Pair {
   const world = new EngineWorld(1, aliases);
-  // The one who can dial goes on trying.
+  // The node that can dial keeps retrying.
   const [a, b] = [world.boot('a', { dialAttemptsMax: 1000 }), world.boot('b')];
   const answers: (readonly [string, number | string])[] = [];
   const handled: number[] = [];
@@ -48,8 +48,8 @@ const views: [string, Record<string, string | null>][] = [
   ['has an address at which nobody listens', { a: 'nobody' }],
 ];
 
-describe('where the node that was dialled', () => {
-  it.each(views)('%s, a cut of the connection loses no answer in either direction', (_view, aliases) => {
+describe('when the node that was dialled', () => {
+  it.each(views)('%s, a broken connection loses no response in either direction', (_view, aliases) => {
     const { world, a, b, answers, handled, call } = pair(aliases);
     world.boot('c');
     for (let round = 1; round <= 3; round++) {
@@ -57,7 +57,7 @@ describe('where the node that was dialled', () => {
       call(b, 'a', round + 10);
       world.run(100);
       world.network.cutAll();
-      // Nobody can dial for longer than it takes to give up dialling.
+      // Neither side can dial, for longer than it takes to exhaust the dial attempts.
       world.network.down.add(world.portOf('b'));
       world.run(3000);
       expect(answers).toEqual([]);
@@ -75,7 +75,7 @@ describe('where the node that was dialled', () => {
     expect(a.engine.channels()).toMatchObject([{ sessionsBegun: 1 }]);
   });
 
-  it('cannot dial back, new calls to the dialler fail at once, and are never sent', () => {
+  it('cannot dial back, new calls to the dialler fail immediately, and are never sent', () => {
     const { world, a, b, answers, handled, call } = pair({ a: 'nobody' });
     world.network.down.add(world.portOf('b'));
     world.network.cutAll();
@@ -89,7 +89,7 @@ describe('where the node that was dialled', () => {
     expect(handled).toEqual([0, 2]);
   });
 
-  it('cannot dial back, the session ends when the dialler stays away', () => {
+  it('cannot dial back, the session ends if the dialler does not reconnect', () => {
     const { world, b, answers, call } = pair({ a: 'nobody' });
     call(b, 'a', 1);
     world.run(100);
@@ -103,7 +103,7 @@ describe('where the node that was dialled', () => {
     expect(b.engine.peers()).toMatchObject([{ session: 'absent', queued: 0, unacknowledged: 0 }]);
   });
 
-  it('misses the dialler at its address, its directory is told so each time, whoever listens there', () => {
+  it('does not find the dialler at its address, its directory is notified each time, whatever listens there', () => {
     const { world, b } = pair({ a: 'c' });
     world.boot('c');
     expect(world.missed).toEqual([]);

@@ -66,7 +66,7 @@ describe('the frame parser', () => {
   const whole = collector();
   whole.parser.push(sample);
 
-  it('reads what was written', () => {
+  it('round-trips frames', () => {
     expect(whole.frames).toHaveLength(4);
     expect(whole.frames[0]).toEqual({
       type: frameTypes.message,
@@ -79,7 +79,7 @@ describe('the frame parser', () => {
     expect(whole.frames[3]).toMatchObject({ type: frameTypes.ack, sequence: 2 });
   });
 
-  it('reads the same from one byte at a time, and from any other pieces', () => {
+  it('parses the same frames one byte at a time, and with any other split', () => {
     const bytewise = collector();
     for (const byte of sample) expect(bytewise.parser.push(Uint8Array.of(byte))).toBeNull();
     expect(bytewise.frames).toEqual(whole.frames);
@@ -109,7 +109,7 @@ describe('the frame parser', () => {
     expect(seen).toMatchObject({ buffer: bytes.buffer });
   });
 
-  it('gathers a frame that spans chunks where its sink wants it', () => {
+  it('assembles a frame that spans chunks in the buffer that its sink provides', () => {
     const place = new Uint8Array(3);
     const seen: unknown[] = [];
     const parser = new FrameParser(1024, {
@@ -137,12 +137,12 @@ describe('the frame parser', () => {
     ]);
     expect(seen[1]).toBe(place);
     expect([...place]).toEqual([1, 2, 3]);
-    // One that is there whole need not be gathered.
+    // A frame that arrives complete needs no assembly.
     parser.push(bytes.subarray(0, headerBytes + 3));
     expect(seen).toHaveLength(5);
   });
 
-  it('refuses a length over the limit from the header alone, before anything is allocated', () => {
+  it('rejects a length over the limit from the header alone, before anything is allocated', () => {
     for (const length of [1025, 0x7fff_ffff, 0x8000_0000, 0xffff_ffff]) {
       const { parser, frames } = collector(1024);
       const header = new Uint8Array(headerBytes);
@@ -154,7 +154,7 @@ describe('the frame parser', () => {
     }
   });
 
-  it('takes a payload of exactly the limit', () => {
+  it('accepts a payload of exactly the limit', () => {
     const { parser, frames } = collector(1024);
     expect(
       parser.push(
@@ -167,7 +167,7 @@ describe('the frame parser', () => {
     expect(frames[0]?.payload).toHaveLength(1024);
   });
 
-  it('refuses unknown types and flags', () => {
+  it('rejects unknown types and flags', () => {
     for (const type of [0, 10, 15, 30, 255]) {
       expect(collector().parser.push(frame(type as FrameType, []))).toBe('type');
     }
@@ -175,7 +175,7 @@ describe('the frame parser', () => {
       expect(collector().parser.push(frame(frameTypes.ping, [], { flags }))).toBe('flags');
   });
 
-  it('stops where its owner has had enough', () => {
+  it('stops when its owner tells it to', () => {
     const { parser, frames } = collector(1024, false);
     parser.push(sample);
     parser.push(sample);
@@ -232,8 +232,8 @@ const hello = {
   received: 0xffff_ffff,
 };
 
-describe('the payloads of the handshake', () => {
-  it('read what was written', () => {
+describe('handshake payloads', () => {
+  it('round-trip', () => {
     expect(decodeHello(encodeHello(hello))).toEqual(hello);
     expect(decodeRefusal(encodeRefusal({ code: 'A_B', reason: 'no' }))).toEqual({
       code: 'A_B',
@@ -241,12 +241,12 @@ describe('the payloads of the handshake', () => {
     });
   });
 
-  it('take a later version that says more', () => {
+  it('accept a later version with extra fields', () => {
     const bytes = encodeHello({ ...hello, versionMax: 2, fairness: 'drr' } as typeof hello);
     expect(decodeHello(bytes)).toEqual({ ...hello, versionMax: 2 });
   });
 
-  it('refuse another protocol, and what is out of bounds', () => {
+  it('reject another protocol, and out-of-range values', () => {
     expect(decodeHello(new TextEncoder().encode('GET / HTTP/1.1\r\n\r\n'))).toBeNull();
     expect(decodeHello(new Uint8Array(0))).toBeNull();
     const wrong: object[] = [

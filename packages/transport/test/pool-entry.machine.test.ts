@@ -23,7 +23,7 @@ const at = (state: State): MachineDriver<typeof poolEntryMachine> => {
   return driver;
 };
 
-describe('a place in the pool', () => {
+describe('a pool entry', () => {
   it.each<[State, PoolEntryEvent, State, string[]]>([
     ['idle', { type: 'NEEDED' }, 'dialing', ['dial']],
     ['idle', { type: 'ATTACHED' }, 'connected', []],
@@ -61,7 +61,7 @@ describe('a place in the pool', () => {
     expect(entry.state).toBe(to);
   });
 
-  it('waits as long as it is told, after a loss and after a failed dial', () => {
+  it('waits for the given backoff after a lost connection and after a failed dial', () => {
     expect(at('retrying').timers).toEqual({ backoff: 30 });
     const renewing = at('renewing');
     renewing.send(lost());
@@ -71,7 +71,7 @@ describe('a place in the pool', () => {
     expect(dialing.timers).toEqual({ backoff: 70 });
   });
 
-  it('has no clock running while there is nothing to wait for', () => {
+  it('runs no timer while there is nothing to wait for', () => {
     for (const state of ['idle', 'dialing', 'connected', 'renewing'] as const)
       expect(at(state).timers).toEqual({});
   });

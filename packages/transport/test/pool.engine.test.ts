@@ -1,4 +1,4 @@
-/** Connections as a pool has them: made when needed, closed when unused or stuck, and a breaker before peers that are dead. */
+/** The connection pool: connections open on demand, close when idle or stalled, and a circuit breaker guards dead peers. */
 import { describe, expect, it, vi } from 'vitest';
 import type { Outcome } from '@cluster/core';
 import { encodeFrame, frameTypes } from '@cluster/transport/internal';
@@ -32,7 +32,7 @@ function pair(options: BootOptions = {}): { world: EngineWorld; a: Booted; b: Bo
   return { world, a, b };
 }
 
-describe('a turn with many requests', () => {
+describe('an event-loop turn with many requests', () => {
   it('is written in two halves, once their number is known', () => {
     const { world, a } = pair();
     const writtenAfter = (): number[] => {
@@ -49,7 +49,7 @@ describe('a turn with many requests', () => {
   });
 });
 
-describe('a connection that nobody uses', () => {
+describe('an idle connection', () => {
   it('sets a few timers for each ping, and no others', () => {
     const { world, b } = pair();
     const setTimer = vi.spyOn(world.clock, 'setTimer');
@@ -68,7 +68,7 @@ describe('a connection that nobody uses', () => {
     expect(reasons(b)[1]).toMatch(/^down /);
   });
 
-  it('is closed after a while by whoever notices first, and made again for the next message', () => {
+  it('is closed after a while by the side that notices first, and reopened for the next message', () => {
     const { world, a, b } = pair({ idleCloseMs: 20_000 });
     world.run(19_000);
     expect(world.network.live).toBe(1);
@@ -88,7 +88,7 @@ describe('a connection that nobody uses', () => {
     expect(a.logged).toEqual([]);
   });
 
-  it('is not dialled again, and its peer is forgotten with its session', () => {
+  it('is not redialled, and its peer is forgotten with its session', () => {
     const { world, a } = pair({ idleCloseMs: 20_000, resumeTimeoutMs: 10_000 });
     const { dials } = world.network;
     world.run(60_000);
@@ -97,11 +97,11 @@ describe('a connection that nobody uses', () => {
     expect(a.metrics.value('messages_dropped')).toBe(0);
   });
 
-  it('is made again for what is given in the moment in which its session ends', () => {
+  it('is reopened for a message that is sent just as its session ends', () => {
     const { world, a, b } = pair({ idleCloseMs: 20_000, resumeTimeoutMs: 10_000 });
     world.network.latencyMs = 50;
     let ended = false;
-    // By steps, until the next would be too late: the dial is under way when the session ends.
+    // In steps, until the next would be too late: the dial is in flight when the session ends.
     for (let at = 0; at < 60_000 && !ended; at += 20) {
       world.run(20);
       const [peer] = a.engine.peers();
@@ -118,7 +118,7 @@ describe('a connection that nobody uses', () => {
     expect(b.metrics.value('messages_received')).toBe(3);
   });
 
-  it('loses nothing that the other side was just sending', () => {
+  it('loses nothing that the peer was just sending', () => {
     const { world, a, b } = pair({ idleCloseMs: 20_000 });
     world.network.latencyMs = 700;
     world.run(19_900);
@@ -127,7 +127,7 @@ describe('a connection that nobody uses', () => {
     world.run(8000);
     expect(reasons(b)).toEqual(['up connected', `down ${idle}`, 'up resumed']);
     expect(outcomes).toMatchObject([{ ok: true }]);
-    // With the answer that it got before.
+    // Including the response that it got before.
     expect(a.metrics.value('messages_received')).toBe(2);
     expect(b.metrics.value('resends')).toBeGreaterThan(0);
   });
@@ -145,7 +145,7 @@ describe('a connection that nobody uses', () => {
     expect(reasons(b)).toEqual(['up connected']);
   });
 
-  it('is one without a call or a stream that is under way', () => {
+  it('is one without a call or stream in flight', () => {
     const { world, a, b } = pair({ idleCloseMs: 20_000 });
     b.engine.handle(65, (_bytes, _context, answer) => {
       world.clock.setTimer(50_000, () => answer({ ok: true, value: undefined }));
@@ -165,7 +165,7 @@ describe('a connection that nobody uses', () => {
     expect(reasons(a)).toEqual(['up connected', `down ${idle}`]);
   });
 
-  it('stays where it is of a client, whom nobody can dial, and where that is configured', () => {
+  it('stays open for a client, which cannot be dialled, and if so configured', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b', { idleCloseMs: 20_000 });
     echo(b);
@@ -180,7 +180,7 @@ describe('a connection that nobody uses', () => {
 });
 
 describe('a peer that never reads', () => {
-  /** A peer with a good certificate that keeps telling that it lives. */
+  /** A peer with a valid certificate that keeps sending keepalives. */
   function deaf(options: BootOptions): { world: EngineWorld; b: Booted } {
     const world = new EngineWorld(1);
     const b = world.boot('b', options);
@@ -207,10 +207,10 @@ describe('a peer that never reads', () => {
     return { world, b };
   }
 
-  it('is cut off when bytes have waited for it too long, though it is not silent', () => {
+  it('is disconnected after the write timeout, even though it is not silent', () => {
     const { world, b } = deaf({ writeTimeoutMs: 6000 });
     world.run(30_000);
-    // Nothing waits for it: it may be as deaf as it likes.
+    // Nothing is queued for it, so it need not read.
     expect(reasons(b)).toEqual(['up connected']);
     for (let i = 0; i < 20; i++) b.engine.post('x', type, new Uint8Array(8000));
     world.run(5500);
@@ -219,12 +219,12 @@ describe('a peer that never reads', () => {
     expect(reasons(b)).toEqual(['up connected', 'down TRANSPORT_WRITE_STALLED']);
   });
 
-  it('is cut off, too, when what it should have acknowledged is all in the buffers of systems', () => {
+  it('is also disconnected when all unacknowledged data is in OS buffers', () => {
     const { world, b } = deaf({ writeTimeoutMs: 6000 });
     world.network.isDeep = true;
     for (let i = 0; i < 30; i++) b.engine.post('x', type, new Uint8Array(8000));
     world.run(10_000);
-    // All of it is on its way, and nothing waits.
+    // All of it is in flight, and nothing is queued.
     expect(reasons(b)).toEqual(['up connected']);
     for (let i = 0; i < 10; i++) b.engine.post('x', type, new Uint8Array(8000));
     world.run(5500);
@@ -233,7 +233,7 @@ describe('a peer that never reads', () => {
     expect(reasons(b)).toEqual(['up connected', 'down TRANSPORT_WRITE_STALLED']);
   });
 
-  it('is not one that reads slowly', () => {
+  it('is distinguished from a slow reader', () => {
     const { world, a, b } = pair({ writeTimeoutMs: 6000, keepaliveIdleMs: 60_000 });
     world.network.latencyMs = 4000;
     for (let i = 0; i < 50; i++) a.engine.post('b', type, new Uint8Array(8000));
@@ -243,7 +243,7 @@ describe('a peer that never reads', () => {
   });
 });
 
-describe('a peer that is dead', () => {
+describe('a dead peer', () => {
   /** `a` has found out that `b` is dead. */
   function dead(): { world: EngineWorld; a: Booted } {
     const world = new EngineWorld(3);
@@ -255,7 +255,7 @@ describe('a peer that is dead', () => {
     return { world, a };
   }
 
-  it('makes one caller wait, then tells all at once until its wait is over', () => {
+  it('makes one caller wait, then fails all calls fast until its backoff ends', () => {
     const { world, a } = dead();
     const { dials } = world.network;
     const first = call(a, 'b');
@@ -269,7 +269,7 @@ describe('a peer that is dead', () => {
     expect(world.network.dials).toBe(dials + 1);
   });
 
-  it('is probed when its wait is over, because somebody has asked; nobody waits for that', () => {
+  it('is probed in the background when its backoff ends, if a call was made', () => {
     const { world, a } = dead();
     call(a, 'b');
     world.run(10);
@@ -283,7 +283,7 @@ describe('a peer that is dead', () => {
       probes++;
       expect(call(a, 'b')).toMatchObject([{ ok: false, error: { code: 'TRANSPORT_CONNECT_FAILED' } }]);
       world.run(40);
-      // It has failed. Somebody has to ask again.
+      // The probe has failed. The next one needs another call.
       expect(a.engine.peers()).toMatchObject([{ breaker: 'open' }]);
       call(a, 'b');
     }
@@ -291,14 +291,14 @@ describe('a peer that is dead', () => {
     expect(world.network.dials).toBe(dials + 3);
   });
 
-  it('is not dialled while nobody asks', () => {
+  it('is not dialled while there are no calls', () => {
     const { world } = dead();
     const { dials } = world.network;
     world.run(3_600_000);
     expect(world.network.dials).toBe(dials);
   });
 
-  it('is reached again by the first probe after it has come back, and by its own dial before', () => {
+  it('is reconnected by the first probe after its return, or earlier by its own dial', () => {
     const { world, a } = dead();
     call(a, 'b');
     world.run(10);
@@ -320,8 +320,8 @@ describe('a peer that is dead', () => {
   });
 });
 
-describe('connections altogether', () => {
-  it('are bounded for who dials, too: the next call is told why it cannot be made', () => {
+describe('total connections', () => {
+  it('are limited for the dialler too: the next call fails with the reason', () => {
     const world = new EngineWorld(1);
     const a = world.boot('a', { connectionsMax: 2, dialAttemptsMax: 1 });
     for (const id of ['b', 'c', 'd']) echo(world.boot(id));
@@ -340,7 +340,7 @@ describe('renewing all connections', () => {
   const opened = ({ engine }: Booted): readonly number[] =>
     engine.channels().map(({ connectionsOpened }) => connectionsOpened);
 
-  it.each(['a', 'b'] as const)('by %s, whoever has dialled, ends no session', (by) => {
+  it.each(['a', 'b'] as const)('by %s ends no session, whichever side dialled', (by) => {
     const { world, a, b } = pair({ idleCloseMs: 0 });
     const got: number[] = [];
     b.engine.streams.handle(type, (stream) => ({
@@ -358,7 +358,7 @@ describe('renewing all connections', () => {
       onReset: () => expect.unreachable(),
     });
     for (let i = 0; i < 100; i++) {
-      // Twice in a row: what is under way then may not have seen what came with the second.
+      // Twice in a row: a dial in flight at that time may have missed the second change.
       if (i === 30 || i === 31) (by === 'a' ? a : b).engine.renew();
       stream.write(Uint8Array.of(i));
       world.run(2);
@@ -371,7 +371,7 @@ describe('renewing all connections', () => {
     expect([...reasons(a), ...reasons(b)]).toEqual(['up connected', 'up connected']);
   });
 
-  it('leaves those of clients to them, who make them anew themselves', () => {
+  it('skips client connections, which clients reopen themselves', () => {
     const world = new EngineWorld(1);
     const [b, client] = [world.boot('b'), world.boot('c', { role: 'client' })];
     echo(b);
@@ -387,8 +387,8 @@ describe('renewing all connections', () => {
   });
 });
 
-describe('a connection that has been used enough', () => {
-  it('is followed by another before it is closed, and nothing is lost, comes twice or changes places', () => {
+describe('a connection that is due for renewal', () => {
+  it('is replaced before it is closed, without loss, duplicates or reordering', () => {
     const world = new EngineWorld(5);
     const options = { renewAfterRecords: 40 };
     const [a, b] = [world.boot('a', options), world.boot('b', options)];
@@ -406,13 +406,13 @@ describe('a connection that has been used enough', () => {
     world.run(5000);
     expect(handled).toEqual(Array.from({ length: 3000 }, (_, i) => i));
     expect(world.network.dials).toBeGreaterThan(10);
-    // One on the way and one in use at most, and never none.
+    // At most one being dialled and one in use, and never none.
     expect(new Set(live.slice(10))).toEqual(new Set([1, 2]));
     expect([...reasons(a), ...reasons(b)]).toEqual(['up connected', 'up connected']);
     expect(b.engine.peers()).toMatchObject([{ pool: 'connected', breaker: 'closed' }]);
   });
 
-  it('goes on when the next cannot be made, and nobody is told', () => {
+  it('stays in use, without an error, when its replacement cannot be opened', () => {
     const { world, a } = pair({ renewAfterRecords: 400, idleCloseMs: 0 });
     world.network.down.add(world.portOf('b'));
     for (let i = 0; world.network.dials < 6; i++) {
@@ -433,7 +433,7 @@ describe('a connection that has been used enough', () => {
   it.each<[string, BootOptions, BootOptions]>([
     ['who has dialled it cannot make the next', { renewAfterRecords: 40 }, {}],
     ['who has dialled it does not make the next', {}, { renewAfterRecords: 40 }],
-  ])('ends before its keys have protected more than they may, where %s', (_where, ofA, ofB) => {
+  ])('closes before its keys exceed their usage limit, where %s', (_where, ofA, ofB) => {
     const world = new EngineWorld(5);
     const [a, b] = [world.boot('a', { ...ofA, retriesMax: 1000 }), world.boot('b', ofB)];
     const handled: number[] = [];
@@ -450,7 +450,7 @@ describe('a connection that has been used enough', () => {
       world.run(20);
     }
     world.run(5);
-    // Looked at twice a second: no more than so many records beyond the bound.
+    // Checked twice a second, so the limit is exceeded by at most this many records.
     expect(sent).toBeLessThan(40 * 1.25 + 256 + 50);
     expect(reasons(a).at(-1)).toBe('down TRANSPORT_KEYS_EXHAUSTED');
     expect(reasons(b).at(-1)).toBe('down TRANSPORT_KEYS_EXHAUSTED');
@@ -460,7 +460,7 @@ describe('a connection that has been used enough', () => {
     expect(handled).toEqual(Array.from({ length: sent }, (_, i) => i));
   });
 
-  it('is noticed to be dead all the same, when no other can be made', () => {
+  it('is still detected as dead when no replacement can be opened', () => {
     const { world, a } = pair({ renewAfterRecords: 16, idleCloseMs: 0 });
     for (let i = 0; i < 20; i++) {
       a.engine.post('b', type, number(i));

@@ -33,7 +33,7 @@ async function pair(): Promise<readonly [NodeTransport, NodeTransport]> {
   return [await start('a'), await start('b')];
 }
 
-/** Each says how long it is, and has the same byte everywhere else. */
+/** Each message contains its length, and the same byte everywhere else. */
 const message = (number: number, length: number): Uint8Array => {
   const bytes = new Uint8Array(length).fill(number & 255);
   new DataView(bytes.buffer).setUint32(0, length);
@@ -43,8 +43,8 @@ const isIntact = (bytes: Uint8Array, number: number): boolean =>
   new DataView(bytes.buffer, bytes.byteOffset).getUint32(0) === bytes.length &&
   bytes.subarray(4).every((byte) => byte === (number & 255));
 
-describe('what was read over TLS', () => {
-  it('stays as it came for a handler, a caller and a reader of a stream, however long they keep it', async () => {
+describe('data read over TLS', () => {
+  it('stays intact for a handler, a caller and a stream reader, however long they keep it', async () => {
     const [a, b] = await pair();
     const prng = Prng.fromSeed(1);
     const kept: Uint8Array[] = [];
@@ -80,7 +80,7 @@ describe('what was read over TLS', () => {
     for (let i = 0; i < 600; i++) expect(isIntact(all.subarray(i * 500, i * 500 + 500), i)).toBe(true);
   });
 
-  it('would not stay so if the handler had only borrowed it', async () => {
+  it('would not stay intact if the handler had only borrowed it', async () => {
     const [a, b] = await pair();
     const kept: Uint8Array[] = [];
     b.handle(64, (bytes) => void kept.push(bytes), { lent: true });
@@ -92,7 +92,7 @@ describe('what was read over TLS', () => {
     expect(kept.some((bytes, i) => !isIntact(bytes, i))).toBe(true);
   });
 
-  it('is read over for a handler that only borrowed it: small messages and large ones leave no memory behind', async () => {
+  it('reuses its buffer for a borrowing handler: neither small nor large messages leave garbage', async () => {
     const [a, b] = await pair();
     const places = new Set<ArrayBufferLike>();
     let wrong = 0;
@@ -108,7 +108,7 @@ describe('what was read over TLS', () => {
     }
     await expect.poll(() => count).toBe(2000);
     expect(wrong).toBe(0);
-    // Those of the first reads, one to read into, and one or two to gather in.
+    // The buffers of the first reads, one read buffer, and one or two for assembly.
     expect(places.size).toBeLessThan(150);
   });
 
@@ -130,7 +130,7 @@ describe('what was read over TLS', () => {
     expect(numbers).toEqual(sent);
   });
 
-  it('comes in memory of its own where Node has no such parts, or has read ahead', () => {
+  it('gets its own buffer when Node lacks the required internals, or has read ahead', () => {
     const socket = new TLSSocket(new Socket());
     for (const name of ['kBuffer', 'kBufferCb']) {
       const other = new TLSSocket(new Socket());

@@ -33,7 +33,7 @@ async function run(example: string): Promise<unknown[][]> {
 }
 
 test.each(blocks('../README.md', 'ts').map((code, i) => [i + 1, code] as const))(
-  'example %i of the README prints what it says',
+  'README example %i prints its documented output',
   { timeout: 60_000 },
   async (_number, code) => {
     vi.stubEnv('XDG_CACHE_HOME', folder);
@@ -54,7 +54,7 @@ const hasOpenssl = (() => {
 const isCi = process.env['CI'] !== undefined && process.env['CI'] !== '';
 
 test.skipIf(!hasOpenssl && !isCi)(
-  'the certificates that the guide makes with OpenSSL are taken',
+  'the certificates that the guide creates with OpenSSL are accepted',
   async () => {
     const guide = '../../../docs/guides/certificates.md';
     const script = blocks(guide, 'sh').find((block) => block.includes('openssl')) ?? '';

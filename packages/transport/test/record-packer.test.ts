@@ -50,7 +50,7 @@ const { value: anyValue } = fc.letrec<{ value: unknown }>((tie) => ({
   ),
 }));
 
-describe('records are the bytes of released versions', () => {
+describe('records are byte-identical to those of released versions', () => {
   it('for random values', () => {
     const packer = packerOf();
     fc.assert(
@@ -59,27 +59,27 @@ describe('records are the bytes of released versions', () => {
     );
   });
 
-  it('for numbers where their size changes', () => {
+  it('for numbers at encoding size boundaries', () => {
     const edges = around([0, 32, 64, 128, 256, 2 ** 15, 2 ** 16, 2 ** 31, 2 ** 32, 2 ** 53]);
     const bigints = [0n, -1n, 2n ** 63n - 1n, 2n ** 63n, -(2n ** 63n), 2n ** 64n - 1n];
     expectAsReleased([...edges, ...edges.map((edge) => -edge), ...bigints, 0.5, NaN, Infinity, -Infinity]);
     expect(packerOf().unpack(Uint8Array.of(0xca, 0x3f, 0xc0, 0, 0))).toBe(1.5);
   });
 
-  it.each(around([1, 16, 32, 48, 64, 256, 65_536]))('for %i bytes, letters or items', (length) => {
+  it.each(around([1, 16, 32, 48, 64, 256, 65_536]))('for %i bytes, characters or items', (length) => {
     const texts = ['', 'ä', '😀'].map((first) => first.padEnd(length, 'x'));
     const items = Array.from({ length }, (_, i) => i);
     expectAsReleased([...texts, 'ä'.repeat(length), new Uint8Array(length).fill(7)]);
     expectAsReleased({ a: items, b: new Map(items.map((i) => [`k${i}`, i])) });
   });
 
-  it.each(['ä', '中', '😀'])('for a text of %s, wherever the end of a block cuts it', (letter) => {
+  it.each(['ä', '中', '😀'])('for a string of %s, wherever a block boundary splits it', (letter) => {
     for (let before = 16_150; before < 16_400; before++)
       expectAsReleased([new Uint8Array(before), letter.repeat(70), 'behind']);
     for (const first of ['', 'x', 'xx', 'xxx']) expectAsReleased({ a: first + letter.repeat(32_768), b: 1 });
   });
 
-  it('for values that become others', () => {
+  it('for values that are converted to other types', () => {
     class Point {
       a = 1;
     }
@@ -91,18 +91,18 @@ describe('records are the bytes of released versions', () => {
 describe('a packer', () => {
   afterEach(() => void vi.unstubAllGlobals());
 
-  it('keeps each result whole, also one that began in another block', () => {
+  it('keeps each result intact, even one that began in another block', () => {
     const packer = packerOf(true);
     const values = Array.from({ length: 400 }, (_, i) => ({ b: { a: 'x'.repeat(i * 7) }, a: { a: i } }));
     const packed = values.map((value) => (packer.pack('other', true), packer.pack(value, false)));
     expect(packed.map((bytes) => packer.unpack(bytes))).toEqual(values);
   });
 
-  it('takes little more memory for a long text than it has bytes', () => {
+  it('uses little more memory for a long string than its byte length', () => {
     expect(packerOf().pack('x'.repeat(500_000), false).buffer.byteLength).toBeLessThan(550_000);
   });
 
-  it.each([false, true])('goes on after a result was transferred (borrowed: %s)', (isBorrowed) => {
+  it.each([false, true])('still works after a result was transferred (borrowed: %s)', (isBorrowed) => {
     const packer = packerOf();
     const { buffer } = packer.pack({ a: 1 }, isBorrowed);
     structuredClone(buffer, { transfer: [buffer as ArrayBuffer] });
@@ -126,16 +126,16 @@ describe('a packer', () => {
     [2n ** 64n, /64 bits/],
     [{ b: 1 }, /no structure has the fields \["b"\]/],
     [{ a: 1, c: 1 }, /no structure has the fields \["a","c"\]/],
-  ])('refuses %s, which no receiver could read, and goes on', (value, why) => {
+  ])('rejects %s, which no receiver could read, and still works', (value, why) => {
     expect(() => packerOf().pack(value, false)).toThrow(why);
     expectAsReleased({ a: 1 });
   });
 
-  it('refuses a map whose key is a list', () => {
+  it('rejects a map with an array as a key', () => {
     expect(() => packerOf().unpack(Uint8Array.of(0x81, 0x90, 1))).toThrow(/non-string keys/);
   });
 
-  it('writes half a surrogate pair as one replacement character', () => {
+  it('writes a lone surrogate as one replacement character', () => {
     expect(packerOf().unpack(packerOf().pack('a\ud800b', false))).toBe('a\ufffdb');
   });
 
@@ -174,7 +174,7 @@ describe('a packer', () => {
       expect(packer.unpack(packer.pack({ a }, true))).toEqual({ a });
   });
 
-  it('works where no code may be made from text', () => {
+  it('works when code generation from strings is disallowed', () => {
     const refusing = vi.fn(function () {
       throw new EvalError('not here');
     });

@@ -1,4 +1,4 @@
-/** Connections over another node, on real sockets. */
+/** Connections through another node, on real sockets. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { describeError, MetricsRegistry } from '@cluster/core';
@@ -20,7 +20,7 @@ afterEach(async () => {
   for (const server of servers.splice(0)) server.close();
 });
 
-/** Where each node believes the others to be. */
+/** Each node's directory of the other nodes. */
 type Directory = Map<string, Place>;
 
 async function start(
@@ -47,7 +47,7 @@ async function start(
   return transport;
 }
 
-/** Passes on what comes, and keeps it: what a relay sees. */
+/** Forwards and records traffic: what a relay sees. */
 async function recorder(to: Place): Promise<{ readonly place: Place; readonly seen: Uint8Array[] }> {
   const seen: Uint8Array[] = [];
   const server = createServer((from) => {
@@ -65,7 +65,7 @@ async function recorder(to: Place): Promise<{ readonly place: Place; readonly se
   return { place: { host: '127.0.0.1', port: (server.address() as AddressInfo).port }, seen };
 }
 
-/** Nobody listens there. */
+/** An address without a listener. */
 async function closedPort(): Promise<Place> {
   const server = createServer();
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -105,7 +105,7 @@ const ask = async (from: Transport, text: string): Promise<string> =>
   new TextDecoder().decode(await from.request('c', 64, new TextEncoder().encode(text)));
 
 describe('a node that cannot be reached directly', () => {
-  it('is reached over a relay, which cannot read what passes, and directly again when it can be', async () => {
+  it('is reached through a relay, which cannot read the traffic, and directly again once possible', async () => {
     const { a, c, ofA, direct, seen } = await withCutLink();
     expect(await ask(a, 'the secret')).toBe('a: the secret');
     expect(relayTo(a, 'c')).toBe('b');
@@ -122,11 +122,11 @@ describe('a node that cannot be reached directly', () => {
     await until(() => relayTo(a, 'c') === null);
     expect(await ask(a, 'again')).toBe('a: again');
     expect(channel(c, 'a')?.connection?.isRelayed).toBe(false);
-    // The session went on over the new connection.
+    // The session continued over the new connection.
     expect(channel(c, 'a')?.sessionsBegun).toBe(session);
   });
 
-  it('is taken over a relay that is preferred, while the direct path works', async () => {
+  it('is reached through a preferred relay even while the direct path works', async () => {
     const { a, ofA, direct } = await withCutLink();
     ofA.set('c', direct);
     expect(await ask(a, '1')).toBe('a: 1');
@@ -139,7 +139,7 @@ describe('a node that cannot be reached directly', () => {
 });
 
 describe('a relay', () => {
-  it('serves nobody where it is off, and knows its own directory only', async () => {
+  it('serves no peer when disabled, and uses only its own directory', async () => {
     const off = await withCutLink({ relay: false });
     await expect(ask(off.a, '')).rejects.toMatchObject({ fault: 'environment' });
     const { a, ofA } = await withCutLink();
@@ -148,7 +148,7 @@ describe('a relay', () => {
     await expect(a.request('d', 64, new Uint8Array(0))).rejects.toMatchObject({ fault: 'environment' });
   });
 
-  it('tries the second address that its directory has for the node, and says when it reaches none', async () => {
+  it('tries the node’s second address from its directory, and reports when it reaches neither', async () => {
     const [ofA, ofB]: Directory[] = [new Map(), new Map()] as [Directory, Directory];
     const missed: string[] = [];
     const a = await start('a', ofA);
@@ -170,7 +170,7 @@ describe('a relay', () => {
     expect(missed).toEqual(['c', 'c']);
   });
 
-  it('serves no more than it may', async () => {
+  it('serves no more than its limit', async () => {
     const { a, ofA, direct } = await withCutLink({ relaysMax: 1 });
     expect(await ask(a, '1')).toBe('a: 1');
     /** Why a connection to a node without a name is refused. */
@@ -184,7 +184,7 @@ describe('a relay', () => {
       }
     };
     expect(await refusal()).toContain('limit of 1 connections. ');
-    // The place is free again soon after the connection has moved.
+    // The relay slot is free again soon after the connection has moved.
     ofA.set('c', direct);
     await until(() => relayTo(a, 'c') === null);
     let last = '';

@@ -8,7 +8,7 @@ function connected(handshakeMs: number) {
   const roundTrip = new RoundTrip(() => (isPinged = true));
   roundTrip.greeted(0);
   roundTrip.read(nowMs);
-  /** Refreshes a second later, and answers its pings after these delays. @returns the number of pings. */
+  /** Refreshes a second later, and responds to its pings after these delays. @returns the number of pings. */
   const refresh = (delaysMs: readonly number[], isForced = false): number => {
     roundTrip.refresh((nowMs += 1000), isForced);
     let pings = 0;

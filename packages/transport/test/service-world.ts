@@ -25,7 +25,7 @@ export class Service {
     return transport;
   }
 
-  /** Lets so much time pass, and what waits for promises go on in between. */
+  /** Advances time by this much, letting pending promises run in between. */
   async run(ms: number): Promise<void> {
     for (let i = 0; i < ms; i++) {
       this.clock.run(1);

@@ -1,4 +1,4 @@
-/** The promises around the engine, on a network in memory and in virtual time. */
+/** The promise API over the engine, on an in-memory network in virtual time. */
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import type { MessageContext, TransportStream } from '@cluster/transport';
@@ -7,7 +7,7 @@ import { bytes, codeOf, Service } from './service-world.ts';
 describe('a signal', () => {
   const listeners = (signal: AbortSignal): number => getEventListeners(signal, 'abort').length;
 
-  it('is not listened to any more when what it was given to is over, however that came', async () => {
+  it('has its listener removed when the operation ends, however it ends', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b')];
     b.handle(64, (body) => body.slice());
@@ -34,7 +34,7 @@ describe('a signal', () => {
     expect(listeners(signal)).toBe(0);
   });
 
-  it('of a stream is listened to until both have ended and all is read, or it is reset', async () => {
+  it('of a stream is observed until both sides have ended and all data is read, or the stream is reset', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b')];
     b.handleStream(70, async (stream) => {
@@ -49,7 +49,7 @@ describe('a signal', () => {
     ended.end();
     given.reset();
     await service.run(50);
-    // All of it is here, and not read: to abort still gives its place free.
+    // All of it has arrived, but is unread: an abort still frees its slot.
     expect(listeners(signal)).toBe(1);
     expect(await codeOf(reset.read())).toBe('NO');
     expect(await ended.read()).toHaveLength(10);
@@ -61,14 +61,14 @@ describe('a signal', () => {
 describe('a stream', () => {
   const silent = (): Promise<void> => new Promise(() => undefined);
 
-  it('is reset by its signal, or when its time is over: whoever reads or writes hears why, and so does the peer', async () => {
+  it('is reset by its signal or timeout: readers, writers and the peer get the reason', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b')];
     const heard: unknown[] = [];
     b.handleStream(70, (stream, { signal }) => {
       signal.addEventListener('abort', () => heard.push((signal.reason as { code: string }).code));
       void stream.read().then((bytes) => bytes === null && stream.end(), silent);
-      // It hears of that by the signal alone.
+      // It learns of that only from the signal.
       return silent();
     });
     const abort = new AbortController();
@@ -89,7 +89,7 @@ describe('a stream', () => {
     expect([given, late, good].map(({ signal }) => signal.aborted)).toEqual([true, true, false]);
   });
 
-  it('is reset by who leaves its loop or aborts its writer', async () => {
+  it('is reset by leaving its read loop or aborting its writer', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b')];
     const heard: string[] = [];
@@ -112,7 +112,7 @@ describe('a stream', () => {
     expect(a.channels()).toMatchObject([{ streamsOpened: 2, streamsClosed: 2 }]);
   });
 
-  it('goes on when one read or write has waited long enough, and loses nothing', async () => {
+  it('continues without loss when a single read or write times out', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b', { streamBufferBytes: 1024 })];
     let other: TransportStream | null = null;
@@ -125,9 +125,9 @@ describe('a stream', () => {
     const { signal } = abort;
     const waits = [
       codeOf(stream.read({ timeoutMs: 30 })),
-      // Taken: it goes all the same.
+      // Accepted: it is still sent.
       stream.write(bytes(2000), { timeoutMs: 30 }).catch((error: unknown) => error),
-      // Behind it, and taken as well.
+      // Queued after it, and accepted as well.
       stream.write(bytes(1), { signal }).catch((error: unknown) => error),
     ];
     await service.run(20);
@@ -157,7 +157,7 @@ describe('a stream', () => {
 });
 
 describe('ready()', () => {
-  it('ends at its deadline, and with its signal, and nothing of it is left', async () => {
+  it('ends at its deadline or with its signal, and leaks nothing', async () => {
     const service = new Service();
     const [a, b] = [service.start('a', { readyBytes: 1024 }), service.start('b')];
     b.handle(64, () => undefined);
@@ -176,8 +176,8 @@ describe('ready()', () => {
   });
 });
 
-describe('what a reader has not taken', () => {
-  it('is gathered: a thousand pieces of a byte are a few, in order', async () => {
+describe('unread stream data', () => {
+  it('is coalesced: 1,000 one-byte chunks become a few, in order', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b')];
     const got: Uint8Array[] = [];
@@ -202,8 +202,8 @@ describe('what a reader has not taken', () => {
   });
 });
 
-describe('a stream that is opened with a signal that has aborted', () => {
-  it('fails as if it aborted now, and does not look as if it had ended', async () => {
+describe('a stream opened with an already aborted signal', () => {
+  it('fails as if it had just aborted, and does not appear to have ended normally', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b')];
     b.handleStream(70, () => undefined);
@@ -215,7 +215,7 @@ describe('a stream that is opened with a signal that has aborted', () => {
 });
 
 describe("a handler's signal", () => {
-  it('aborts when the transport closes, and of a request that is over already when it is first read', async () => {
+  it('aborts when the transport closes, and is already aborted if first accessed after the request has ended', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b')];
     const contexts: MessageContext[] = [];
@@ -234,7 +234,7 @@ describe("a handler's signal", () => {
 });
 
 describe('a writer', () => {
-  it('may reuse its Buffer immediately, also while the reader takes nothing', async () => {
+  it('may reuse its Buffer immediately, even while the reader is stalled', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b', { streamBufferBytes: 1024 })];
     const got: Uint8Array[] = [];
@@ -256,8 +256,8 @@ describe('a writer', () => {
   });
 });
 
-describe('an argument that is wrong', () => {
-  it('is refused before anything is sent', async () => {
+describe('an invalid argument', () => {
+  it('is rejected before anything is sent', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b')];
     const handled: number[] = [];

@@ -48,7 +48,7 @@ describe('a delivery session', () => {
     expect(session.state).toBe('absent');
   });
 
-  it('has no clock running while it is up, nor when it is over', () => {
+  it('runs no timer while it is up, or after it has ended', () => {
     expect(at('up').timers).toEqual({});
     expect(at('absent').timers).toEqual({});
     const resumed = at('interrupted');

@@ -4,7 +4,7 @@ import { EngineWorld, number, toNumber } from './engine-world.ts';
 
 const type = 64;
 
-it('lets more wait in the socket only for one priority, and while the path delivers it within 32 ms', () => {
+it('buffers more in the socket only for a single priority, and while the path delivers it within 32 ms', () => {
   const world = new EngineWorld();
   const { network } = world;
   const [a, b] = [world.boot('a'), world.boot('b')];
@@ -87,7 +87,7 @@ it.each(['a Critical message', 'a ping', 'the answer to a ping'])(
   },
 );
 
-it('writes a large message in one piece with the acknowledgement that is owed', () => {
+it('writes a large message and the pending acknowledgement in one write', () => {
   const world = new EngineWorld();
   const [a, b] = [world.boot('a'), world.boot('b')];
   a.engine.handle(type, (_bytes, _context, answer) => answer({ ok: true, value: undefined }));
@@ -101,7 +101,7 @@ it('writes a large message in one piece with the acknowledgement that is owed', 
   expect(world.network.writes - writesBefore).toBe(1);
 });
 
-it.each([1, 2, 3, 4])('loses nothing on a path that is fast and slow by turns (seed %i)', (seed) => {
+it.each([1, 2, 3, 4])('loses nothing on a path that alternates between fast and slow (seed %i)', (seed) => {
   const world = new EngineWorld(seed);
   const prng = Prng.fromSeed(seed, 'bursts');
   const [a, b] = [world.boot('a'), world.boot('b')];

@@ -29,7 +29,7 @@ describe('a writer that does not wait', () => {
     expect((await received).equals(Buffer.concat(pieces))).toBe(true);
   });
 
-  it('is refused when too much waits, and its reader does not take a part for the whole', async () => {
+  it('is rejected when too much is queued, and its reader does not mistake truncated data for complete', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b')];
     const read: unknown[] = [];
@@ -44,7 +44,7 @@ describe('a writer that does not wait', () => {
     expect(await codeOf(stream.read())).toBe('TRANSPORT_BACKPRESSURE');
   });
 
-  it('leaves room to other streams, and can go on when the rest has been sent', async () => {
+  it('leaves room for other streams, and can resume when the backlog has been sent', async () => {
     const service = new Service();
     const [a, b] = [
       service.start('a', { streamsQueueBytesMax: 50_000 }),
@@ -66,7 +66,7 @@ describe('a writer that does not wait', () => {
       for (let n = 0; n < 90; n++)
         stream.write(bytes(1000)).catch(() => (refused[i] = (refused[i] ?? 0) + 1));
     await service.run(10);
-    // Each may have four fifths of what the others have left.
+    // Each stream may use four fifths of what the earlier ones have left.
     expect(refused).toEqual([49, 81, 87]);
     open();
     await service.run(1000);
@@ -78,7 +78,7 @@ describe('a writer that does not wait', () => {
     expect((await Promise.all(got)).map(({ length }) => length)).toEqual([41_007, 9007, 3007]);
   });
 
-  it('is no reason for the process to end when the stream is gone', async () => {
+  it('does not crash the process when the stream is gone', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b')];
     const unhandled: unknown[] = [];
@@ -100,7 +100,7 @@ describe('a writer that does not wait', () => {
 });
 
 describe('a handler that returns', () => {
-  it('has ended its side, and needs no more of the other', async () => {
+  it('ends its side of the stream, and stops reading', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b', { streamsMax: 2 })];
     b.handleStream(70, async (stream) => {
@@ -212,7 +212,7 @@ describe('an iterator that is waiting for data', () => {
   });
 });
 
-describe('a reader that has enough', () => {
+describe('a reader that stops reading', () => {
   it('still finishes what it writes, and its peer stops writing', async () => {
     const service = new Service();
     const [a, b] = [service.start('a'), service.start('b')];
@@ -244,7 +244,7 @@ describe('a reader that has enough', () => {
 class End {
   readonly written: { readonly bytes: Uint8Array; isRefused: boolean }[] = [];
   readonly read: Uint8Array[] = [];
-  /** Why it reads no more: `null` is the end. */
+  /** Why it stopped reading: `null` is the normal end. */
   readOver: unknown = undefined;
   hasEnded = false;
   hasReset = false;
@@ -277,7 +277,7 @@ class End {
     const entry = { bytes: numbered(this.written.length, length), isRefused: this.hasEnded };
     this.written.push(entry);
     return this.stream.write(entry.bytes, options).catch(({ code, retry }: ClusterError) => {
-      // Everything else was taken, and arrives unless the stream breaks.
+      // Everything else was accepted, and arrives unless the stream breaks.
       entry.isRefused ||= code === 'TRANSPORT_BACKPRESSURE' && retry === 'safe';
     });
   }
@@ -302,7 +302,7 @@ describe('streams that are written, ended, cancelled and reset in any order', ()
     { weight: 2, arbitrary: fc.record({ do: fc.constant('reset'), side, length: fc.constant(0) }) },
   );
 
-  it('bring what was written, in order, up to a point that the writer is told', async () => {
+  it('deliver what was written, in order, up to a point that is reported to the writer', async () => {
     const seen = new Set<unknown>();
     const run = async (steps: readonly { do: string; side: boolean; length: number }[]): Promise<void> => {
       const service = new Service();
@@ -361,7 +361,7 @@ describe('streams that are written, ended, cancelled and reset in any order', ()
       arrives(far, near);
       for (const end of [near, far]) {
         seen.add(end.readOver);
-        // Nobody has given anything up, so all of it is here; or the last write was refused, and both know.
+        // Neither side aborted, so all of it has arrived; or the last write was rejected, and both sides know.
         expect(isBroken || end.readOver === null || end.readOver === 'TRANSPORT_BACKPRESSURE').toBe(true);
         expect(end.readOver).not.toBeUndefined();
       }

@@ -16,13 +16,13 @@ function windows(changes: Partial<StreamWindowLimits> = {}): StreamWindows {
   return shared;
 }
 
-/** The peer sends all that it may, and half of the window is read; what the peer is told `ms` after the last time. */
+/** The peer sends all that it may, and half of the window is read; the grant that the peer gets `ms` after the previous one. */
 class Reading {
   readonly window: StreamWindow;
   #nowMs = 0;
-  /** The window would have taken that, and not a byte more, each time. */
+  /** The window would have accepted exactly that much each time. */
   isHeldToIt = true;
-  /** What the peer may still send, by what it was told. */
+  /** What the peer may still send, according to its grants. */
   credit: number;
 
   constructor(shared: StreamWindows) {
@@ -47,14 +47,14 @@ class Reading {
   }
 }
 
-describe('the window of a stream', () => {
-  it('doubles where half of it is read within two round trips and a turn, however large it is by then', () => {
+describe('a stream’s window', () => {
+  it('doubles when half of it is read within two round trips and an event-loop turn, at any size', () => {
     expect(new Reading(windows()).halves(21, 22, 21, 21, 60, 21)).toEqual([
       2000, 2000, 4000, 8000, 8000, 16_000,
     ]);
   });
 
-  it('stays where no round trip is known, and where another path has none yet', () => {
+  it('stays unchanged while no round-trip time is known, also on a new path', () => {
     expect(new Reading(new StreamWindows(limits)).halves(0, 0)).toEqual([1000, 1000]);
     const shared = windows();
     const reading = new Reading(shared);
@@ -63,18 +63,18 @@ describe('the window of a stream', () => {
     expect(reading.halves(1)).toEqual([2000]);
   });
 
-  it('has a bound, and begins no smaller than it is told to', () => {
+  it('has a maximum, and starts no smaller than configured', () => {
     expect(new Reading(windows({ streamBufferBytesMax: 3000 })).halves(1, 1, 1)).toEqual([2000, 3000, 3000]);
     expect(new Reading(windows({ streamBufferBytesMax: 500 })).halves(1, 1)).toEqual([1000, 1000]);
   });
 
-  it('is halved where half of it takes eight times as long as would make it grow, down to what it was at first', () => {
+  it('is halved when reading half of it takes eight times the growth threshold, down to its initial size', () => {
     const reading = new Reading(windows());
     expect(reading.halves(1, 1, 168, 169, 500, 500)).toEqual([2000, 4000, 4000, 2000, 1000, 1000]);
     expect(reading.isHeldToIt).toBe(true);
   });
 
-  it('is granted as what was read and what it has grown by; while it shrinks, less than was read', () => {
+  it('grants the bytes read plus its growth, and less than was read while it shrinks', () => {
     const window = new StreamWindow(windows(), 0);
     window.received(1000);
     window.consume(600);
@@ -86,7 +86,7 @@ describe('the window of a stream', () => {
     expect(window.grant(501)).toEqual({ consumedBytes: 500, roomBytes: 1500 });
   });
 
-  it('is not judged by a grant that came before half of it was read', () => {
+  it('is not resized by a grant sent before half of it was read', () => {
     const window = new StreamWindow(windows(), 0);
     window.received(1000);
     window.consume(100);
@@ -95,16 +95,16 @@ describe('the window of a stream', () => {
   });
 });
 
-describe('the windows of all streams of a peer', () => {
+describe('the stream windows of one peer', () => {
   const reach = (reading: Reading): number | undefined => reading.halves(1, 1, 1, 1, 1, 1, 1).at(-1);
 
-  it('grow by half of what all may have, and no more', () => {
+  it('together grow by at most half of the shared limit', () => {
     const shared = windows({ streamBufferBytesMax: 100_000 });
     expect(reach(new Reading(shared))).toBe(21_000);
     expect(shared.grownBytes).toBe(20_000);
   });
 
-  it('share that alike: who has more gives it back while it reads', () => {
+  it('share that growth fairly: a stream with more returns it as it reads', () => {
     const shared = windows({ streamBufferBytesMax: 100_000 });
     const [first, second] = [new Reading(shared), new Reading(shared)];
     reach(first);
@@ -115,7 +115,7 @@ describe('the windows of all streams of a peer', () => {
     expect(shared.grownBytes).toBe(20_000);
   });
 
-  it('have again what one had that is over', () => {
+  it('reclaim the share of a closed stream', () => {
     const shared = windows();
     const [first, second] = [new Reading(shared), new Reading(shared)];
     reach(first);
@@ -124,7 +124,7 @@ describe('the windows of all streams of a peer', () => {
     expect(reach(second)).toBe(16_000);
   });
 
-  it('count the shortest round trip of ten seconds, one at a time and not all the time', () => {
+  it('use the minimum round-trip time of ten seconds, sampled one at a time and intermittently', () => {
     const shared = new StreamWindows(limits);
     const sample = (atMs: number, ms: number): number | null => {
       expect(shared.times(atMs)).toBe(true);
@@ -138,7 +138,7 @@ describe('the windows of all streams of a peer', () => {
     expect([sample(10_200, 20)]).toEqual([20]);
   });
 
-  it('are due when half of what all may have was read and not announced', () => {
+  it('are due for an update when half of the shared limit was read and not announced', () => {
     const shared = windows();
     const due: boolean[] = [];
     const open = Array.from({ length: 41 }, () => new StreamWindow(shared, 0));

@@ -22,7 +22,7 @@ interface Path {
   readonly flood: () => ByteStream;
 }
 
-/** From `a` to `b`, 60 ms there and back. */
+/** From `a` to `b`, with a 60 ms round trip. */
 function path(bytesPerMs: number, options: BootOptions = {}): Path {
   const world = new EngineWorld();
   Object.assign(world.network, { latencyMs: 30, isDeep: true, bytesPerMs });
@@ -64,18 +64,18 @@ const windowsAt = ({ engine }: Booted): readonly number[] =>
   engine.channels()[0]?.streams.map(({ windowBytes }) => windowBytes) ?? [];
 
 describe('one stream on a path of 60 ms that carries 50 MB/s', () => {
-  it('fills it, because its window grows with what it carries in a round trip', () => {
+  it('fills the path, because its window grows with the bandwidth-delay product', () => {
     const stage = path(50_000);
     stage.flood();
     stage.world.run(2000);
     expect(rate(stage, 500)).toBeGreaterThan(48);
     expect(windowsAt(stage.b)[0]).toBeGreaterThan(4 * atFirst);
     expect(windowsAt(stage.b)[0]).toBeLessThanOrEqual(max);
-    // Who only reads has measured it by what it grants.
+    // A side that only reads has measured it through its grants.
     expect(stage.b.engine.channels()[0]?.roundTripMs).toBeCloseTo(60, -1);
   });
 
-  it('carries a window each round trip where it may not grow', () => {
+  it('carries one window per round trip if the window cannot grow', () => {
     const stage = path(50_000, { streamBufferBytesMax: atFirst });
     stage.flood();
     stage.world.run(1000);
@@ -83,7 +83,7 @@ describe('one stream on a path of 60 ms that carries 50 MB/s', () => {
     expect(windowsAt(stage.b)).toEqual([atFirst]);
   });
 
-  it('measures the other path after a reconnect, and fills that', () => {
+  it('measures the new path after a reconnect, and fills it', () => {
     const stage = path(50_000);
     stage.world.network.latencyMs = 1;
     stage.flood();
@@ -98,7 +98,7 @@ describe('one stream on a path of 60 ms that carries 50 MB/s', () => {
 });
 
 describe('a window', () => {
-  it('stays as it is where less is sent than it carries', () => {
+  it('stays unchanged when it is not fully used', () => {
     const { world, a, b, readers } = path(50_000);
     const stream = a.engine.streams.open('b', type, silent);
     for (let i = 0; i < 30; i++) {
@@ -107,11 +107,11 @@ describe('a window', () => {
     }
     expect(total(readers)).toBe(30 * piece.length);
     expect(windowsAt(b)).toEqual([atFirst]);
-    // A grant is acknowledged at once, though nothing else is to be said.
+    // A grant is acknowledged immediately, although there is nothing else to send.
     expect(b.engine.channels()[0]?.roundTripMs).toBeCloseTo(60, -1);
   });
 
-  it('does not grow of a stream that nobody reads, and one that has grown leaves half of all room to others', () => {
+  it('does not grow for an unread stream, and a grown one leaves half of the shared limit to other streams', () => {
     const stage = path(50_000);
     const { world, b, readers, flood } = stage;
     flood();
@@ -130,7 +130,7 @@ describe('a window', () => {
     expect(grown).toBeLessThanOrEqual(max);
   });
 
-  it('of each stream is as large where several want more than there is, and nobody is passed over', () => {
+  it('is equal for all streams that compete for the shared limit, and none starves', () => {
     const stage = path(50_000);
     const { world, b, readers, flood } = stage;
     flood();
@@ -146,8 +146,8 @@ describe('a window', () => {
   });
 });
 
-describe('the room of all streams', () => {
-  it('comes back though none of them has read half of its own', () => {
+describe('the shared stream window', () => {
+  it('is replenished even if no stream has read half of its own window', () => {
     const { world, a, readers } = path(Infinity);
     for (let i = 0; i < 200; i++) a.engine.streams.open('b', type, silent).write(new Uint8Array(120_000));
     world.run(1000);
@@ -155,7 +155,7 @@ describe('the room of all streams', () => {
   });
 });
 
-describe('streams that have much to send', () => {
+describe('streams with a large backlog', () => {
   /** Twenty of them, and what `begin` makes of the time. */
   function behindTwenty(begin: (stage: Path) => void): number {
     const stage = path(5000);
@@ -170,21 +170,21 @@ describe('streams that have much to send', () => {
     stage.world.run(2000);
     return ms;
   }
-  /** Of the queue, what is under way, and the way. */
+  /** The delay of the queue, the data in flight, and the path. */
   const aheadMs = 524_288 / 5000 + 2 * 60 + 40;
 
-  it('wait outside the queue, so that a message of their priority is behind little of them', () => {
+  it('wait outside the queue, so that little of their data delays a message of the same priority', () => {
     const ms = behindTwenty(({ a }) => void a.engine.post('b', 64, new Uint8Array(10), 'Normal'));
     expect(ms).toBeLessThan(aheadMs);
   });
 
-  it('send a piece each in turn, so that another is behind a few of them', () => {
+  it('send one chunk each, round-robin, so that another stream waits behind only a few', () => {
     const ms = behindTwenty(({ a }) => {
       const stream = a.engine.streams.open('b', 71, silent);
       stream.write(new Uint8Array(40_000));
       stream.end();
     });
-    // Its two pieces wait for a turn each.
+    // Its two chunks each wait for one round.
     expect(ms).toBeLessThan(aheadMs + (2 * 21 * 32_768) / 5000);
   });
 
@@ -192,7 +192,7 @@ describe('streams that have much to send', () => {
     ['Critical', 'messages'],
     ['Normal', 'messages'],
     ['Critical', 'streams'],
-  ])('do not wait for what is less urgent: %s, behind %s of Low', (priority, what) => {
+  ])('do not wait for lower priorities: %s, behind %s of Low', (priority, what) => {
     const { world, a, b } = path(5000);
     let ms = Infinity;
     b.engine.handle(64, (_bytes, _context, done) => done({ ok: true, value: undefined }));
@@ -217,7 +217,7 @@ describe('streams that have much to send', () => {
     expect(ms - startedMs).toBeLessThan(600);
   });
 
-  it('are never passed over, though more than fit into the queue', () => {
+  it('never starve, even if there are more than fit into the queue', () => {
     const { world, readers, flood } = path(5000);
     for (let i = 0; i < 60; i++) flood();
     world.run(5000);

@@ -5,7 +5,7 @@ import { MachineDriver } from './machine-driver.ts';
 
 const refusal = { code: 'WHY', reason: 'because' };
 
-/** Where these events lead, and what is done on the way. */
+/** The state after these events, and the actions performed. */
 function after(...events: StreamEvent[]): { state: string; done: string[]; why: unknown } {
   const driver = new MachineDriver(streamMachine, undefined);
   const done = driver.send(...events);

@@ -17,7 +17,7 @@ const patient = { retriesMax: 1000, dialAttemptsMax: 1000, backoffMaxMs: 200 };
 const pattern = (length: number, salt: number): Uint8Array =>
   Uint8Array.from({ length }, (_, i) => (i * 31 + (i >> 8) + salt) & 255);
 
-/** One end: what it has heard, and whether it takes what comes. */
+/** One end: what it has received, and whether it consumes incoming data. */
 class End {
   readonly got: Uint8Array[] = [];
   stream: ByteStream | null = null;
@@ -40,7 +40,7 @@ class End {
     onDrain: () => void this.drains++,
   };
 
-  /** Writes piece by piece, as there is room, then ends. */
+  /** Writes chunk by chunk, as the window allows, then ends. */
   send(bytes: Uint8Array, pieceBytes = 10_000): void {
     let at = 0;
     const more = (): void => {
@@ -124,7 +124,7 @@ describe('a stream', () => {
     expect([far.ended, far.error, near.error]).toEqual([true, null, null]);
   });
 
-  it('holds its writer back while nobody reads it, and no other stream', () => {
+  it('applies backpressure to its writer while it is unread, without blocking other streams', () => {
     const { world, a, accepted, open } = stage({
       a: { streamsQueueBytesMax: 262_144 },
       b: { streamBufferBytes: 65_536 },
@@ -151,7 +151,7 @@ describe('a stream', () => {
     expect(near.drains).toBe(1);
   });
 
-  it('shares a bound with all others of its peer', () => {
+  it('shares a limit with all other streams of its peer', () => {
     const bounds = { streamBufferBytes: 65_536, streamsBufferBytes: 131_072 };
     const { world, accepted, open } = stage({ b: bounds });
     const near = [open(), open(), open(), open()];
@@ -168,7 +168,7 @@ describe('a stream', () => {
     expect(accepted.map(({ bytes }) => bytes)).toEqual([65_536, 65_536, 65_536, 65_536]);
   });
 
-  it('is one of at least a hundred by default; more than the peer takes are refused', () => {
+  it('can be one of at least 100 by default; streams above the peer’s limit are rejected', () => {
     const { world, a, accepted, open } = stage();
     const near = Array.from({ length: 256 }, () => open());
     world.run(100);
@@ -177,7 +177,7 @@ describe('a stream', () => {
     world.run(500);
     expect(accepted).toHaveLength(256);
     for (const end of accepted) expect(Buffer.compare(end.whole, pattern(5000, 7))).toBe(0);
-    // One ended on both sides makes room for another.
+    // A stream ended on both sides frees a slot for another.
     nth(accepted).stream?.end();
     world.run(100);
     open();
@@ -186,29 +186,32 @@ describe('a stream', () => {
     expect(a.engine.peers()).toMatchObject([{ streams: 256 }]);
   });
 
-  it.each(['ended', 'reset'])('that is %s because its session is over says nothing to the next', (how) => {
-    const { world, a, b, accepted, open } = stage();
-    const near = open();
-    near.stream?.write(pattern(1000, 1));
-    world.run(100);
-    // A call hears of it before the stream does, and its caller gives up both.
-    a.engine.call('b', type, new Uint8Array(1), { timeoutMs: 60_000 }, () => {
-      if (how === 'ended') near.stream?.end();
-      else near.stream?.reset();
-    });
-    b.engine.handle(type, () => undefined);
-    world.run(1);
-    b.kill();
-    const next = world.boot('b');
-    next.engine.streams.handle(type, () => new End().handlers);
-    world.run(5000);
-    expect(accepted).toHaveLength(1);
-    expect(near.error?.code).toBe(how === 'ended' ? 'TRANSPORT_SESSION_LOST' : undefined);
-    expect(a.events.map(({ type: what }) => what)).toEqual(['up', 'down', 'up']);
-    expect(next.metrics.value('frames_rejected', { reason: 'stream' })).toBe(0);
-  });
+  it.each(['ended', 'reset'])(
+    'that is %s because its session ended sends nothing in the next session',
+    (how) => {
+      const { world, a, b, accepted, open } = stage();
+      const near = open();
+      near.stream?.write(pattern(1000, 1));
+      world.run(100);
+      // A call learns of it before the stream does, and its caller cancels both.
+      a.engine.call('b', type, new Uint8Array(1), { timeoutMs: 60_000 }, () => {
+        if (how === 'ended') near.stream?.end();
+        else near.stream?.reset();
+      });
+      b.engine.handle(type, () => undefined);
+      world.run(1);
+      b.kill();
+      const next = world.boot('b');
+      next.engine.streams.handle(type, () => new End().handlers);
+      world.run(5000);
+      expect(accepted).toHaveLength(1);
+      expect(near.error?.code).toBe(how === 'ended' ? 'TRANSPORT_SESSION_LOST' : undefined);
+      expect(a.events.map(({ type: what }) => what)).toEqual(['up', 'down', 'up']);
+      expect(next.metrics.value('frames_rejected', { reason: 'stream' })).toBe(0);
+    },
+  );
 
-  it('is one of 65,535 where both sides allow so many, and each carries bytes', () => {
+  it('can be one of 65,535 if both sides allow that many, and each carries bytes', () => {
     const world = new EngineWorld(1);
     const streamsMax = 65_535;
     const [a, b] = [world.boot('a', { streamsMax }), world.boot('b', { streamsMax })];
@@ -224,7 +227,7 @@ describe('a stream', () => {
     expect(() => a.engine.streams.open('b', type, silent)).toThrow(/open streams is reached/);
   });
 
-  it('is refused by a peer that takes fewer than this side could know', () => {
+  it('is rejected by a peer whose limit is lower than this side could know', () => {
     const { world, b, accepted, open } = stage({ b: { streamsMax: 2 } });
     const near = [open(), open(), open()];
     world.run(100);
@@ -237,7 +240,7 @@ describe('a stream', () => {
     expect(b.metrics.value('streams_refused', { reason: 'too_many_streams' })).toBe(1);
   });
 
-  it('that is over keeps its place until it has been read', () => {
+  it('that has ended keeps its slot until it has been read', () => {
     const { world, accepted, open } = stage({ b: { streamsMax: 1 } });
     open().send(pattern(1000, 1));
     world.run(2);
@@ -253,7 +256,7 @@ describe('a stream', () => {
     expect(accepted).toHaveLength(2);
   });
 
-  it('is reset from either side, and the other learns the reason', () => {
+  it('can be reset from either side, and the other side gets the reason', () => {
     const { world, a, b, accepted, open } = stage();
     const near = [open(), open()];
     world.run(20);
@@ -266,12 +269,12 @@ describe('a stream', () => {
     expect(nth(accepted).error?.code).toBe('MINE');
     expect(near[1]?.error).toMatchObject({ code: 'THEIRS', retry: 'unsafe' });
     expect([a, b].map(({ metrics }) => metrics.value('streams_open'))).toEqual([0, 0]);
-    // What was on its way when it was reset breaks nothing.
+    // Data in flight during the reset breaks nothing.
     expect([a, b].flatMap(({ events }) => events.map((event) => event.type))).toEqual(['up', 'up']);
     expect(() => near[0]?.stream?.write(new Uint8Array(1))).toThrow(/has ended or was reset/);
   });
 
-  it('of a type that nobody takes, or of a role that may not, is refused by name', () => {
+  it('of a type without a handler, or from an unauthorised role, is rejected with a specific error', () => {
     const { world, a, b } = stage();
     b.engine.streams.handle(71, () => new End().handlers, { roles: ['client'] });
     b.engine.streams.handle(72, () => new End().handlers, { limit: { perSecond: 1, burst: 1 } });
@@ -293,7 +296,7 @@ describe('a stream', () => {
     ]);
   });
 
-  it('ends with its session, and what it had queued goes to no other', () => {
+  it('ends with its session, and its queued data is not sent in another', () => {
     const { world, a, b, accepted, open } = stage({ a: patient });
     const near = open();
     world.run(20);
@@ -315,7 +318,7 @@ describe('a stream', () => {
     expect(a.events.at(-1)?.type).toBe('up');
   });
 
-  it('whose handler throws is reset, and nothing else suffers', () => {
+  it('whose handler throws is reset, and nothing else is affected', () => {
     const { world, a, b, open } = stage();
     b.engine.streams.handle(74, (stream) => ({
       onData: () => {
@@ -334,7 +337,7 @@ describe('a stream', () => {
     expect([other.error, b.events.length]).toEqual([null, 1]);
   });
 
-  it('is opened in its own priority: one of another may overtake it', () => {
+  it('is opened at its own priority, so a stream of another priority may overtake it', () => {
     const { world, accepted, a } = stage();
     for (const priority of ['Low', 'Normal', 'High', 'Critical'] as const) {
       const end = new End();
@@ -361,8 +364,8 @@ describe('a stream', () => {
   });
 });
 
-describe('a peer that says goodbye', () => {
-  it('finishes the streams it has taken, and takes no more', () => {
+describe('a peer that shuts down gracefully', () => {
+  it('finishes the streams that it has accepted, and accepts no more', () => {
     const { world, a, b, accepted, open } = stage();
     const taken = open();
     world.run(20);
@@ -378,7 +381,7 @@ describe('a peer that says goodbye', () => {
     expect(a.events.at(-1)).toMatchObject({ type: 'down', reason: 'TRANSPORT_PEER_LEFT' });
   });
 
-  it('says which it has not taken, and does not wait for one that is on its way', () => {
+  it('reports which streams it has not accepted, and does not wait for one in flight', () => {
     const { world, a, b, accepted, open } = stage();
     const taken = open();
     world.run(20);
@@ -394,7 +397,7 @@ describe('a peer that says goodbye', () => {
     expect(a.events.at(-1)).toMatchObject({ type: 'down', reason: 'TRANSPORT_PEER_LEFT' });
   });
 
-  it('waits for them until its deadline and no longer', () => {
+  it('waits for its streams until its deadline and no longer', () => {
     const { world, b, accepted, open } = stage({ b: { drainTimeoutMs: 500 } });
     const near = open();
     world.run(20);
@@ -412,7 +415,7 @@ describe('a peer that says goodbye', () => {
   });
 });
 
-describe('hostile frames of streams', () => {
+describe('hostile stream frames', () => {
   const bounds = { streamBufferBytes: 2048, streamsMax: 4, resumeTimeoutMs: 100 };
   const frame = (
     frameType: number,
@@ -422,7 +425,7 @@ describe('hostile frames of streams', () => {
     payload = 0,
   ): Uint8Array => {
     const bytes = new Uint8Array(16 + payload);
-    // Numbers end in their priority: Normal.
+    // The low bits of a stream ID are its priority: Normal.
     writeHeader(bytes, 0, payload, frameType, 2, typeId, stream * 4 + 2, sequence);
     return bytes;
   };
@@ -432,7 +435,7 @@ describe('hostile frames of streams', () => {
     return bytes;
   };
 
-  /** `x` says this to `b`, and acknowledges nothing. */
+  /** `x` sends this to `b`, and acknowledges nothing. */
   function say(
     { world }: Pick<Stage, 'world'>,
     frames: readonly Uint8Array[],
@@ -487,14 +490,14 @@ describe('hostile frames of streams', () => {
       'stream',
       [frame(open, 1, type, 1), frame(data, 2, 1, 1)],
     ],
-  ])('%s: ends the connection, counted as %s', (_what, reason, frames) => {
+  ])('%s: closes the connection, counted as %s', (_what, reason, frames) => {
     const b = attack(...frames);
     expect(b.metrics.value('frames_rejected', { reason })).toBe(1);
     expect(b.events.map((event) => event.type)).toEqual(['up', 'down']);
     expect(b.metrics.value('streams_open')).toBe(0);
   });
 
-  it('that a stream is not read any more, again and again, ends our direction once', () => {
+  it('that repeatedly signal stop-reading end our direction only once', () => {
     const stops = Array.from({ length: 100 }, (_, i) => frame(stop, i + 2, 1, 1));
     const b = attack(frame(open, 1, type, 1), ...stops);
     expect(b.events.map((event) => event.type)).toEqual(['up']);
@@ -502,7 +505,7 @@ describe('hostile frames of streams', () => {
     expect(b.engine.peers()).toMatchObject([{ streams: 1, queued: 0, unacknowledged: 1 }]);
   });
 
-  it('a flood of opens and resets: no more are open than may be, and the connection stays', () => {
+  it('a flood of opens and resets stays within the stream limit, and the connection stays open', () => {
     const frames: Uint8Array[] = [];
     for (let i = 1; i <= 2000; i++) {
       frames.push(frame(open, frames.length + 1, type, i));
@@ -535,7 +538,7 @@ describe('hostile frames of streams', () => {
     const waiting = (): number =>
       b.engine.peers().reduce((sum, { queued, unacknowledged }) => sum + queued + unacknowledged, 0);
     expect(waiting()).toBe(0);
-    // Going on with the session is not to be had: what comes is of another, and nothing of the last one waits.
+    // The session cannot be resumed: new frames belong to another one, and nothing from the last one stays queued.
     for (let round = 0; round < 5; round++) {
       say(staged, flood, { sessionId: 'p1', proposedId: `p${round + 2}` });
       expect(waiting()).toBe(0);
@@ -545,10 +548,10 @@ describe('hostile frames of streams', () => {
     expect(b.metrics.value('streams_open')).toBe(0);
   });
 
-  it('a flood of ends and grants of room that are never acknowledged, too', () => {
+  it('so does a flood of ends and window grants that are never acknowledged', () => {
     const staged = stage({ b: { ...bounds, controlFramesMax: 64 } });
     const { b } = staged;
-    // Answers the end with its own.
+    // Responds to the end by ending its own side.
     b.engine.streams.handle(71, (stream) => ({
       onData: (bytes) => stream.consume(bytes.length),
       onEnd: () => stream.end(),
@@ -567,7 +570,7 @@ describe('hostile frames of streams', () => {
     expect(b.metrics.value('frames_rejected', { reason: 'control_flood' })).toBe(2);
   });
 
-  it('a flood of opens and resets starts no more handlers than streams may be open, and leaving wins no others', () => {
+  it('a flood of opens and resets starts no more handlers than the stream limit, even after disconnecting', () => {
     const staged = stage({ b: bounds });
     const { world, b } = staged;
     const running = new Set<ByteStream>();
@@ -576,7 +579,7 @@ describe('hostile frames of streams', () => {
       started++;
       stream.attended();
       running.add(stream);
-      // It does not listen to resets.
+      // It ignores resets.
       return new End().handlers;
     });
     for (let round = 1; round <= 5; round++) {
@@ -584,7 +587,7 @@ describe('hostile frames of streams', () => {
       for (let i = 1; i <= 100; i++) frames.push(frame(open, 2 * i - 1, 71, i), frame(reset, 2 * i, 1, i));
       say(staged, frames, { proposedId: `p${round}`, bootId: `x${round}` }, 'client');
       expect([started, running.size]).toEqual([4, 4]);
-      // The first two sessions are followed by others at once; after the others it is forgotten.
+      // The first two sessions are replaced immediately; after the later ones, the peer is forgotten.
       if (round < 3) continue;
       world.network.cutAll();
       world.run(60_000);
@@ -597,7 +600,7 @@ describe('hostile frames of streams', () => {
     expect(started).toBe(5);
   });
 
-  it('bytes over the bound of all streams end the connection, whatever each of them may have', () => {
+  it('bytes above the shared stream limit close the connection, whatever the per-stream windows allow', () => {
     const staged = stage({ b: { ...bounds, streamsBufferBytes: 4096 } });
     staged.b.engine.streams.handle(71, () => new End().handlers);
     const opens = [1, 2, 3].map((id) => frame(open, id, 71, id));
@@ -609,7 +612,7 @@ describe('hostile frames of streams', () => {
     expect(staged.b.events.at(-1)?.type).toBe('down');
   });
 
-  it('bytes of streams that are over and not read keep others out when they are as many as all may have', () => {
+  it('unread bytes of ended streams block new streams once they fill the shared limit', () => {
     const staged = stage({ b: { ...bounds, streamsBufferBytes: 4096 } });
     const held: ByteStream[] = [];
     staged.b.engine.streams.handle(71, (stream) => {

@@ -5,7 +5,7 @@ import { Transport } from '@cluster/transport';
 import { TlsStreams } from '@cluster/transport/node';
 import { TestAuthority } from './certificates.ts';
 
-it('a transport put together by hand takes its certificate as it is', async () => {
+it('a manually assembled transport accepts its certificate as it is', async () => {
   const authority = await TestAuthority.create();
   const addresses = new Map<string, Address>();
   const make = async (nodeId: string): Promise<Transport> => {

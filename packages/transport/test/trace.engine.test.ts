@@ -1,4 +1,4 @@
-/** A message's place in a distributed trace, and the counters of what went where. */
+/** Trace context propagation, and traffic counters. */
 import { describe, expect, it } from 'vitest';
 import type { EngineContext } from '@cluster/transport/internal';
 import { readTrace, withTrace } from '../src/wire/trace-context.ts';
@@ -41,15 +41,15 @@ describe('a trace context', () => {
     ['without a parent', traceparent.replace('00f067aa0ba902b7', '0'.repeat(16))],
     ['cut short', traceparent.slice(0, -1)],
     ['with more behind it', `${traceparent}-00`],
-  ])('%s is none', (_what, text) => {
+  ])('%s is not a valid one', (_what, text) => {
     expect(withTrace(text, new Uint8Array(0))).toBeNull();
   });
 
-  it('of a peer that is not valid is none either', () => {
+  it('from a peer is ignored if it is invalid', () => {
     expect(readTrace(new Uint8Array(25))).toBeUndefined();
   });
 
-  it('comes with messages and requests, large ones too, and with no other', () => {
+  it('arrives with its message or request, large ones too, and with no other', () => {
     const { world, a, seen } = stage();
     const large = new Uint8Array(150_000).fill(9);
     const answers: number[] = [];
@@ -73,7 +73,7 @@ describe('a trace context', () => {
     expect(answers).toEqual([5]);
   });
 
-  it('comes with a stream, also one that is opened while there is no connection, and with no other', () => {
+  it('arrives with its stream, even one opened without a connection, and with no other', () => {
     const { world, a, b } = stage();
     const quiet = { onData: () => undefined, onEnd: () => undefined, onReset: () => undefined };
     const opened: (string | undefined)[] = [];
@@ -92,7 +92,7 @@ describe('a trace context', () => {
     expect(opened).toEqual([traceparent, undefined, undefined, traceparent]);
   });
 
-  it('is counted with its message: what was charged for it is given back', () => {
+  it('is charged with its message, and its credit is returned', () => {
     const { world, a } = stage();
     for (let i = 0; i < 2000; i++) {
       a.engine.post('b', type, number(i), 'Normal', traceparent);
@@ -103,8 +103,8 @@ describe('a trace context', () => {
   });
 });
 
-describe('the counters of a peer', () => {
-  it('say what has gone each way, when, and how often it was connected', () => {
+describe('per-peer counters', () => {
+  it('report traffic in each direction, its timestamps, and the number of connects', () => {
     const { world, a, b } = stage();
     a.engine.call('b', type, number(1), {}, () => undefined);
     world.run(100);
@@ -150,7 +150,7 @@ describe('the counters of a peer', () => {
     ]);
   });
 
-  it('show what is not read: of a priority, and of a stream', () => {
+  it('report unread data per priority and per stream', () => {
     const { world, a, b } = stage();
     b.engine.handle(65, () => undefined);
     a.engine.post('b', 65, new Uint8Array(1000), 'Low');
@@ -191,7 +191,7 @@ describe('the counters of a peer', () => {
     expect(a.engine.channels()).toMatchObject([{ streamsOpened: 2, streamsClosed: 2, streamsBroken: 1 }]);
   });
 
-  it('say what became of calls, and how often a silent connection was asked whether it lives', () => {
+  it('report call outcomes, and the number of keepalive pings', () => {
     const { world, a, b } = stage();
     b.engine.handle(65, () => undefined);
     a.engine.call('b', type, number(1), {}, () => undefined);
@@ -210,7 +210,7 @@ describe('the counters of a peer', () => {
     world.run(10_000);
     expect(a.engine.channels()).toMatchObject([{ callsStarted: 6, callsFailed: 3, lastCallStartedMs: 200 }]);
     const asked = [a, b].map(({ engine }) => engine.channels()[0]?.connection?.keepalivesSent ?? 0);
-    // By whoever has heard nothing for three seconds.
+    // By the side that has received nothing for three seconds.
     expect(Math.max(...asked)).toBeGreaterThanOrEqual(2);
     expect(Math.max(...asked)).toBeLessThanOrEqual(4);
   });

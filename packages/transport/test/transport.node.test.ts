@@ -53,7 +53,7 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (value: Uint8Array): string => new TextDecoder().decode(value);
 
 describe('two nodes over TLS', () => {
-  it('answer each other, each over the one connection', async () => {
+  it('respond to each other over a single connection', async () => {
     const nodes = new Nodes();
     const a = await nodes.start('a');
     const b = await nodes.start('b');
@@ -65,7 +65,7 @@ describe('two nodes over TLS', () => {
     expect(await a.ping('b')).toBeLessThan(1000);
   });
 
-  // A busy connection reads into other memory than a new one.
+  // A busy connection uses a different read buffer than a new one.
   it.each([
     [1, false],
     [100, false],
@@ -129,7 +129,7 @@ describe('calls over TLS', () => {
     );
   });
 
-  it('bring errors, deadlines and aborts to both ends', async () => {
+  it('propagate errors, deadlines and aborts to both ends', async () => {
     const nodes = new Nodes();
     const a = await nodes.start('a');
     const b = await nodes.start('b');
@@ -187,7 +187,7 @@ describe('calls over TLS', () => {
 });
 
 describe('bulk over TLS', () => {
-  it('gets a connection of its own when it crowds the one there is, and keeps its order', async () => {
+  it('gets its own connection when it congests the existing one, and keeps its order', async () => {
     const nodes = new Nodes();
     const options = { bulkConnection: true, bulkAfterBytes: 65_536, bulkAfterMs: 0, readyBytes: 1024 * 1024 };
     const [a, b] = [await nodes.start('a', options), await nodes.start('b', options)];
@@ -238,7 +238,7 @@ describe('streams over TLS', () => {
     expect(a.peers().map(({ streams }) => streams)).toEqual(a.peers().map(() => 0));
   });
 
-  it('end for both sides when one gives up, with its reason', async () => {
+  it('end on both sides when one aborts, with its reason', async () => {
     const nodes = new Nodes();
     const [a, b] = [await nodes.start('a'), await nodes.start('b')];
     const seen: unknown[] = [];
@@ -275,15 +275,15 @@ describe('certificates', () => {
     return { code: (error as { code?: unknown }).code, message: String(error), nodes };
   }
 
-  it('of another authority are refused by name on both sides, whoever looks first', async () => {
+  it('from another CA are rejected with a specific error on both sides, whichever validates first', async () => {
     const foreign = await (await TestAuthority.create('foreign')).issue('a');
-    // The listener does not know the dialler's authority; the dialler knows the listener's.
+    // The listener does not trust the dialler's CA; the dialler trusts the listener's.
     const trusting = { ...foreign, ca: [foreign.ca, authority.ca].flat() };
     const listener = await dial({ tls: trusting });
     expect(listener.code).toBe('TRANSPORT_CERTIFICATE_UNTRUSTED');
     expect(listener.message).toContain('rejected by the peer');
     expect(listener.nodes.metrics.value('connections_rejected', { reason: 'certificate_untrusted' })).toBe(1);
-    // Neither knows the other's.
+    // Neither trusts the other's CA.
     const dialler = await dial({ tls: foreign });
     expect(dialler.code).toBe('TRANSPORT_CERTIFICATE_UNTRUSTED');
     await until(
@@ -292,7 +292,7 @@ describe('certificates', () => {
     );
   });
 
-  it('that have expired are refused by name on both sides', async () => {
+  it('that have expired are rejected with a specific error on both sides', async () => {
     const expired = await authority.issue('a', 'prod', { from: -20, until: -10 });
     // A node would not start with it: its clock is wrong, or it expired while it ran.
     const nodes = new Nodes();
@@ -314,7 +314,7 @@ describe('certificates', () => {
     );
   });
 
-  it('that are not yet valid are refused by name on both sides', async () => {
+  it('that are not yet valid are rejected with a specific error on both sides', async () => {
     const early = await authority.issue('a', 'prod', { from: 10, until: 20 });
     // A node would not start with it unless its own clock were ahead.
     const nodes = new Nodes();
@@ -336,11 +336,11 @@ describe('certificates', () => {
     );
   });
 
-  it('of another node or cluster are refused by name on both sides', async () => {
+  it('of another node or cluster are rejected with a specific error on both sides', async () => {
     const nodes = new Nodes();
     const a = await nodes.start('a');
     const c = await nodes.start('c');
-    // The directory is wrong: at the address of b there is c.
+    // The directory is wrong: c listens at the address of b.
     nodes.addresses.set('b', c.local);
     const error: unknown = await a.request('b', 64, bytes('')).catch((cause: unknown) => cause);
     expect(error).toMatchObject({ code: 'TRANSPORT_IDENTITY_MISMATCH' });
@@ -355,7 +355,7 @@ describe('certificates', () => {
     expect(codecs.code).toBe('TRANSPORT_CODEC_MISMATCH');
   });
 
-  it('of clients let them dial, be answered and be posted to, but not listen', async () => {
+  it('of clients let them dial and receive responses and posts, but not listen', async () => {
     const nodes = new Nodes();
     const b = await nodes.start('b');
     const client = await nodes.start('shell', { bind: null, tls: await authority.client('shell') });
@@ -371,7 +371,7 @@ describe('certificates', () => {
     expect(await codeOf(listening)).toBe('TRANSPORT_IDENTITY_MISMATCH');
   });
 
-  it('of a client may be used by several processes, which are all answered and posted to', async () => {
+  it('of a client may be shared by several processes, which all receive responses and posts', async () => {
     const nodes = new Nodes();
     const b = await nodes.start('b');
     b.handle(64, (_body, { from }) => bytes(from));
@@ -392,7 +392,7 @@ describe('certificates', () => {
     expect(posted.sort()).toEqual(['one', 'two']);
   });
 
-  it('may name the node by DNS where they have no URI, as dialler, listener and client', async () => {
+  it('without a URI may identify the node by DNS name, as dialler, listener and client', async () => {
     const nodes = new Nodes();
     const byDns = (...dnsNames: string[]): Promise<TlsCredentials> =>
       authority.issue('any', 'any', { uris: [], dnsNames: ['localhost', ...dnsNames] });
@@ -409,13 +409,13 @@ describe('certificates', () => {
       expect(await codeOf(nodes.start('c', { tls: await byDns(...names) }))).toMatch(
         names[0] === 'c.node.other' ? /CLUSTER_MISMATCH/ : /IDENTITY_MISMATCH/,
       );
-    // A URI is what counts where there is one.
+    // A URI takes precedence if there is one.
     const both = await authority.issue('e', 'prod', { dnsNames: ['c.node.prod'] });
     expect(await codeOf(nodes.start('c', { tls: both }))).toBe('TRANSPORT_IDENTITY_MISMATCH');
     await nodes.start('e', { tls: both });
   });
 
-  it('are checked before anything listens', async () => {
+  it('are validated before anything listens', async () => {
     const nodes = new Nodes();
     const good = await authority.issue('a');
     const starting: [Partial<StartOptions>, string][] = [
@@ -443,7 +443,7 @@ describe('certificates', () => {
     for (const [options, code] of starting) expect(await codeOf(nodes.start('a', options))).toBe(code);
   });
 
-  it('are read from files, and a missing one is named', async () => {
+  it('are read from files, and a missing file is named in the error', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'transport-'));
     try {
       const good = await authority.issue('a');
@@ -465,8 +465,8 @@ describe('certificates', () => {
   });
 });
 
-describe('certificates that are replaced while all runs', () => {
-  it('carry on with every session, over a change of authority, and cut off who is not certified any more', async () => {
+describe('certificates rotated at runtime', () => {
+  it('keep every session across a CA change, and disconnect peers that are no longer trusted', async () => {
     const nodes = new Nodes();
     const [next, soon] = [await TestAuthority.create('next'), { backoffMinMs: 20, backoffMaxMs: 100 }];
     const [a, b, c] = [
@@ -500,23 +500,23 @@ describe('certificates that are replaced while all runs', () => {
     };
     await isAlive();
     const both = [authority.ca, next.ca];
-    // The listener, then the dialler: both trust both authorities from now on.
+    // The listener, then the dialler: both trust both CAs from now on.
     const [b1, a1] = [await authority.issue('b'), await authority.issue('a')];
     b.rotate({ ...b1, ca: both });
     await shows(b, a, 'b', b1);
     a.rotate({ ...a1, ca: both });
     await shows(a, b, 'a', a1);
-    // Then certificates of the new one: the dialler's is of an intermediate.
+    // Then certificates from the new CA: the dialler's is from an intermediate.
     const [a2, b2] = [await (await next.intermediate('middle')).issue('a'), await next.issue('b')];
     a.rotate({ ...a2, ca: both });
     await shows(a, b, 'a', a2);
     b.rotate({ ...b2, ca: both });
     await shows(b, a, 'b', b2);
-    // Who comes now shows and sees the new certificates.
+    // A peer that connects now presents and sees the new certificates.
     const d = await nodes.start('d', { tls: { ...(await next.issue('d')), ca: next.ca } });
     expect(text(await d.request('b', 64, bytes('3')))).toBe('3');
     expect(events).toEqual(['up c connected', 'up a connected', 'up d connected']);
-    // Then only the new.
+    // Then only the new CA.
     for (const [node, tls] of [
       [a, a2],
       [b, b2],
@@ -532,7 +532,7 @@ describe('certificates that are replaced while all runs', () => {
     expect(events.filter((event) => !event.includes(' c '))).toEqual(['up a connected', 'up d connected']);
   });
 
-  it('are checked first, and what does not fit changes nothing', async () => {
+  it('are validated first, and invalid ones change nothing', async () => {
     const nodes = new Nodes();
     const a = await nodes.start('a');
     const before = a.certificateExpiresAtMs;
@@ -557,7 +557,7 @@ describe('certificates that are replaced while all runs', () => {
     expect(nodes.metrics.value('certificate_expires_seconds')).toBeGreaterThan(20 * 86_400);
   });
 
-  it('are reported, too, when an authority expires soon, or one between it and the certificate', async () => {
+  it('are also reported when a root or intermediate CA expires soon', async () => {
     const nodes = new Nodes();
     const warned = (): string[] =>
       nodes.logged.map(({ message }) => message).filter((message) => message.endsWith('expires soon'));
@@ -576,7 +576,7 @@ describe('certificates that are replaced while all runs', () => {
 });
 
 describe('a wall clock that is set back', () => {
-  it('decides nothing: calls, deadlines and keepalive go on', async () => {
+  it('does not affect calls, deadlines or keepalive', async () => {
     const nodes = new Nodes();
     const timings = { keepaliveIdleMs: 50, pingTimeoutMs: 100 };
     const [a, b] = [await nodes.start('a', timings), await nodes.start('b', timings)];
@@ -586,7 +586,7 @@ describe('a wall clock that is set back', () => {
     a.onPeer(({ type }) => void events.push(type));
     expect(text(await a.request('b', 64, bytes('1')))).toBe('1');
     const nowMs = Date.now();
-    // The clock that everything in the process would read; timers go on as they are.
+    // Fakes the wall clock for the whole process; timers are unaffected.
     vi.useFakeTimers({ toFake: ['Date'] });
     try {
       for (const days of [-3650, 3650]) {
@@ -605,7 +605,7 @@ describe('a wall clock that is set back', () => {
 });
 
 describe('the port', () => {
-  it('in use is said so', async () => {
+  it('in use is reported', async () => {
     const nodes = new Nodes();
     const a = await nodes.start('a');
     expect(await codeOf(nodes.start('b', { bind: a.local }))).toBe('TRANSPORT_PORT_IN_USE');
@@ -660,7 +660,10 @@ describe('the port', () => {
     });
     expect(refused).toContain('PROTOCOL_VERSION');
     const sockets: TLSSocket[] = [];
-    /** Of a connection to a server: whether it was resumed, and the sessions that could be. Over when the server has said something. */
+    /**
+     * Connects to a server: whether the TLS session was resumed, and the resumable sessions that it issued. Ends when the server has
+     * sent data.
+     */
     const visit = async (
       to: object,
       session?: Buffer,
@@ -674,14 +677,14 @@ describe('the port', () => {
       sockets.push(socket);
       socket.on('session', (given: Buffer) => void sessions.push(given));
       socket.on('error', () => undefined);
-      // What it says comes behind the sessions it gives away: to ours, garbage is answered with a refusal.
+      // Its data follows the session tickets that it issues: our server responds to garbage with a refusal.
       await new Promise<void>((resolve) => {
         socket.once('secureConnect', () => socket.write(Buffer.alloc(16, 0xfe)));
         socket.once('data', () => resolve());
       });
       return { isReused: socket.isSessionReused(), protocol: socket.getProtocol(), sessions };
     };
-    // Any other server gives sessions away, and takes them again: so this test would see it.
+    // Any other server issues sessions and resumes them, so this test would detect that.
     const other = createTlsServer({ cert, key, ca: [good.ca].flat() }, (socket) => {
       socket.on('error', () => undefined);
       socket.once('data', () => socket.write('something'));
@@ -701,8 +704,8 @@ describe('the port', () => {
   });
 });
 
-describe('connections that come and go', () => {
-  it('are made again when a node restarts on its port: a new boot, a new session', async () => {
+describe('reconnecting and closing', () => {
+  it('a connection is reopened when a node restarts on its port: a new boot, a new session', async () => {
     const nodes = new Nodes();
     const a = await nodes.start('a', { backoffMinMs: 20, backoffMaxMs: 50 });
     const events: string[] = [];
@@ -728,7 +731,7 @@ describe('connections that come and go', () => {
     expect(events).toEqual(['up b connected', 'down b TRANSPORT_PEER_LEFT', 'up b connected']);
   });
 
-  it('settle to one when both dial at once', async () => {
+  it('simultaneous dials settle on one connection', async () => {
     for (let round = 0; round < 5; round++) {
       const nodes = new Nodes();
       const a = await nodes.start('a');
@@ -741,7 +744,7 @@ describe('connections that come and go', () => {
     }
   });
 
-  it('close without leaving anything open', async () => {
+  it('closing leaves nothing open', async () => {
     const nodes = new Nodes();
     const a = await nodes.start('a');
     const b = await nodes.start('b');

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
-test('answers and streams fit the functions of Node and the web, where the types of a browser are there, too', () => {
+test('responses and streams type-check with Node and web APIs, also when DOM types are loaded', () => {
   // `pnpm check` compiles the same file without them.
   const options = ['--target es2023 --lib es2023,dom,dom.iterable,dom.asynciterable --types node --strict'];
   options.push('--module nodenext --customConditions @cluster/source --allowImportingTsExtensions --noEmit');

@@ -12,7 +12,7 @@ export interface Shape {
   readonly fromRecord: (value: unknown) => unknown;
 }
 
-/** Of values that msgpackr takes as they are. */
+/** The shape of values that msgpackr encodes as they are. */
 const plain: Shape = { toRecord: (value) => value, fromRecord: (value) => value };
 
 /** The structures of one codec. The position of a structure is its number on the wire. */
@@ -29,7 +29,7 @@ export class Shapes {
   }
 }
 
-/** Values without parts. `custom`: `z.instanceof(Uint8Array)`. */
+/** Scalar values. `custom`: `z.instanceof(Uint8Array)`. */
 const leaves = new Set([
   'string',
   'number',

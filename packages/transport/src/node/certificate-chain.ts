@@ -1,13 +1,13 @@
 /**
- * Checks a node's certificate as its peers will: from the leaf up to a root that they know, with each link valid now. In a
- * handshake OpenSSL would refuse a bad chain, and this node would only see a closed connection. Here the node learns the reason
- * when it starts.
+ * Validates a node's certificate as its peers will: from the leaf up to a trusted root, with each certificate valid now. In a
+ * handshake OpenSSL would refuse a bad chain, and this node would only see a closed connection. Here the node learns the reason when
+ * it starts.
  */
 import type { KeyObject, X509Certificate } from 'node:crypto';
 
 export interface ChainFault {
   readonly code: string;
-  /** What is wrong, without its full stop. */
+  /** What is wrong, without a final full stop. */
   readonly reason: string;
   readonly advice: string;
 }
@@ -21,8 +21,8 @@ const isIssuedBy = (certificate: X509Certificate, issuer: X509Certificate): bool
   certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 
 /**
- * Puts certificates in the order of the chain: the leaf, which belongs to the key, then each issuer below the root. Authorities
- * deliver them in any order, with the root or without.
+ * Puts certificates in chain order: the leaf, which belongs to the key, then each issuer below the root. CAs deliver them in any
+ * order, with or without the root.
  */
 export function inOrder(
   certificates: readonly X509Certificate[],
@@ -40,7 +40,7 @@ export function inOrder(
   return chain;
 }
 
-/** @param chain as peers will get it. @param authorities those that the peers know. @returns null for a good chain. */
+/** @param chain as peers will get it. @param authorities the CAs that the peers trust. @returns null for a valid chain. */
 export function validateChain(
   chain: readonly X509Certificate[],
   authorities: readonly X509Certificate[],

@@ -1,6 +1,4 @@
-/**
- * Warns in the log and in metrics before a certificate expires: that of this node, an intermediate one, or that of an authority.
- */
+/** Warns in the log and in metrics before a certificate expires: this node's, an intermediate one, or a root CA's. */
 import type { KeyObject, X509Certificate } from 'node:crypto';
 import {
   type Clock,
@@ -26,7 +24,7 @@ const checkEveryMs = 3_600_000;
 export class CertificateWatch {
   readonly #options: CertificateWatchOptions;
   expiresAtMs = 0;
-  /** Certificates of issuers, without which the node's own certificate is worth nothing. */
+  /** Issuer certificates, without which the node's own certificate is invalid. */
   #issuers: readonly { readonly what: string; readonly subject: string; readonly expiresAtMs: number }[] = [];
   #timer: TimerHandle | null = null;
   #isStopped = false;
@@ -47,9 +45,9 @@ export class CertificateWatch {
     const issuer = (what: string) => (certificate: X509Certificate) => ({
       what,
       subject: certificate.subject,
-      expiresAtMs: endOf(certificate),
+      expiresAtMs: expiryOf(certificate),
     });
-    this.expiresAtMs = own === undefined ? 0 : endOf(own);
+    this.expiresAtMs = own === undefined ? 0 : expiryOf(own);
     this.#issuers = [
       ...intermediates.map(issuer('intermediate certificate')),
       ...authorities.map(issuer('CA certificate')),
@@ -57,7 +55,7 @@ export class CertificateWatch {
     this.#check();
   }
 
-  /** Ends it for good: certificates that are replaced while the node closes set no timer any more. */
+  /** Stops permanently: certificates that are replaced while the node closes no longer set a timer. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -92,7 +90,7 @@ export class CertificateWatch {
   }
 }
 
-/** Names that several authorities have. A renewed authority with its old key counts as the same one. */
+/** Names shared by several CAs. A renewed CA with its old key counts as the same one. */
 function sharedNames(authorities: readonly X509Certificate[]): ReadonlySet<string> {
   const keys = new Map<string, KeyObject>();
   const shared = new Set<string>();
@@ -104,4 +102,4 @@ function sharedNames(authorities: readonly X509Certificate[]): ReadonlySet<strin
   return shared;
 }
 
-const endOf = ({ validTo }: X509Certificate): number => Date.parse(validTo);
+const expiryOf = ({ validTo }: X509Certificate): number => Date.parse(validTo);

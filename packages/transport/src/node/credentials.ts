@@ -34,7 +34,7 @@ export interface ReadTls {
   readonly authorities: readonly X509Certificate[];
 }
 
-/** Whom the certificate has to name. */
+/** The identity that the certificate must have. */
 export interface Expected {
   readonly nodeId: string;
   readonly clusterName: string;
@@ -146,7 +146,7 @@ const orderedChain = (cert: string, key: KeyObject): readonly X509Certificate[] 
   );
 
 /**
- * Whether one of these authorities has issued the certificate or an issuer of it.
+ * Whether one of these CAs has issued the certificate or one of its issuers.
  * @param certificate of a chain that OpenSSL has verified, so that its links need no check here.
  */
 export function isCertified(

@@ -5,10 +5,10 @@
 import type * as Zlib from 'node:zlib';
 import type { Compressor } from '../ports.ts';
 
-/** Output is allocated in pieces of at most this size: bytes that only claim to expand to a large message take little memory. */
-const pieceBytesMax = 65_536;
-/** The smallest piece that zlib accepts. */
-const pieceBytesMin = 64;
+/** Output is allocated in chunks of at most this size: bytes that only claim to expand to a large message take little memory. */
+const chunkBytesMax = 65_536;
+/** The smallest chunk size that zlib accepts. */
+const chunkBytesMin = 64;
 
 const zlib = (): typeof Zlib => process.getBuiltinModule('node:zlib');
 
@@ -44,7 +44,7 @@ interface Inflated {
   readonly engine: { readonly bytesWritten: number };
 }
 
-const pieceOf = (bytes: number): number => Math.min(pieceBytesMax, Math.max(pieceBytesMin, bytes + 1));
+const pieceOf = (bytes: number): number => Math.min(chunkBytesMax, Math.max(chunkBytesMin, bytes + 1));
 
 const isTooLong = (error: unknown): boolean =>
   (error as NodeJS.ErrnoException | null)?.code === 'ERR_BUFFER_TOO_LARGE';

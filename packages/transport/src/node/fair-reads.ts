@@ -6,23 +6,23 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 
 /** The time slice of one socket. Most reads take less than a tenth of it. */
-const turnMs = 20;
+const timeSliceMs = 20;
 
 /**
  * @param handle handles bytes that were read.
- * @returns does the same, and pauses the socket when that has taken long.
+ * @returns a wrapper that also pauses the socket when handling has taken long.
  */
 export function withTimeSlices(
   socket: Socket,
   handle: (bytes: Uint8Array) => void,
 ): (bytes: Uint8Array) => void {
-  // It is added up over turns, too: a needless pause now and then costs less than to watch for the end of each turn.
+  // It also accumulates across turns: an occasional needless pause costs less than watching for the end of each turn.
   let usedMs = 0;
   return (bytes) => {
     const startMs = performance.now();
     handle(bytes);
     usedMs += performance.now() - startMs;
-    if (usedMs < turnMs) return;
+    if (usedMs < timeSliceMs) return;
     usedMs = 0;
     socket.pause();
     setImmediate(() => socket.resume());

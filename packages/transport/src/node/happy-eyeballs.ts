@@ -32,7 +32,7 @@ export function connectFirst<S extends Socket>(
       try {
         socket = open(address);
       } catch (error) {
-        // Node throws for a port that does not exist.
+        // Node throws for an invalid port.
         end({ ok: false, error: error as Error });
         return () => undefined;
       }
@@ -65,7 +65,7 @@ export function connectFirst<S extends Socket>(
   return () => stop();
 }
 
-/** One error for all. It has a code if they all have the same. */
+/** One error for all attempts. It has a code if they all have the same one. */
 function joinErrors(failures: readonly NodeJS.ErrnoException[]): Error {
   const [first, ...others] = failures;
   if (first !== undefined && others.length === 0) return first;

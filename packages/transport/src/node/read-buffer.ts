@@ -33,7 +33,7 @@ export function reuseReadBuffer(socket: TLSSocket, onBytes: (bytes: Uint8Array) 
   internals[buffer] = memory;
   internals[callback] = (length: number): boolean => {
     const bytes = new Uint8Array(memory.buffer, 0, length);
-    // The socket was paused amid what it had read already: that waits in the socket, and is emitted as 'data'.
+    // The socket was paused with data already read: that stays buffered in the socket, and is emitted as 'data'.
     if (socket.isPaused() || socket.readableLength > 0) return socket.push(bytes.slice());
     onBytes(bytes);
     return true;

@@ -1,12 +1,11 @@
 /**
- * Connections through a relay: a third node that passes bytes on between two nodes that do not reach each other.
+ * Connections through a relay: a third node that forwards bytes between two nodes that cannot reach each other.
  *
- * The dialling node opens a stream to the relay and names its target. The relay connects to the target over TCP and
- * passes bytes on in both directions. Through it the two nodes make the same TLS session as over a direct connection:
- * each checks the certificate of the other. The relay has neither key, and sees only what a router would see. The
- * target sees an ordinary connection.
+ * The dialling node opens a stream to the relay and names its target. The relay connects to the target over TCP and forwards bytes
+ * in both directions. Through it, the two nodes establish the same TLS session as over a direct connection: each verifies the
+ * other's certificate. The relay has neither key, and sees only what a router would see. The target sees an ordinary connection.
  *
- * A relay serves only nodes, connects only to nodes of its own directory, and limits how many connections it relays at once.
+ * A relay serves only nodes, connects only to nodes in its own directory, and limits how many connections it relays concurrently.
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -34,7 +33,7 @@ export function openRelayed(
   return duplex;
 }
 
-/** Makes this node a relay for others. @param relaysMax connections that it relays at once. */
+/** Makes this node a relay for other nodes. @param relaysMax the limit on concurrently relayed connections. */
 export function serveRelays(
   transport: Pick<Transport, 'handleStream'>,
   directory: PeerDirectory,
@@ -62,7 +61,7 @@ export function serveRelays(
   );
 }
 
-/** Reads the name of the target, which begins with a byte for its length. @returns the bytes behind the name as `remainder`. */
+/** Reads the target's name, which has a one-byte length prefix. @returns the bytes after the name as `remainder`. */
 async function readName(
   stream: TransportStream,
 ): Promise<{ readonly name: string; readonly remainder: Uint8Array }> {
@@ -108,19 +107,19 @@ async function connectTo(host: string, port: number): Promise<Socket> {
 }
 
 /**
- * Passes bytes on between the two, and resolves when both directions have ended. When one of the two fails, the other is
- * destroyed as well.
+ * Forwards bytes between the two, and resolves when both directions have ended. When one of the two fails, the other is destroyed as
+ * well.
  */
 async function forward(stream: TransportStream, socket: Socket): Promise<void> {
   const duplex = asDuplex(stream);
   try {
     await pipeline(duplex, socket, duplex);
   } catch {
-    // Both ends have been told.
+    // Both ends have been notified.
   }
 }
 
-/** A stream of the transport as a Duplex of Node. */
+/** A transport stream as a Node Duplex. */
 const asDuplex = (stream: TransportStream): Duplex =>
   new Duplex({
     read() {

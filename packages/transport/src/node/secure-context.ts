@@ -44,7 +44,7 @@ export function secureSetupWithServer(
 const contextOf = (server: Server): SecureContext | undefined =>
   (server as { readonly _sharedCreds?: SecureContext })._sharedCreds;
 
-/** Accepts connections with any certificate, or none: `TlsStreams` judges the certificate afterwards. */
+/** Accepts connections with any certificate, or none: `TlsStreams` validates the certificate afterwards. */
 export const secureServer = (settings: SecureContextOptions, handshakeTimeoutMs: number): Server =>
   createServer({
     ...settings,
@@ -74,7 +74,7 @@ const secureSettings = (
   chain: readonly X509Certificate[],
 ): SecureContextOptions => ({
   ca: [ca].flat(),
-  // OpenSSL takes the first certificate of the text for the leaf.
+  // OpenSSL treats the first certificate in the PEM text as the leaf.
   cert: chain.join(''),
   key,
   minVersion: 'TLSv1.3',
@@ -84,7 +84,7 @@ const secureSettings = (
   secureOptions: constants.SSL_OP_NO_TICKET,
 });
 
-/** Makes something of the certificates, which OpenSSL may reject. */
+/** Builds something from the certificates, which OpenSSL may reject. */
 function orUnsuitable<T>(make: () => T): T {
   try {
     return make();

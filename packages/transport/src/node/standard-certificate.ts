@@ -5,7 +5,7 @@
 import type { X509Certificate } from 'node:crypto';
 import type { ReadTls } from './credentials.ts';
 
-/** @param read certificates in which `inspectCredentials` has found no fault. False also for whatever cannot be read here. */
+/** @param read certificates that `inspectCredentials` has validated. Also false for anything that cannot be parsed here. */
 export function isStandardCertificate({ chain, authorities }: ReadTls): boolean {
   const [[leaf, ...between], [root, ...others]] = [chain, authorities];
   return (
@@ -19,7 +19,7 @@ export function isStandardCertificate({ chain, authorities }: ReadTls): boolean 
   );
 }
 
-// Object identifiers as DER has them, in hexadecimal. Those of extensions begin with 2.5.29.
+// Object identifiers in DER encoding, in hexadecimal. Those of extensions begin with 2.5.29.
 const ecdsaWithSha256 = '2a8648ce3d040302';
 const [keyIdentifier, keyUsage, otherNames] = ['551d0e', '551d0f', '551d11'];
 const [basicConstraints, authorityKeyIdentifier, extendedKeyUsage] = ['551d13', '551d23', '551d25'];

@@ -8,12 +8,12 @@ import { ClusterError, describeError } from '@cluster/core';
 import { connectSecurely, unsuitable } from './secure-context.ts';
 
 /** Validity periods were already checked against the caller's clock. */
-const dateFaults: ReadonlySet<string> = new Set(['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID']);
+const dateErrors: ReadonlySet<string> = new Set(['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID']);
 
 /**
  * @param server one that does not listen yet. It is left unchanged.
- * @param listens the node accepts connections, so that its certificate has to be good for both sides of a handshake.
- * @throws ClusterError `TRANSPORT_CERTIFICATE_UNSUITABLE` with the fault that peers would find.
+ * @param listens the node accepts connections, so its certificate has to be valid for both sides of a handshake.
+ * @throws ClusterError `TRANSPORT_CERTIFICATE_UNSUITABLE` with the error that peers would find.
  */
 export async function selfTestHandshake(
   server: Server,
@@ -48,8 +48,8 @@ export async function selfTestHandshake(
 }
 
 function assertAccepted({ authorizationError: fault }: TLSSocket, role: string): void {
-  // Node types it as an Error, but it is OpenSSL's name of the fault, or null.
+  // Node types it as an Error, but it is OpenSSL's error name, or null.
   const reason = fault instanceof Error ? fault.message : String(fault ?? '');
-  if (reason !== '' && !dateFaults.has(reason))
+  if (reason !== '' && !dateErrors.has(reason))
     throw unsuitable(`Peers would reject tls.cert when this node ${role} (${reason}).`);
 }

@@ -1,11 +1,10 @@
 /**
- * Secure streams over node:tls: TLS 1.3 only, a certificate from both sides, no resumed sessions.
+ * Secure streams over node:tls (mTLS): TLS 1.3 only, a certificate from both sides, no resumed sessions.
  *
- * Node finishes a TLS 1.3 handshake before it judges the peer's chain, with or without `rejectUnauthorized`. That
- * option only makes Node close the socket without an explanation. This module uses the same verdict (`authorized`,
- * which Node sets from OpenSSL's verification), but passes the stream on with the reason why there is no identity. So
- * the engine can tell the peer the reason before it closes. An identity exists only where `authorized` is true. Without
- * one, the engine sends nothing but a refusal.
+ * Node finishes a TLS 1.3 handshake before it validates the peer's chain, with or without `rejectUnauthorized`. That option only
+ * makes Node close the socket without an explanation. This module uses the same verdict (`authorized`, which Node sets from
+ * OpenSSL's verification), but passes the stream on with the reason why there is no identity. So the engine can tell the peer the
+ * reason before it closes. An identity exists only where `authorized` is true. Without one, the engine sends nothing but a refusal.
  */
 import type { X509Certificate } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
@@ -40,13 +39,13 @@ export interface TlsStreamOptions {
 }
 
 /**
- * With as many bytes as this in the socket, `write` asks for a pause until the socket has drained. One TLS record more would be
+ * With this many bytes in the socket, `write` signals backpressure until the socket has drained. One more TLS record would reach
  * `socketBytesMax` of `connection.ts`.
  */
 const pauseBytes = 114_688;
 /**
- * After this many reads, or one of this size, a connection gets a buffer of its own to read into. An idle connection needs none. A busy one
- * gets it before V8 has compiled the other way.
+ * After this many reads, or one of this size, a connection gets its own read buffer. An idle connection needs none. A busy one gets
+ * it before V8 has compiled the other code path.
  */
 const lendAfter = { reads: 64, bytes: 4096 } as const;
 
@@ -66,7 +65,7 @@ export class TlsStreams implements SecureStreamPort {
     this.#setup = 'context' in credentials ? credentials : this.#setupOf(credentials);
   }
 
-  /** Uses these credentials for all future streams, and ends those to peers that the new authorities have not certified. */
+  /** Uses these credentials for all future streams, and ends those to peers that the new CAs have not certified. */
   rotate(credentials: TlsCredentials): void {
     // First, because it may throw: then nothing has changed.
     this.#setup = this.#setupOf(credentials);
@@ -149,7 +148,7 @@ export class TlsStreams implements SecureStreamPort {
     // Under node:cluster, a listener that is not exclusive would be shared with the other workers.
     server.listen({ host: local.host, port: local.port, exclusive: true }, () => {
       server.off('error', failed);
-      // When an accept fails (e.g. no descriptors are left), only that connection is lost, and the server goes on.
+      // When an accept fails (e.g. no descriptors are left), only that connection is lost, and the server keeps running.
       server.on('error', (error) => reject({ code: 'TRANSPORT_TLS_FAILED', reason: describeError(error) }));
       const address = server.address();
       const port = typeof address === 'object' && address !== null ? address.port : local.port;
@@ -195,7 +194,7 @@ export class TlsStreams implements SecureStreamPort {
   #relayed(open: () => Duplex): Attempt<TLSSocket, Error> {
     return (end) => {
       const socket = open();
-      // Without this listener, nobody would notice that the stream through the relay has failed.
+      // Without this listener, a failure of the relayed stream would go unnoticed.
       socket.once('error', (error) => end({ ok: false, error }));
       end({ ok: true, value: connectSecurely(this.#setup.context, { socket }) });
       return () => socket.destroy();
@@ -267,7 +266,7 @@ export class TlsStreams implements SecureStreamPort {
 }
 
 interface DialPlan {
-  /** The target, for messages to people. */
+  /** The target, for error messages. */
   readonly where: string;
   readonly timeoutMs: number;
   readonly handlers: DuplexHandlers;
@@ -326,7 +325,7 @@ class TlsStream implements SecureStream {
     socket.on('close', () => this.handlers.onClose(failure));
   }
 
-  /** Ends the stream unless one of these authorities has certified its peer. */
+  /** Ends the stream unless one of these CAs has certified its peer. */
   revokeIfUntrusted(authorities: readonly X509Certificate[]): void {
     if (this.#certificate !== undefined && isCertified(this.#certificate, authorities)) return;
     this.revoke(revoked('the CA of the peer is no longer trusted'));
@@ -399,7 +398,7 @@ function certify(socket: TLSSocket, certificate: X509Certificate | undefined): C
 
 const refused = (code: string, reason: string): Certified => ({ identity: null, refusal: { code, reason } });
 
-/** The error code for OpenSSL's name of a fault in the chain. */
+/** The error code for OpenSSL's name of a chain verification error. */
 function chainCode(why: string): string {
   if (why.includes('CERT_HAS_EXPIRED')) return 'TRANSPORT_CERTIFICATE_EXPIRED';
   return why.includes('CERT_NOT_YET_VALID')

@@ -1,20 +1,20 @@
 /** Tracks which frames of a session have been received, and when they have to be acknowledged. */
 import { ahead } from '../wire/sequence.ts';
 
-// An acknowledgement waits for other data to be sent, but not with more unacknowledged than this: it is much of what a
-// peer may at least have in flight.
+// An acknowledgement waits to be piggybacked on other data, but not with more unacknowledged than this, which is a large part of a
+// peer's minimum in-flight limit.
 const messagesMax = 512;
 const bytesMax = 131_072;
 
 export class AckTracker {
-  /** The number of the last frame that came in order. */
+  /** The sequence number of the last frame received in order. */
   last = 0;
   /** An acknowledgement has to be sent: the sender has asked for it, or has waited long enough. */
   isWanted = false;
   #messages = 0;
   #bytes = 0;
 
-  /** Judges the number of a frame that came in. */
+  /** Validates the sequence number of a received frame. */
   accept(sequence: number, bytes: number, isWanted: boolean): 'new' | 'duplicate' | 'gap' {
     const distance = ahead(sequence, this.last);
     if (distance > 1) return 'gap';
@@ -26,7 +26,7 @@ export class AckTracker {
     return 'new';
   }
 
-  /** Frames have come in that this side has not acknowledged. */
+  /** Frames were received that this side has not acknowledged. */
   get isOwed(): boolean {
     return this.#messages > 0;
   }
@@ -39,7 +39,7 @@ export class AckTracker {
     return this.#bytes >= bytesMax;
   }
 
-  /** This side has sent an acknowledgement of everything that came in. */
+  /** This side has acknowledged everything received. */
   ackSent(): void {
     this.isWanted = false;
     this.#messages = 0;

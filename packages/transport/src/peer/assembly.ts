@@ -1,13 +1,13 @@
 import { PayloadPool } from '../buffers.ts';
 
-/** One lane for each priority, and one beside it for large answers. */
+/** One lane for each priority, and a second one for its large responses. */
 export const laneCount = 8;
-/** The result of `finish` for a message that nobody waits for any more. */
+/** The result of `finish` for a message that is no longer awaited. */
 export const ignored = 'ignored';
 
 /**
- * Joins the chunks of large messages, at most one message in each lane. The chunks are gathered in a buffer of the
- * announced length. If nobody waits for a message, its chunks are not stored, but their lengths still have to add up.
+ * Reassembles large messages from chunks, at most one message per lane. The chunks are collected in a buffer of the announced
+ * length. If a message is not awaited, its chunks are not stored, but their lengths still have to add up.
  */
 export class Assembly {
   readonly #buffers: (Uint8Array | null)[] = Array.from({ length: laneCount }, () => null);
@@ -34,7 +34,7 @@ export class Assembly {
 
   /**
    * Adds a chunk that is not the last. False when it does not fit.
-   * @param isWanted whether somebody waits for the message; only the first chunk decides.
+   * @param isWanted whether the message is awaited; only the first chunk decides.
    */
   add(lane: number, total: number, chunk: Uint8Array, isWanted = true): boolean {
     const at = this.#gathered[lane] as number;
@@ -49,7 +49,7 @@ export class Assembly {
     return true;
   }
 
-  /** Adds the last chunk. @returns the whole message; `ignored` if nobody waits for it; null when the lengths do not add up. */
+  /** Adds the last chunk. @returns the complete message; `ignored` if it is not awaited; null when the lengths do not add up. */
   finish(lane: number, chunk: Uint8Array): Uint8Array | typeof ignored | null {
     const at = this.#gathered[lane] as number;
     const total = this.total(lane);

@@ -1,6 +1,7 @@
 /**
- * Small messages that are queued in one turn of the event loop share a frame, a BATCH. So both sides number, queue, acknowledge and count one frame
- * instead of dozens. Its payload is a row of frames without numbers, all of one type: one-way messages, requests or answers.
+ * Small messages that are queued in one event-loop turn share a frame, a BATCH. So both sides sequence, queue, acknowledge and count
+ * one frame instead of dozens. Its payload is a series of frames without sequence numbers, all of one type: one-way messages,
+ * requests or responses.
  *
  * Only peers with the capability `batches-64k` get such frames.
  */
@@ -15,13 +16,16 @@ const sizes = {
   critical: { bytes: 4000, messages: 64 },
   /** About one record of TLS: a caller waits until all of it has arrived. It fits into the smallest window. */
   usual: { bytes: 16_000, messages: 64 },
-  /** For one-way messages. With so few frames, a new process need not compile the code for frames at once. */
+  /** For one-way messages. With so few frames, a new process need not compile the frame code immediately. */
   large: { bytes: batchBytesMax, messages: 256 },
 } as const;
 const largeCost = sizes.large.bytes + sizes.large.messages * messageOverheadBytes;
-/** Less than the buffers of `PayloadPool`: otherwise a handler that only borrows its bytes would give back those of all messages in the batch. */
+/**
+ * Smaller than the buffers of `PayloadPool`: otherwise a handler that only borrows its bytes would release those of all messages in
+ * the batch.
+ */
 export const batchedBytesMax = 1024;
-/** What flow control charges for so many bytes of a batch at most: a peer may fill it with empty messages. */
+/** The most that flow control charges for this many bytes of a batch: a peer may fill it with empty messages. */
 export const batchCostMax = (bytes: number): number => bytes * (messageOverheadBytes / headerBytes);
 const flagsMask = ~(flagBits.priority | flagBits.traced);
 
@@ -45,10 +49,10 @@ function sizeFor({ type, flags }: OutgoingFrame, windows: Windows): { bytes: num
   return type === frameTypes.message && fits ? sizes.large : sizes.usual;
 }
 
-/** Passes on to the callers of all requests in a batch what becomes of it. */
+/** Forwards a batch's outcome to the callers of all its requests. */
 class Listeners implements FrameListener {
   readonly all: (FrameListener | null)[];
-  /** How many callers have given up before the batch was sent. */
+  /** How many callers cancelled before the batch was sent. */
   withdrawn = 0;
 
   constructor(first: FrameListener | null) {
@@ -65,8 +69,8 @@ class Listeners implements FrameListener {
 }
 
 /**
- * The last frame of a queue, while more messages may join it. How many fit is worked out once for the frame, with all bounds of the
- * queue. So a message that joins needs no other check.
+ * The last frame of a queue, while more messages may join it. Its capacity is computed once, from all the queue's limits. So a
+ * message that joins needs no other check.
  */
 export class OpenBatch {
   #frame: OutgoingFrame | null = null;
@@ -77,8 +81,8 @@ export class OpenBatch {
 
   /**
    * @param frame holds one small message. It is the last in its block, and has `headerBytes` free before its header.
-   * @param bytesLeft how much the queue still takes.
-   * @param windows those of the peer.
+   * @param bytesLeft the queue's remaining capacity.
+   * @param windows the peer's windows.
    */
   open(frame: OutgoingFrame, bytesLeft: number, messagesLeft: number, windows: Windows): void {
     const { type, flags, length, block } = frame;
@@ -134,7 +138,7 @@ function turnIntoBatch(frame: OutgoingFrame): void {
   if (type === frameTypes.request) frame.listener = new Listeners(frame.listener);
 }
 
-/** Calls `visit` with each message: where its header is, and its place in the row. */
+/** Calls `visit` with each message: the offset of its header, and its index in the batch. */
 function forEach({ bytes, from, length }: OutgoingFrame, visit: (at: number, index: number) => void): void {
   let at = from;
   for (let index = 0; at < from + length; index++) {
@@ -144,7 +148,7 @@ function forEach({ bytes, from, length }: OutgoingFrame, visit: (at: number, ind
   }
 }
 
-/** The caller of a request has given up before its batch was sent. @returns true when nobody is left who waits for the batch. */
+/** A request's caller cancelled before its batch was sent. @returns true when no caller waits for the batch any more. */
 export function withdraw(batch: OutgoingFrame, stream: number): boolean {
   const listeners = batch.listener as Listeners;
   forEach(batch, (at, index) => {

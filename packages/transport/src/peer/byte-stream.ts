@@ -1,7 +1,6 @@
 /**
- * A stream of bytes in both directions between two nodes, without promises. The stream machine has its state. This
- * class has its bytes: those that were written and for which the peer has no room yet, and the count of those that were
- * received and not read.
+ * A bidirectional byte stream between two nodes, without promises. The stream machine holds its state. This class holds its bytes:
+ * those written that the peer's window has no room for yet, and the count of those received and not read.
  */
 import type { ActionOf, ClusterError } from '@cluster/core';
 import { streamClosed, streamFull, streamUnread } from '../errors.ts';
@@ -12,23 +11,23 @@ import type { StreamEvent, streamMachine } from './lifecycle/stream.machine.ts';
 import { empty, type Priority } from './outgoing.ts';
 import { StreamWindow, type StreamWindows } from './stream-window.ts';
 
-/** Gets the bytes of a stream, and how it ends. */
+/** Receives a stream's bytes, and its end. */
 export interface StreamHandlers {
-  /** `bytes` is a view into what was read: copy what you keep. The peer may send more after `consume`. */
+  /** `bytes` is a view into the read buffer: copy what you keep. The peer may send more after `consume`. */
   onData(bytes: Uint8Array): void;
   /** The peer has sent its last byte. */
   onEnd(): void;
-  /** The stream is gone, in both directions. */
+  /** The stream was reset, in both directions. */
   onReset(error: ClusterError): void;
   /** Called after `write` has returned false, when everything that was written has been sent. */
   onDrain?(): void;
-  /** The peer reads no more, although this side had not ended: what waited is dropped. The other direction goes on. */
+  /** The peer has stopped reading before this side ended: queued data is dropped. The other direction continues. */
   onUnread?(error: ClusterError): void;
-  /** The stream is over, and everything that was received has been read. */
+  /** The stream is closed, and everything received has been read. */
   onGone?(): void;
 }
 
-/** What a stream uses of `PeerStreams`, which has all streams to its peer. */
+/** What a stream needs from `PeerStreams`, which holds all streams to its peer. */
 export interface StreamOwner {
   readonly windows: StreamWindows;
   /** How many bytes wait in all streams to the peer. */
@@ -40,17 +39,17 @@ export interface StreamOwner {
   sendData(stream: ByteStream, bytes: Uint8Array): void;
   /** The reader of the stream has read something. */
   consumed(stream: ByteStream): void;
-  /** Nobody reads the stream any more. */
+  /** The stream's reader has stopped reading. */
   stoppedReading(stream: ByteStream): void;
-  /** The stream is over, everything has been read, and its handler has finished. */
+  /** The stream is closed, everything has been read, and its handler has finished. */
   vacated(stream: ByteStream): void;
   tell(stream: ByteStream, event: StreamEvent): void;
-  /** Carries out what the machine of the stream decides. */
+  /** Executes an action of the stream's machine. */
   perform(stream: ByteStream, action: ActionOf<typeof streamMachine>): void;
 }
 
-/** The largest piece of a stream in one frame. It is small, so that frames of others can be sent between two pieces. */
-const pieceBytes = 32_768;
+/** The largest stream chunk in one frame. It is small, so that other frames can be sent between two chunks. */
+const streamChunkBytes = 32_768;
 /** Every window is smaller than this. */
 const windowBytesEnd = 2 ** 30;
 
@@ -61,7 +60,7 @@ export interface StreamOpening {
   readonly ours: boolean;
   readonly typeId: number;
   readonly priority: Priority;
-  /** W3C trace context, if who opened it has given one. */
+  /** W3C trace context, if the opener passed one. */
   readonly traceparent: string | undefined;
 }
 
@@ -69,7 +68,7 @@ export interface StreamOpening {
 export class ByteStream implements StreamOpening {
   /** The connection it is on. */
   readonly peer: string;
-  /** Who is at the other end. */
+  /** The node or client at the other end. */
   readonly node: string;
   readonly id: number;
   readonly ours: boolean;
@@ -80,11 +79,11 @@ export class ByteStream implements StreamOpening {
   readonly traffic = new TrafficCounters();
   /** The peer has sent its last byte. */
   peerEnded = false;
-  /** The peer has given the stream up. */
+  /** The peer has reset the stream. */
   peerReset = false;
   /** How many received bytes may wait for the reader. */
   readonly window: StreamWindow;
-  /** How many more bytes the peer takes; 0 until that is known. */
+  /** The remaining send window in bytes; 0 until it is known. */
   room = 0;
   /** Sent, and not known to be consumed. */
   outstanding = 0;
@@ -97,11 +96,11 @@ export class ByteStream implements StreamOpening {
   waitingBytes = 0;
   #owesDrain = false;
   #isEnding = false;
-  #hasSaidEnd = false;
+  #hasSentEnd = false;
   #isClosed = false;
-  /** Nobody reads the stream any more: what comes is dropped. */
+  /** The reader has stopped reading: incoming data is dropped. */
   hasStoppedReading = false;
-  #isAttended = false;
+  #hasActiveHandler = false;
   #isGone = false;
 
   constructor(peer: string, at: StreamOpening, handlers: StreamHandlers, owner: StreamOwner, nowMs: number) {
@@ -125,29 +124,29 @@ export class ByteStream implements StreamOpening {
   get unread(): number {
     return this.window.unread;
   }
-  /** Whether the stream still counts against the limits when it is over. */
+  /** Whether the stream still counts against the limits after it has closed. */
   get lingers(): boolean {
-    return this.#isAttended || this.unread > 0;
+    return this.#hasActiveHandler || this.unread > 0;
   }
 
-  /** A handler has begun to use the stream. Until `released`, it counts against the limits, even when it is over. */
+  /** A handler has begun to use the stream. Until `released`, it counts against the limits, even after it has closed. */
   attended(): void {
-    this.#isAttended = true;
+    this.#hasActiveHandler = true;
   }
 
   /** The handler has finished. */
   released(): void {
-    this.#isAttended = false;
+    this.#hasActiveHandler = false;
     this.#checkGone();
   }
 
   /**
-   * Writes bytes, which are copied at once. False: some of them wait for room, so wait for `onDrain` before you write more.
+   * Writes bytes, which are copied immediately. False: some of them wait for window space, so wait for `onDrain` before you write
+   * more.
    *
-   * Who does not wait can go on until four times as much waits in this stream as is left of the room that all streams to
-   * the peer share. So one of them alone gets four fifths, and many get equal parts (dynamic thresholds, Choudhury and
-   * Hahne, 1998).
-   * @throws ClusterError `TRANSPORT_STREAM_CLOSED` after `end` or a reset; `TRANSPORT_BACKPRESSURE` when too much waits already.
+   * A writer that does not wait can continue until this stream has queued four times the remaining space that all streams to the
+   * peer share. So a single stream gets four fifths, and many get equal parts (dynamic thresholds, Choudhury and Hahne, 1998).
+   * @throws ClusterError `TRANSPORT_STREAM_CLOSED` after `end` or a reset; `TRANSPORT_BACKPRESSURE` when too much is already queued.
    */
   write(bytes: Uint8Array): boolean {
     if (this.#isEnding || this.#isClosed) throw streamClosed(this.node);
@@ -173,10 +172,10 @@ export class ByteStream implements StreamOpening {
   end(): void {
     if (this.#isEnding || this.#isClosed) return;
     this.#isEnding = true;
-    if (this.waitingBytes === 0) this.#sayEnd();
+    if (this.waitingBytes === 0) this.#sendEnd();
   }
 
-  /** Nobody reads any more: what comes is dropped, and the peer is told. This side may go on writing. Idempotent. */
+  /** Stops reading: incoming data is dropped, and the peer is notified. This side may keep writing. Idempotent. */
   stopReading(): void {
     if (this.hasStoppedReading) return;
     this.hasStoppedReading = true;
@@ -184,12 +183,12 @@ export class ByteStream implements StreamOpening {
     if (!this.#isClosed) this.owner.stoppedReading(this);
   }
 
-  /** The peer reads no more. */
+  /** The peer has stopped reading. */
   peerStoppedReading(): void {
-    if (this.#hasSaidEnd || this.#isClosed) return;
+    if (this.#hasSentEnd || this.#isClosed) return;
     this.#dropWaiting();
     this.#isEnding = true;
-    this.#sayEnd();
+    this.#sendEnd();
     this.notify((handlers) => handlers.onUnread?.(streamUnread(this.node)));
   }
 
@@ -199,7 +198,7 @@ export class ByteStream implements StreamOpening {
     this.#later.clear();
   }
 
-  /** Gives the stream up in both directions; the peer is told why. Idempotent. */
+  /** Aborts the stream in both directions; the peer gets the reason. Idempotent. */
   reset(code = 'TRANSPORT_STREAM_CANCELLED', reason = 'the peer cancelled it'): void {
     this.hasStoppedReading = true;
     this.owner.tell(this, { type: 'RESET', refusal: { code, reason } });
@@ -213,12 +212,12 @@ export class ByteStream implements StreamOpening {
     else this.owner.consumed(this);
   }
 
-  /** Sends as much as possible. True when at least one piece was sent. */
+  /** Sends as much as possible. True when at least one chunk was sent. */
   pump(): boolean {
     let hasSent = false;
     while (this.waitingBytes > 0 && !this.#isClosed) {
       if (this.#next.length === 0) this.#next = this.#later.shift() as Uint8Array;
-      const bytes = this.owner.roomFor(this, Math.min(this.#next.length, pieceBytes));
+      const bytes = this.owner.roomFor(this, Math.min(this.#next.length, streamChunkBytes));
       if (bytes === 0) return hasSent;
       hasSent = true;
       const piece = this.#next.subarray(0, bytes);
@@ -229,9 +228,9 @@ export class ByteStream implements StreamOpening {
       this.owner.sendData(this, piece);
     }
     if (this.waitingBytes > 0) return hasSent;
-    // The memory of the writer must not stay in use.
+    // The writer's buffer must not stay referenced.
     this.#next = empty;
-    if (this.#isEnding) this.#sayEnd();
+    if (this.#isEnding) this.#sendEnd();
     if (this.#owesDrain) {
       this.#owesDrain = false;
       this.notify((handlers) => handlers.onDrain?.());
@@ -239,13 +238,13 @@ export class ByteStream implements StreamOpening {
     return hasSent;
   }
 
-  #sayEnd(): void {
-    if (this.#hasSaidEnd || this.#isClosed) return;
-    this.#hasSaidEnd = true;
+  #sendEnd(): void {
+    if (this.#hasSentEnd || this.#isClosed) return;
+    this.#hasSentEnd = true;
     this.owner.tell(this, { type: 'ENDED' });
   }
 
-  /** The peer has read some bytes, and takes more. False when it has read more than was sent, or takes more than any window allows. */
+  /** The peer has read some bytes, and grants more. False when it has read more than was sent, or grants more than any window allows. */
   credited(consumedBytes: number, roomBytes: number): boolean {
     if (consumedBytes === 0 || consumedBytes > this.outstanding) return false;
     this.outstanding -= consumedBytes;
@@ -276,7 +275,7 @@ export class ByteStream implements StreamOpening {
     this.#checkGone();
   }
 
-  /** The stream is over: is everything read, and does it still count against the limits? */
+  /** After the stream has closed: checks whether everything is read, and whether it still counts against the limits. */
   #checkGone(): void {
     if (!this.#isClosed) return;
     if (!this.lingers) this.owner.vacated(this);
@@ -289,7 +288,7 @@ export class ByteStream implements StreamOpening {
     this.hasStoppedReading = true;
     this.close();
     this.notify((handlers) => handlers.onReset(error));
-    // Nobody reads the remaining bytes after that.
+    // The remaining bytes are never read after that.
     if (this.unread > 0) this.consume(this.unread);
   }
 }

@@ -1,4 +1,4 @@
-/** The calls of this side by their numbers, which it chooses. */
+/** This side's calls by their IDs, which it assigns. */
 import { NumberedTable } from '@cluster/core';
 import { after, ahead } from '../wire/sequence.ts';
 
@@ -7,17 +7,17 @@ export class CallTable<T extends { readonly stream: number }> extends NumberedTa
   started = 0;
   succeeded = 0;
   lastStartedMs: number | null = null;
-  /** How many wait for an answer, by priority. */
+  /** How many wait for a response, by priority. */
   readonly answersDue = new Uint32Array(4);
   #next: number;
 
-  /** @param next the first number. */
+  /** @param next the first ID. */
   constructor(next = 1) {
     super();
     this.#next = next;
   }
 
-  /** A number that no call in the table has. Not 0, which means none. */
+  /** An ID that no call in the table has. Not 0, which means none. */
   nextStream(): number {
     let stream = this.#next;
     while (stream === 0 || !this.hasPlaceFor(stream)) stream = after(stream);

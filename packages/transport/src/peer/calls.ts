@@ -1,15 +1,15 @@
 /**
- * Calls of this side: requests, messages whose arrival matters, and pings. Each lives until its single answer.
+ * This side's calls: requests, messages that await receipt, and pings. Each lives until its single response.
  *
- * A request outlives its connection. The next connection sends it again if the peer lacks it, and brings the answer.
- * A request that was written fails if one of these happens first, and its error says that the peer may have handled it:
- * - its time is up, or its caller aborts it (`cancel`),
+ * A request outlives its connection. The next connection resends it if the peer lacks it, and carries the response. A request that
+ * was written fails if one of these happens first, and its error says that the peer may have handled it:
+ * - it times out, or its caller aborts it (`cancel`),
  * - the session ends, because no connection came in time, or the peer has restarted or left (`Peer.lose`),
  * - the breaker opens, and the peer could be dialled before (`Peer.awaitPeer`),
- * - the request was sent again too often (`abandoned`).
+ * - the request was retransmitted too often (`abandoned`).
  *
- * A request that was not written yet stays in the queue even when the peer has restarted. If it fails, its error says
- * that it can be repeated.
+ * A request that was not written yet stays in the queue even when the peer has restarted. If it fails, its error says that it is
+ * safe to retry.
  */
 import type { ClusterError, Done } from '@cluster/core';
 import { maybeDelivered, refusalError, timedOut, transportClosed } from '../errors.ts';
@@ -37,25 +37,25 @@ export interface SendOptions {
   readonly compress?: boolean | undefined;
 }
 
-/** How a message is sent without promises. */
+/** Send options of the callback API. */
 export interface CallOptions extends Omit<SendOptions, 'signal'> {
   /** `answer` (default): the peer's handler ends the call; `arrival`: the acknowledgement does. */
   readonly until?: 'answer' | 'arrival' | undefined;
-  /** The answer is read before the callback returns, so it need not be copied. */
+  /** The response is read before the callback returns, so it need not be copied. */
   readonly lent?: boolean | undefined;
 }
 
 export interface CallPlan {
   /** `answer`: the peer's handler ends it; `arrival`: the acknowledgement does; `pong`: it is a ping. */
   readonly until: 'answer' | 'arrival' | 'pong';
-  /** As the frame header has it. */
+  /** As encoded in the frame header. */
   readonly priority: number;
   readonly timeoutMs: number;
   /** The option `lent`. */
   readonly borrows: boolean;
 }
 
-/** A message that waits for its answer. */
+/** A message that waits for its response. */
 export class Call implements FrameListener, Expiring {
   readonly stream: number;
   readonly plan: CallPlan;
@@ -90,7 +90,7 @@ export class Call implements FrameListener, Expiring {
     local.deadlines.add(this);
     calls.add(this);
     calls.lastStartedMs = this.startedMs;
-    this.#countAnswers(1);
+    this.#countPendingResponses(1);
   }
 
   /** The node that it goes to. */
@@ -136,7 +136,7 @@ export class Call implements FrameListener, Expiring {
     done({ ok: false, error });
   }
 
-  /** Gives up the call, and tells the peer's handler if it has been sent. */
+  /** Cancels the call, and notifies the peer's handler if it has been sent. */
   cancel(error: ClusterError): void {
     if (this.settled) return;
     if (this.sent && this.plan.until === 'answer')
@@ -145,7 +145,7 @@ export class Call implements FrameListener, Expiring {
     else this.withdraw(error);
   }
 
-  /** Fails it so that its frame does not leave later: the caller is told that repeating is safe. */
+  /** Fails the call so that its frame is never sent: the error says that a retry is safe. */
   withdraw(error: ClusterError): void {
     if (this.frame !== null) this.#session.withdraw(this.frame, this.stream);
     this.fail(error);
@@ -159,7 +159,7 @@ export class Call implements FrameListener, Expiring {
 
   acknowledged(): void {
     this.#hasArrived = true;
-    // The answer may take long, and the frame is not needed until then: so its memory can be reused.
+    // The response may take long, and the frame is no longer needed, so its memory can be reused.
     this.frame = null;
     if (this.plan.until === 'arrival') this.succeed(empty);
   }
@@ -185,13 +185,13 @@ export class Call implements FrameListener, Expiring {
     if (done === null) return null;
     this.#local.deadlines.delete(this);
     this.#calls.take(this.stream);
-    this.#countAnswers(-1);
+    this.#countPendingResponses(-1);
     if (this.frame?.listener === this) this.frame.listener = null;
     return done;
   }
 
-  /** Counts the answers that are due: the chunks of a large answer are kept only while one is due. */
-  #countAnswers(more: 1 | -1): void {
+  /** Counts the pending responses: the chunks of a large response are kept only while one is pending. */
+  #countPendingResponses(more: 1 | -1): void {
     const { answersDue } = this.#calls;
     const { until, priority } = this.plan;
     if (until === 'answer') answersDue[priority] = (answersDue[priority] as number) + more;

@@ -1,16 +1,15 @@
 /**
- * Compresses large messages, if both sides have compression on (`deflate` in the capabilities of both HELLOs) and the
- * sender asks for it (by a flag of the message). A compressed message consists of its plain length (u32) and a raw
- * DEFLATE stream (RFC 1951).
+ * Compresses large messages, if both sides enable compression (`deflate` in the capabilities of both HELLOs) and the sender requests
+ * it (by a message flag). A compressed message consists of its uncompressed length (u32) and a raw DEFLATE stream (RFC 1951).
  *
- * A message is compressed only when it begins to be sent, because until then its connection may be replaced by one
- * without compression. Flow control charges the plain length, because it bounds the memory of the receiver, and not the
- * bytes on the wire. So the receiver knows that there is room for the whole message before it expands it, and stops
- * when more bytes come out than were announced.
+ * A message is compressed only when it begins to be sent, because until then its connection may be replaced by one without
+ * compression. Flow control charges the uncompressed length, because it bounds the receiver's memory, and not the bytes on the wire.
+ * So the receiver knows that there is room for the whole message before it decompresses it, and stops when more bytes come out than
+ * were announced.
  *
- * A sender has to ask for compression of each message, because the length of compressed bytes reveals something about
- * their content. An attacker who can put text next to a secret, and sees the lengths of messages, can guess the secret
- * byte by byte (CRIME, BREACH). TLS does not hide lengths.
+ * A sender has to request compression for each message, because the compressed length reveals something about the content. An
+ * attacker who can put text next to a secret, and sees the lengths of messages, can guess the secret byte by byte (CRIME, BREACH).
+ * TLS does not hide lengths.
  */
 import type { TransportConfig, Use } from '../config.ts';
 import { ClusterError } from '../error-codes.ts';
@@ -26,15 +25,15 @@ const lengthBytes = 4;
  */
 const slowBytesPerMs = 12_500;
 
-/** The compressed message, or null when it is to go as it is. */
+/** The compressed message, or null when it is to be sent uncompressed. */
 export type Compress = (bytes: Uint8Array) => Uint8Array | null;
 
 const refused = (label: string, reason: string): Violation =>
   violation(label, reason, 'TRANSPORT_COMPRESSION_REFUSED');
-const notAgreed = refused('compression', 'compression was not negotiated');
+const notNegotiated = refused('compression', 'compression was not negotiated');
 const notSmaller = refused('compression', 'a compressed message is not smaller than its original');
 const overWindow = refused('credit', 'a compressed message exceeds the flow control window');
-const notWhatItSays = refused('compression', 'a compressed message is corrupt or has the wrong length');
+const corruptMessage = refused('compression', 'a compressed message is corrupt or has the wrong length');
 
 export class Compression {
   readonly use: Use;
@@ -74,15 +73,15 @@ export class Compression {
   }
 
   /**
-   * Expands a message. @returns the plain message, or how the compressed one breaks the protocol.
-   * @param charge called with the plain length before anything is expanded; false when the peer may not send that much.
+   * Decompresses a message. @returns the uncompressed message, or the protocol violation.
+   * @param charge called with the uncompressed length before anything is decompressed; false when the peer may not send that much.
    */
   expand(
     bytes: Uint8Array,
     isAgreed: boolean,
     charge: (plainLength: number) => boolean,
   ): Uint8Array | Violation {
-    if (this.#compressor === null || !isAgreed) return notAgreed;
+    if (this.#compressor === null || !isAgreed) return notNegotiated;
     const plainLength =
       bytes.length <= lengthBytes ? 0 : new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
     if (plainLength <= bytes.length) return notSmaller;
@@ -93,7 +92,7 @@ export class Compression {
       );
     if (!charge(plainLength)) return overWindow;
     const plain = this.#compressor.inflate(bytes.subarray(lengthBytes), plainLength);
-    if (plain === null) return notWhatItSays;
+    if (plain === null) return corruptMessage;
     this.#metrics.messagesExpanded.add();
     return plain;
   }
@@ -102,7 +101,7 @@ export class Compression {
     const { length } = bytes;
     const { compressionBytesMin, compressionBytesMax } = this.#config;
     if (length < compressionBytesMin || length > compressionBytesMax) return null;
-    // Expanding costs the receiver time, so the message has to shrink by an eighth at least.
+    // Decompression costs the receiver time, so the message has to shrink by at least an eighth.
     const packed = this.#compressor?.deflate(bytes, length - (length >>> 3) - lengthBytes) ?? null;
     this.#metrics.compressed(length, packed === null ? null : packed.length + lengthBytes);
     if (packed === null) return null;

@@ -81,7 +81,7 @@ export class ReceiveCredit extends Credit {
     return this.#unannounced !== 0;
   }
 
-  /** Whether so much more fits into the windows, in any number of messages. */
+  /** Whether this much more fits into the windows, in any number of messages. */
   hasRoom(priority: number, cost: number): boolean {
     return cost <= this.windows.streamWindowBytes && this.allows(priority, cost);
   }

@@ -1,7 +1,7 @@
 /**
- * Limits how much the handlers of one peer's messages and streams do at the same time. The counts are kept when a
- * session ends, and even when the peer is forgotten. Otherwise a peer could get more than its share of handlers by
- * ending its session, or by leaving and coming back.
+ * Limits the concurrent handlers for one peer's messages and streams. The counts are kept when a session ends, and even when the
+ * peer is forgotten. Otherwise a peer could get more than its share of handlers by ending its session, or by leaving and coming
+ * back.
  */
 import type { TransportConfig } from '../config.ts';
 import { messageOverheadBytes } from './flow-control.ts';
@@ -18,7 +18,7 @@ export class HandlerLoad {
   #requests = 0;
   /** What flow control has charged for these requests, and for one-way messages that are being handled. */
   #bytes = 0;
-  /** Streams that are over, but have unread bytes or a running handler; with the number of unread bytes. */
+  /** Closed streams that have unread bytes or a running handler, with the number of unread bytes. */
   readonly streams = new Map<object, number>();
   streamBytes = 0;
 
@@ -48,7 +48,7 @@ export class HandlerLoad {
     if (isRequest) this.#requests--;
   }
 
-  /** Counts a stream that is over. */
+  /** Counts a closed stream. */
   addStream(stream: object, unreadBytes: number): void {
     this.streams.set(stream, unreadBytes);
     this.streamBytes += unreadBytes;

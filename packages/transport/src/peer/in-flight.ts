@@ -1,24 +1,22 @@
 /**
- * Bounds the bytes in flight to a peer: those that are written to its connection, and not acknowledged. No frame can
- * overtake them. Without a bound, the buffers of the system would be a queue of megabytes without priorities, and Node
- * cannot limit those buffers. So the sender limits what it writes, as BBR does (Cardwell et al., 2016): to what the
- * path delivers in two round trips and `inFlightDelayMs`, which allows for the turns of the event loops.
+ * Bounds the bytes in flight to a peer: those that are written to its connection, and not acknowledged. No frame can overtake them.
+ * Without a bound, the OS buffers would be a queue of megabytes without priorities, and Node cannot limit those buffers. So the
+ * sender limits what it writes, as BBR does (Cardwell et al., 2016): to what the path delivers in two round trips and
+ * `inFlightDelayMs`, which allows for event-loop delay.
  *
- * At most once per round trip, the sender marks a frame, and the receiver acknowledges it at once. This gives two
- * samples:
- * - The round trip is the time until the acknowledgement. The shortest one of the last ten seconds counts. If the path
- *   was never empty in that time, no sample shows its real round trip. Then the bound falls to its minimum for one
- *   sample.
- * - The rate comes from the bytes that were acknowledged meanwhile. The highest one of the last rounds counts. Only
- *   rounds in which the bound has held frames back make older rates expire. Since the bound allows two round trips, it
- *   can double in each round until the path is full.
+ * At most once per round trip, the sender marks a frame, and the receiver acknowledges it immediately. This gives two samples:
+ * - The round-trip time is the time until the acknowledgement. The minimum of the last ten seconds counts. If the path was never
+ *   empty in that time, no sample shows its real round-trip time. Then the bound falls to its minimum for one sample.
+ * - The rate comes from the bytes that were acknowledged meanwhile. The maximum of the last rounds counts. Only rounds in which the
+ *   bound has held frames back make older rates expire. Since the bound allows two round trips, it can double in each round until
+ *   the path is full.
  *
- * While all frames have one priority, none could overtake another. Then the bound is wider, so that the sender goes on
- * while the receiver collects garbage, compiles, or waits for a processor. Such a pause makes one round slow. So this
- * bound does not fall below a floor, which sinks with time.
+ * While all frames have one priority, none could overtake another. Then the bound is wider, so that the sender continues while the
+ * receiver collects garbage, compiles, or waits for a CPU. Such a pause makes one round slow. So this bound does not fall below a
+ * floor, which decays over time.
  *
- * Rejected alternatives: windows that only grow (as at QUIC's receivers), because after one good moment they allow a
- * long queue for ever; and measuring round trips with pings alone, because those are sent only while nothing else is.
+ * Rejected alternatives: windows that only grow (as at QUIC's receivers), because after one good moment they allow a long queue for
+ * ever; and measuring round trips with pings alone, because those are sent only while nothing else is.
  */
 import { floatZero } from '../float-zero.ts';
 import { ahead } from '../wire/sequence.ts';
@@ -33,7 +31,7 @@ const roundsRemembered = 4;
 const roundTripValidMs = 10_000;
 /** The shortest time that clocks can measure. */
 const elapsedMsMin = 0.05;
-/** The wide bound: so many times `inFlightDelayMs`, but no more than the buffers of Linux hold. */
+/** The wide bound: this many times `inFlightDelayMs`, but no more than Linux's buffers hold. */
 const wide = { delays: 32, bytesMax: 4 * 1024 * 1024 } as const;
 /** Its floor: a share of its highest value, because single samples are too high. It halves in this time. */
 const floor = { share: 0.75, halfLifeMs: 200 } as const;
@@ -48,7 +46,7 @@ export class InFlight {
   #rate = floatZero;
   #rateBefore = floatZero;
   #rounds = 0;
-  /** The floor of `wideBytes`, and when it was worked out. */
+  /** The floor of `wideBytes`, and when it was computed. */
   #floorBytes = floatZero;
   #floorAtMs = floatZero;
   #roundTripMs = Infinity;
@@ -69,17 +67,17 @@ export class InFlight {
     this.boundBytes = limits.inFlightBytesMin;
   }
 
-  /** The highest rate of late; null: none has been measured. */
+  /** The highest recent rate; null if none has been measured. */
   get bytesPerMs(): number | null {
     return Math.max(this.#rate, this.#rateBefore) || null;
   }
 
-  /** The shortest lately; null: none has been measured. */
+  /** The shortest recent round-trip time; null if none has been measured. */
   get roundTripMs(): number | null {
     return this.#roundTripMs === Infinity ? null : this.#roundTripMs;
   }
 
-  /** How long the path takes for so many bytes. Until a rate is measured: how long the first sample has taken so far. */
+  /** How long the path takes for this many bytes. Until a rate is measured: how long the first sample has taken so far. */
   deliveryMs(bytes: number, nowMs: number): number {
     const rate = this.bytesPerMs;
     if (rate !== null) return bytes / rate;
@@ -91,11 +89,11 @@ export class InFlight {
   }
 
   /**
-   * To be called when a frame is written for the first time. While little is in flight the bound does not matter, and
-   * nothing is measured.
+   * Call this when a frame is written for the first time. While little is in flight the bound does not matter, and nothing is
+   * measured.
    * @param inFlightBytes what was in flight before this frame.
-   * @param acknowledgedBytes the total of the session.
-   * @returns true when the peer is to acknowledge this frame at once.
+   * @param acknowledgedBytes the session's total.
+   * @returns true when the peer is to acknowledge this frame immediately.
    */
   wrote(sequence: number, inFlightBytes: number, acknowledgedBytes: number, nowMs: number): boolean {
     if (inFlightBytes === 0) this.#acknowledgedMs = nowMs;
@@ -123,7 +121,7 @@ export class InFlight {
     const { inFlightBytesMin, inFlightDelayMs } = this.#limits;
     const rate = this.#isStale ? 0 : Math.max(this.#rate, this.#rateBefore);
     this.boundBytes = Math.max(inFlightBytesMin, Math.ceil(rate * (2 * this.#roundTripMs + inFlightDelayMs)));
-    // Of the last round, because a high rate is remembered as long as the bound holds nothing back.
+    // Uses the last round's rate, because a high rate is remembered as long as the bound holds nothing back.
     const wideBytes = Math.min(lastRate * wide.delays * inFlightDelayMs, wide.bytesMax);
     const sunk = this.#floorBytes / 2 ** ((nowMs - this.#floorAtMs) / floor.halfLifeMs);
     this.#floorBytes = Math.max(sunk, floor.share * wideBytes);

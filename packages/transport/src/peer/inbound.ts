@@ -22,16 +22,16 @@ import type { PeerSession } from './session.ts';
 
 type Answer = Uint8Array | undefined;
 
-/** A received message: the context for its handler and, for a request, whether its answer is still wanted. */
+/** A received message: the context for its handler and, for a request, whether its response is still wanted. */
 class InboundMessage implements EngineContext, InboundRequest {
   readonly from: string;
   readonly line: Line;
   readonly role: PeerRole;
   readonly typeId: number;
   readonly priority: Priority;
-  /** The number of the request; 0 for a one-way message. */
+  /** The request ID; 0 for a one-way message. */
   readonly stream: number;
-  /** The flags of its answer. */
+  /** The flags of its response. */
   readonly flags: number;
   live: boolean;
   /** Its handler has called `answer`. */
@@ -41,7 +41,7 @@ class InboundMessage implements EngineContext, InboundRequest {
   onCancel: (() => void) | null = null;
   traceparent: string | undefined = undefined;
   readonly request: InboundRequest | null;
-  /** Of the session in which it came. */
+  /** The credit of the session in which it arrived. */
   readonly credit: ReceiveCredit;
   readonly answer: Done<Answer>;
   readonly #closing: AbortSignal;
@@ -76,7 +76,7 @@ class InboundMessage implements EngineContext, InboundRequest {
     if (this.#cancelled === null) {
       const cancelled = new AbortController();
       this.#cancelled = cancelled;
-      // If the request is already answered or cancelled, a handler that asks late learns it at once.
+      // If the request is already completed or cancelled, a handler that reads the signal late sees that immediately.
       if (this.live) this.onCancel = () => cancelled.abort();
       else cancelled.abort();
     }
@@ -89,7 +89,7 @@ function run(handler: EngineHandler, bytes: Uint8Array, message: InboundMessage)
   try {
     handler(bytes, message, message.answer);
   } catch (error) {
-    // A handler's exception belongs to its message alone.
+    // A handler's exception affects only its own message.
     message.answer({ ok: false, error: handlerError(error) });
   }
 }
@@ -100,7 +100,7 @@ export class InboundMessages {
   readonly #local: LocalNode;
   readonly #session: PeerSession;
   readonly #load: HandlerLoad;
-  /** Requests that are being handled, by the number that the peer has given them. */
+  /** Requests that are being handled, by the ID that the peer assigned. */
   readonly #requests = new NumberedTable<InboundRequest>();
   /** The context of the last one-way message, which may be reused for the next. */
   #lastOneWay: InboundMessage | null = null;
@@ -113,14 +113,14 @@ export class InboundMessages {
     this.#load = load;
   }
 
-  /** Requests that somebody waits for. */
+  /** Requests whose caller still waits. */
   get size(): number {
     return this.#requests.size;
   }
 
   /**
    * Handles a message or a request. @returns the error for the peer when there is no handler; else null.
-   * @param retain gives a payload that stays valid after the read that brought it.
+   * @param retain returns a payload that stays valid after its read.
    */
   receive(
     frame: IncomingFrame,
@@ -149,7 +149,7 @@ export class InboundMessages {
           frame,
           taken.compresses(session.peer),
           this.#local.closing,
-          this.#answered,
+          this.#handlerFinished,
         )
       : this.#oneWay(frame);
     if (taken.borrows) this.#local.ports.markShared?.(payload.buffer);
@@ -160,7 +160,7 @@ export class InboundMessages {
     }
     run(taken.handler, body, message);
     if (taken.borrows) this.#local.payloads.give(payload);
-    if (!message.isFinished) this.#isAtWork(message, cost);
+    if (!message.isFinished) this.#trackRunning(message, cost);
     else {
       message.credit.consume(flags & flagBits.priority, cost);
       if (message === this.#lastOneWay && taken.limit === null) this.#lastHandler = taken;
@@ -169,10 +169,11 @@ export class InboundMessages {
   }
 
   /**
-   * The short way for one-way messages in a batch that are like the one before them: their handler is known, and bounds are checked once for
-   * all. It ends before a message of another kind or with a fault, and after one whose handler has not finished at once.
-   * @param before where the header of the message begins that `receive` was given last.
-   * @param isLasting the bytes stay valid.
+   * Fast path for one-way messages in a batch that are like the previous one: their handler is known, and limits are checked once
+   * for all. It stops before a message that is of another kind or invalid, and after one whose handler has not finished
+   * synchronously.
+   * @param before the header offset of the message last passed to `receive`.
+   * @param isLasting whether the bytes stay valid.
    * @returns where the next message begins.
    */
   receiveAlike(bytes: Uint8Array, before: number, from: number, isLasting: boolean): number {
@@ -200,14 +201,14 @@ export class InboundMessages {
     const held = message.isFinished ? 0 : messageOverheadBytes + length;
     credit.charge(priority, cost);
     credit.consume(priority, cost - held);
-    if (held > 0) this.#isAtWork(message, held);
+    if (held > 0) this.#trackRunning(message, held);
     this.#session.arrived += messages;
     this.#local.metrics.messagesReceived.add(messages);
     return at;
   }
 
   /** The handler has returned, and not finished. Only such requests have to be found again, when they are cancelled. */
-  #isAtWork(message: InboundMessage, cost: number): void {
+  #trackRunning(message: InboundMessage, cost: number): void {
     message.cost = cost;
     this.#load.begin(cost, message.request !== null);
     if (message.live) this.#requests.set(message.stream, message);
@@ -215,7 +216,7 @@ export class InboundMessages {
     else if (message.request === null) this.#lastOneWay = null;
   }
 
-  /** The caller has given up. */
+  /** The caller has cancelled. */
   cancel(stream: number): void {
     const request = this.#requests.get(stream);
     if (request?.live !== true) return;
@@ -225,7 +226,7 @@ export class InboundMessages {
     request.onCancel?.();
   }
 
-  /** The session is over: nobody waits for answers. */
+  /** The session has ended, so no caller waits for responses. */
   cancelAll(): void {
     for (const request of this.#requests.values()) {
       request.live = false;
@@ -248,24 +249,30 @@ export class InboundMessages {
     const isTraced = (frame.flags & flagBits.traced) !== 0;
     const isAlike = last?.typeId === frame.typeId && last.priority === priorityOf(frame.flags);
     if (last !== null && isAlike && !isTraced) return last;
-    const message = new InboundMessage(this.#session, frame, false, this.#local.closing, this.#answered);
+    const message = new InboundMessage(
+      this.#session,
+      frame,
+      false,
+      this.#local.closing,
+      this.#handlerFinished,
+    );
     if (!isTraced) this.#lastOneWay = message;
     return message;
   }
 
   /** The handler has finished. */
-  readonly #answered = (message: InboundMessage, outcome: Outcome<Answer>): void => {
+  readonly #handlerFinished = (message: InboundMessage, outcome: Outcome<Answer>): void => {
     const wasAtWork = message.cost > 0;
     message.isFinished = true;
     if (wasAtWork) this.#release(message);
     if (!outcome.ok) this.#failed(message.typeId, outcome.error);
     if (message.request === null) return;
     this.#reply(message, outcome);
-    // Otherwise this is in the middle of a read, after which the peer looks at what is due.
+    // Otherwise this is in the middle of a read, after which the peer checks what is due.
     if (wasAtWork) this.#session.events.progressed();
   };
 
-  /** A handler that was at work has finished, so the peer may send more. */
+  /** A running handler has finished, so the peer may send more. */
   #release(message: InboundMessage): void {
     const { cost, credit, flags, stream, request } = message;
     message.cost = 0;

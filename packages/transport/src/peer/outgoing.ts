@@ -8,7 +8,7 @@ export type Priority = (typeof priorities)[number];
 export const priorityIndex: Readonly<Record<Priority, number>> = { Critical: 0, High: 1, Normal: 2, Low: 3 };
 export const priorityOf = (flags: number): Priority => priorities[flags & flagBits.priority] as Priority;
 
-/** Is told whether a frame has arrived. */
+/** Is notified whether a frame has arrived. */
 export interface FrameListener {
   /** The peer has it. */
   acknowledged(): void;
@@ -67,7 +67,7 @@ export const newFrame = (
   plainLength: 0,
 });
 
-/** The number of one-way messages in a frame: nobody is told what becomes of them. */
+/** The number of one-way messages in a frame: no caller learns their outcome. */
 export const postsIn = ({ type, typeId, listener, messages }: OutgoingFrame): number =>
   (type === frameTypes.message && listener === null) || (type === frameTypes.batch && typeId === 0)
     ? messages

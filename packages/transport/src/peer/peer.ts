@@ -1,7 +1,7 @@
 /**
- * One peer. The core decides when it gets or loses its connection and session (`attach`, `detach`, `lose`, `giveUp`,
- * `awaitPeer`). Frames come in through `receive`, and leave through `session`. A node with a second connection for bulk
- * is two peers, one for each connection.
+ * One peer. The core decides when it gets or loses its connection and session (`attach`, `detach`, `lose`, `giveUp`, `awaitPeer`).
+ * Frames come in through `receive`, and go out through `session`. A node with a second, bulk connection is two peers, one for each
+ * connection.
  */
 import type { ClusterError, Done, TimerHandle } from '@cluster/core';
 import type { ConnectedPeer, Connection } from '../connection.ts';
@@ -47,34 +47,35 @@ export interface PeerParts {
   readonly local: LocalNode;
   readonly writes: WriteScheduler;
   readonly streams: NodeStreams;
-  /** A frame waits for the peer. */
+  /** A frame was queued for the peer. */
   readonly queued: (peer: Peer, priority: number) => void;
-  /** Something was sent, has arrived or is over. */
+  /** Something was sent, has arrived or has ended. */
   readonly progressed: (peer: Peer) => void;
 }
 
 const gap = violation('sequence', 'gap in the sequence numbers');
 const neverSent = violation('ack', 'acknowledgement of a frame that was never sent');
 const neverConsumed = violation('credit', 'credit for bytes that were never sent');
-const outOfPlace = violation('out_of_place', 'unexpected handshake frame');
-const doNotAddUp = violation('chunk', 'chunk lengths do not match the message length');
+const unexpectedHandshakeFrame = violation('out_of_place', 'unexpected handshake frame');
+const chunkLengthMismatch = violation('chunk', 'chunk lengths do not match the message length');
 const badBatch = violation('batch', 'malformed BATCH frame');
 const overWindow = violation('credit', 'flow control window exceeded');
 const oversized = violation('oversized', 'message exceeds messageBytesMax');
-const tooCheap = violation('credit', 'VOID frame is smaller than the chunks already sent');
-const asItIs = (payload: Uint8Array): Uint8Array => payload;
-const isAnswerType = (type: FrameType): boolean => type === frameTypes.response || type === frameTypes.error;
+const undercharged = violation('credit', 'VOID frame is smaller than the chunks already sent');
+const withoutCopy = (payload: Uint8Array): Uint8Array => payload;
+const isResponseType = (type: FrameType): boolean =>
+  type === frameTypes.response || type === frameTypes.error;
 
 export class Peer implements ConnectedPeer {
   readonly key: string;
   readonly session: PeerSession;
-  /** The calls of this side that wait for an answer. */
+  /** This side's calls that wait for a response. */
   readonly calls = new CallTable<Call>();
   readonly inbound: InboundMessages;
   readonly streams: PeerStreams;
   readonly load: HandlerLoad;
   connection: Connection | null = null;
-  /** The peer has said goodbye, or this side has. */
+  /** Either side has announced its shutdown. */
   isLeaving = false;
   /** The peer accepts a second connection for bulk. */
   takesBulk = false;
@@ -85,11 +86,11 @@ export class Peer implements ConnectedPeer {
   /** The large messages of the peer that arrive in chunks. */
   #assembly: Assembly;
   /**
-   * Callers that wait until little is queued. When they are called, the set is replaced, and not cleared: clearing an
-   * old set allocates old objects, which causes full collections.
+   * Callers that wait until little is queued. When they are called, the set is replaced, and not cleared: clearing an old-generation
+   * set allocates old-generation objects, which causes major GCs.
    */
   #waiting = new Set<Done<void>>();
-  /** Counts pings of the peer for which a caller there waits. */
+  /** Counts the peer's pings for which a remote caller waits. */
   #pinged = 0;
   #ackTimer: TimerHandle | null = null;
   /** When the peer had last been heard from as that timer was set. */
@@ -130,7 +131,7 @@ export class Peer implements ConnectedPeer {
   get isBusy(): boolean {
     return !this.isDrained || this.calls.size + this.#waiting.size > 0;
   }
-  /** Neither side waits for a frame, an answer or the end of a stream. Calls of this side do not count. */
+  /** Neither side waits for a frame, a response or the end of a stream. This side's calls do not count. */
   get isDrained(): boolean {
     const { session, inbound, streams } = this;
     return session.frames + inbound.size + streams.size === 0 && !session.owesAck;
@@ -140,7 +141,7 @@ export class Peer implements ConnectedPeer {
     return this.session.received + this.session.sequence + this.calls.started + this.#pinged;
   }
 
-  // What this side sends.
+  // Sending.
 
   /** Why a call cannot be sent; null: it can. @param bytes the length of its message. */
   refuses(bytes: number): ClusterError | null {
@@ -196,18 +197,18 @@ export class Peer implements ConnectedPeer {
     return stop;
   }
 
-  /** Calls those who wait, when little is queued, or with an error when the peer cannot be reached. */
-  #tellWaiting(error: ClusterError | null = null): void {
+  /** Calls the waiting callers when little is queued, or with an error when the peer is unreachable. */
+  #notifyWaiting(error: ClusterError | null = null): void {
     if (this.#waiting.size === 0 || (error === null && !this.session.isReady)) return;
     const waiting = this.#waiting;
     this.#waiting = new Set();
     for (const done of waiting) done(error === null ? { ok: true, value: undefined } : { ok: false, error });
   }
 
-  /** Something was sent, has arrived or is over: callers that waited for that continue. */
+  /** Something was sent, has arrived or has ended: callers that waited for that continue. */
   progressed(): void {
     this.#dropAckTimer();
-    this.#tellWaiting();
+    this.#notifyWaiting();
     this.streams.progressed();
     this.#parts.progressed(this);
     this.closeIfDrained();
@@ -219,7 +220,7 @@ export class Peer implements ConnectedPeer {
       this.#local.dispatch({ type: 'DRAINED', connection: this.connection.id });
   }
 
-  // What the core decides.
+  // Effects of the core.
 
   /** A connection carries the session from now on. False when the peer claims to have received what was never sent. */
   attach(connection: Connection, { role, resumed, received, limits, capabilities }: Attachment): boolean {
@@ -256,8 +257,8 @@ export class Peer implements ConnectedPeer {
   }
 
   /**
-   * The session is over. Messages that were sent, and not acknowledged or answered, may have been delivered: only the
-   * caller knows what that means.
+   * The session has ended. Messages that were sent, and got no acknowledgement or response, may have been delivered: only the caller
+   * knows what that means.
    */
   lose(why: SessionEnd, keepQueued: boolean, refusal: Refusal | null): void {
     const { session, calls } = this;
@@ -282,9 +283,9 @@ export class Peer implements ConnectedPeer {
   }
 
   /**
-   * The peer cannot be dialled, but may dial this node and continue the session. Calls that were never sent fail. If
-   * the peer could be dialled before (`isProbablyDead`), all calls fail. Other frames stay in the session, above all
-   * answers to the peer's requests.
+   * The peer cannot be dialled, but may dial this node and continue the session. Calls that were never sent fail. If the peer could
+   * be dialled before (`isProbablyDead`), all calls fail. Other frames stay in the session, above all responses to the peer's
+   * requests.
    */
   awaitPeer(refusal: Refusal, isProbablyDead: boolean): void {
     const { session } = this;
@@ -293,7 +294,7 @@ export class Peer implements ConnectedPeer {
       if (!call.sent) call.withdraw(refusalError(session.peer, refusal));
       else if (isProbablyDead) call.fail(maybeDelivered(session.peer, 'unreachable', refusal));
     }
-    this.#tellWaiting(refusalError(session.peer, refusal));
+    this.#notifyWaiting(refusalError(session.peer, refusal));
   }
 
   /** Fails everything that is queued. @returns the number of dropped one-way messages. */
@@ -304,19 +305,19 @@ export class Peer implements ConnectedPeer {
     const dropped = session.abandonQueued();
     this.#local.metrics.dropped(dropped);
     for (const call of this.calls.all()) call.fail(error);
-    this.#tellWaiting(error);
+    this.#notifyWaiting(error);
     return dropped;
   }
 
   /** The transport closes: what this side waits for fails with `error`. */
   close(error: ClusterError): void {
     for (const call of this.calls.all()) call.close();
-    this.#tellWaiting(error);
+    this.#notifyWaiting(error);
     if (this.connection === null) this.session.abandonQueued();
     else this.acknowledge();
   }
 
-  // What the peer sends.
+  // Receiving.
 
   /** Handles a frame of an admitted connection. False when the remaining bytes of this read are to be ignored. */
   receive(connection: Connection, frame: IncomingFrame): boolean {
@@ -332,8 +333,8 @@ export class Peer implements ConnectedPeer {
   }
 
   /**
-   * Where to gather the payload of a frame that arrives in pieces. If it is the next chunk of a large message, it goes
-   * directly to its place there.
+   * Where to assemble the payload of a frame that spans several reads. If it is the next chunk of a large message, it goes directly
+   * to its place there.
    */
   placeFor(
     type: FrameType,
@@ -345,7 +346,7 @@ export class Peer implements ConnectedPeer {
     const isChunk = type === frameTypes.chunk;
     const isLast = type <= frameTypes.error && (flags & flagBits.completes) !== 0;
     if (!(isChunk || isLast) || sequence !== after(this.session.received)) return null;
-    return this.#assembly.place(laneOf(flags, isChunk ? typeId === 1 : isAnswerType(type)), length);
+    return this.#assembly.place(laneOf(flags, isChunk ? typeId === 1 : isResponseType(type)), length);
   }
 
   isAssembling(priority: number): boolean {
@@ -363,7 +364,7 @@ export class Peer implements ConnectedPeer {
     else if (session.owesAck && this.#ackTimer === null) this.#acknowledgeLater(connection);
   }
 
-  /** Acknowledges, or announces room, within `ackDelayMs` unless something is sent anyway. */
+  /** Sends an acknowledgement or window update within `ackDelayMs`, unless something is sent anyway. */
   #acknowledgeLater({ lastHeardMs }: Connection): void {
     this.#isAckTimerBusy = lastHeardMs - this.#ackTimerSetMs < 2 * this.#local.config.ackDelayMs;
     this.#ackTimerSetMs = lastHeardMs;
@@ -375,8 +376,8 @@ export class Peer implements ConnectedPeer {
   }
 
   /**
-   * Once the acknowledgement has left with other data, its timer would wake the process for nothing. Under load a young
-   * timer stays, because it would be set anew for each message.
+   * Once the acknowledgement has been piggybacked on other data, its timer would wake the process needlessly. Under load a recent
+   * timer stays, because it would be reset for each message.
    */
   #dropAckTimer(): void {
     if (this.#ackTimer === null || this.connection === null || this.session.owesAck) return;
@@ -386,7 +387,7 @@ export class Peer implements ConnectedPeer {
     this.#ackTimer = null;
   }
 
-  /** A frame without a number. */
+  /** A frame without a sequence number. */
   #control(connection: Connection, frame: IncomingFrame): Violation | null {
     const { type, flags, stream, sequence, payload } = frame;
     const { session } = this;
@@ -417,7 +418,7 @@ export class Peer implements ConnectedPeer {
       this.streams.goaway(payload);
       this.#local.dispatch({ type: 'GOAWAY', connection: connection.id });
     } else if (type === frameTypes.unhandled) this.#unhandled(frame);
-    else return outOfPlace;
+    else return unexpectedHandshakeFrame;
     return null;
   }
 
@@ -426,8 +427,8 @@ export class Peer implements ConnectedPeer {
   }
 
   /**
-   * A one-way message has arrived at the peer, but no handler took it. A caller that waits for its arrival gets the
-   * error. Otherwise it is counted and logged.
+   * A one-way message has arrived at the peer, but reached no handler. A caller that waits for its arrival gets the error. Otherwise
+   * it is counted and logged.
    */
   #unhandled({ typeId, stream, payload }: IncomingFrame): void {
     const { code, message: reason } = decodeRemoteError(payload);
@@ -439,7 +440,7 @@ export class Peer implements ConnectedPeer {
     this.#local.log.warn('peer rejected a one-way message', { code, reason }, { peer, typeId });
   }
 
-  /** A numbered frame that has not come before. Null, or what about it breaks the protocol. */
+  /** Handles a sequenced frame that is not a duplicate. Returns null, or the protocol violation. */
   #deliver(connection: Connection, frame: IncomingFrame): Violation | null {
     const { type, payload } = frame;
     if (type < frameTypes.cancel) return this.#message(connection, frame, connection.retain);
@@ -462,11 +463,11 @@ export class Peer implements ConnectedPeer {
     let bytes = payload;
     let { retain } = connection;
     for (let at = 0; at < bytes.length; messages++) {
-      // Once there is a lasting copy, the messages are taken from that, and need no second view each.
-      if (retain !== asItIs && connection.isRetained) {
+      // Once there is a stable copy, the messages are taken from that, and need no second view each.
+      if (retain !== withoutCopy && connection.isRetained) {
         bytes = retain(bytes.subarray(at));
         at = 0;
-        retain = asItIs;
+        retain = withoutCopy;
       }
       const header = at;
       at = readFrame(bytes, at, frame);
@@ -477,13 +478,14 @@ export class Peer implements ConnectedPeer {
         ? this.#withdrawn(priority, frame)
         : this.#message(connection, frame, retain);
       if (problem !== null) return problem;
-      if (type === frameTypes.message) at = this.inbound.receiveAlike(bytes, header, at, retain === asItIs);
+      if (type === frameTypes.message)
+        at = this.inbound.receiveAlike(bytes, header, at, retain === withoutCopy);
     }
     this.session.arrived += messages - 1;
     return null;
   }
 
-  /** A request whose caller has given up before it was sent. */
+  /** A request whose caller cancelled before it was sent. */
   #withdrawn(priority: number, { payload }: IncomingFrame): Violation | null {
     const { receiveCredit } = this.session;
     const cost = messageOverheadBytes + payload.length;
@@ -492,23 +494,23 @@ export class Peer implements ConnectedPeer {
     return null;
   }
 
-  /** @param retain gives a payload that stays valid after the read that brought it. */
+  /** @param retain returns a payload that stays valid after its read. */
   #message(connection: Connection, frame: IncomingFrame, retain: Connection['retain']): Violation | null {
     const { type, flags, payload, stream, typeId } = frame;
     const { receiveCredit } = this.session;
-    const isAnswer = isAnswerType(type);
+    const isAnswer = isResponseType(type);
     const isWhole = (flags & flagBits.completes) === 0;
     const priority = flags & flagBits.priority;
     let body = payload;
     if (!isWhole) {
       const finished = this.#assembly.finish(laneOf(flags, isAnswer), payload);
-      if (finished === null) return doNotAddUp;
+      if (finished === null) return chunkLengthMismatch;
       if (finished === ignored) return null;
       body = finished;
     }
     if ((flags & flagBits.compressed) !== 0) {
       const isAgreed = this.session.queue.compress !== null;
-      // An answer that nobody waits for is not expanded, because that takes time.
+      // A response that no call awaits is not decompressed, because that takes time.
       if (isAnswer && isAgreed && this.calls.get(stream) === undefined) return null;
       // A message in chunks has already been charged for its compressed length.
       const charged = isWhole ? 0 : messageOverheadBytes + body.length;
@@ -524,7 +526,7 @@ export class Peer implements ConnectedPeer {
     if ((flags & flagBits.traced) !== 0 && (isAnswer || body.length < traceBytes)) return noTrace;
     this.#local.metrics.messagesReceived.add();
     if (isAnswer) {
-      this.#answer(frame, body, retain, connection.lastHeardMs);
+      this.#handleResponse(frame, body, retain, connection.lastHeardMs);
       return null;
     }
     const refusal = this.inbound.receive(frame, body, retain, connection.lastHeardMs);
@@ -545,18 +547,18 @@ export class Peer implements ConnectedPeer {
     const lane = laneOf(flags, ofAnswer);
     const isFirst = this.#assembly.total(lane) === 0;
     if (isFirst && total > this.#local.config.messageBytesMax) return oversized;
-    // Otherwise a peer could announce a large message with a chunk of one byte, and give it up at once: each time this
-    // side would allocate the whole.
-    if (payload.length !== chunkBytes) return doNotAddUp;
+    // Otherwise a peer could announce a large message with a one-byte chunk, and abandon it immediately: each time this side would
+    // allocate the full size.
+    if (payload.length !== chunkBytes) return chunkLengthMismatch;
     if (isFirst && !ofAnswer && !this.session.receiveCredit.accept(priority, messageOverheadBytes + total))
       return overWindow;
-    // Flow control does not count answers, because the number of requests bounds them. If the request was aborted,
-    // which the peer could not know yet, its answer is not stored.
+    // Flow control does not count responses, because the number of requests bounds them. If the request was aborted, which the peer
+    // could not know yet, its response is not stored.
     const isWanted = !ofAnswer || (this.calls.answersDue[priority] as number) > 0;
-    return this.#assembly.add(lane, total, payload, isWanted) ? null : doNotAddUp;
+    return this.#assembly.add(lane, total, payload, isWanted) ? null : chunkLengthMismatch;
   }
 
-  /** The sender has given up a message, or the remaining chunks of one, and says what it has charged for it. */
+  /** The sender has abandoned a message, or its remaining chunks, and reports what it has charged for it. */
   #void({ flags, typeId, stream: cost }: IncomingFrame): Violation | null {
     const { receiveCredit } = this.session;
     const ofAnswer = typeId === 1;
@@ -566,8 +568,8 @@ export class Peer implements ConnectedPeer {
     // What this side has charged at the first chunk. That is less than `cost` for a compressed message.
     const charged = total > 0 && !ofAnswer ? messageOverheadBytes + total : 0;
     if (total > 0) this.#assembly.drop(lane);
-    // The peer must have charged at least as much. Otherwise it would gain room that it does not have.
-    if (cost < charged) return tooCheap;
+    // The peer must have charged at least as much. Otherwise it would gain credit that it does not have.
+    if (cost < charged) return undercharged;
     if (cost === 0) return null;
     // What never arrived here counts as charged and consumed, too.
     receiveCredit.charge(priority, cost - charged);
@@ -575,7 +577,7 @@ export class Peer implements ConnectedPeer {
     return null;
   }
 
-  #answer(
+  #handleResponse(
     { type, stream }: IncomingFrame,
     payload: Uint8Array,
     retain: Connection['retain'],
@@ -594,5 +596,5 @@ export class Peer implements ConnectedPeer {
   }
 }
 
-/** The lane in which the chunks of a message are gathered. Answers have separate lanes. */
+/** The lane in which a message's chunks are reassembled. Responses have separate lanes. */
 const laneOf = (flags: number, ofAnswer: boolean): number => (flags & flagBits.priority) + (ofAnswer ? 4 : 0);

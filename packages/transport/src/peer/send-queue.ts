@@ -1,12 +1,12 @@
 /**
  * Frames that wait to be written to a peer, by priority. `PeerSession.nextFrame` lists the reasons why they wait.
  *
- * The order is decided when there is room in the socket, and not when a message is sent. Critical goes first, but gets
- * at most four fifths of the bytes while others wait. The others share by deficit round robin (Shreedhar and Varghese,
- * 1995), 8 : 4 : 1 by bytes, so that nothing starves. Within a priority, frames keep their order. Only large answers
- * have a separate lane, because answers need no order.
+ * The order is decided when there is room in the socket, and not when a message is sent. Critical goes first, but gets at most four
+ * fifths of the bytes while others wait. The other priorities share by deficit round robin (Shreedhar and Varghese, 1995), 8 : 4 : 1
+ * by bytes, so that nothing starves. Within a priority, frames keep their order. Only large responses have a separate lane, because
+ * responses need no order.
  *
- * A large message leaves in chunks, and other frames may go between two chunks.
+ * A large message is sent in chunks, and other frames may go between two chunks.
  */
 import { Fifo } from '@cluster/core';
 import { payloadAt } from '../buffers.ts';
@@ -17,7 +17,10 @@ import type { Compress } from './compression.ts';
 import { messageOverheadBytes, type SendCredit } from './flow-control.ts';
 import { empty, newFrame, type OutgoingFrame } from './outgoing.ts';
 
-/** How many bytes a lane may send in its turn. Large answers have the share of their priority; Critical ones that of High. */
+/**
+ * Each lane's quantum: how many bytes it may send per round. Large responses have the share of their priority; Critical ones that of
+ * High.
+ */
 const quanta = [0, 8, 4, 1, 8, 8, 4, 1].map((share) => share * 4096);
 /** How many bytes Critical may be ahead of its share before another lane goes first. */
 const criticalLeadMax = 65_536;
@@ -50,7 +53,7 @@ export class SendQueue {
   /** By lane: the uncompressed payload of its first message, until all of it has been sent. */
   readonly #plain: (Plain | null)[] = Array.from({ length: laneCount }, () => null);
 
-  /** @param release called with each frame that was not written, and whose bytes nobody needs any more. */
+  /** @param release called with each frame that was not written, and whose bytes are no longer needed. */
   constructor(credit: SendCredit, release: (frame: OutgoingFrame) => void = () => undefined) {
     this.#credit = credit;
     this.#release = release;
@@ -90,7 +93,7 @@ export class SendQueue {
     this.bytes += bytes;
   }
 
-  /** A new process may take no batches, or only smaller ones. So the messages in those that wait leave one by one. */
+  /** A restarted peer may accept no batches, or only smaller ones. So the messages in queued batches are sent individually. */
   separateBatches(): void {
     for (const lane of this.#lanes) {
       for (let left = lane.size; left > 0; left--) {
@@ -107,11 +110,11 @@ export class SendQueue {
     if (frame.isCancelled) return;
     this.bytes -= sizeOf(frame);
     frame.isCancelled = true;
-    frame.plainLength = wholeOf(frame);
+    frame.plainLength = plainLengthOf(frame);
     if (frame.chunkedBytes > 0) this.bytes += headerBytes;
     else {
       this.size -= frame.messages;
-      // Only its memory is given back now. The frame stays in its lane until it is the first there.
+      // Only its memory is released now. The frame stays in its lane until it reaches the head.
       this.#release(frame);
     }
     frame.bytes = empty;
@@ -170,9 +173,7 @@ export class SendQueue {
       : this.#takeCritical(critical);
   }
 
-  /**
-   * Drops frames that make sense only in the session that has ended: those of streams, answers, and cancellations of requests.
-   */
+  /** Drops frames that make sense only in the ended session: stream frames, responses, and request cancellations. */
   endSession(): void {
     this.streamBytes.fill(0);
     for (const lane of this.#lanes) {
@@ -181,7 +182,7 @@ export class SendQueue {
         const { type } = frame;
         const isOfSession =
           type === frameTypes.cancel ||
-          isAnswer(frame) ||
+          isResponse(frame) ||
           (type >= frameTypes.open && type !== frameTypes.batch);
         if (!isOfSession) lane.push(frame);
         else {
@@ -228,7 +229,7 @@ export class SendQueue {
         idle++;
         this.#deficits[turn] = 0;
       } else if ((this.#deficits[turn] as number) > 0 || this.#busyLanes === 1 << turn) {
-        // A lane that is alone need not wait for the rounds that would pay its debt.
+        // The only busy lane need not wait for the rounds that would repay its deficit.
         const deficit = Math.max(this.#deficits[turn] as number, 0);
         const frame = this.#take(turn, head);
         this.#deficits[turn] = deficit - headerBytes - frame.length;
@@ -279,7 +280,7 @@ export class SendQueue {
     frame.flags |= flagBits.completes;
     if (frame.isCancelled) turnIntoVoid(frame);
     else {
-      frame.plainLength = wholeOf(frame);
+      frame.plainLength = plainLengthOf(frame);
       frame.from = payloadAt(frame, frame.chunkedBytes);
       frame.length -= frame.chunkedBytes;
     }
@@ -298,7 +299,7 @@ export class SendQueue {
       return;
     }
     this.#plain[index] = { bytes, from, length };
-    // Flow control charges the plain length. `bytes` counts it, too, until the whole message was sent. The plain
+    // Flow control charges the uncompressed length. `bytes` counts it, too, until the whole message was sent. The uncompressed
     // payload stays in memory until then, because a new session would start the message again.
     frame.plainLength = length;
     frame.bytes = compressed;
@@ -309,33 +310,33 @@ export class SendQueue {
 
 type Plain = Pick<OutgoingFrame, 'bytes' | 'from' | 'length'>;
 
-const isAnswer = ({ type, typeId }: OutgoingFrame): boolean =>
+const isResponse = ({ type, typeId }: OutgoingFrame): boolean =>
   type === frameTypes.response || type === frameTypes.error || (type === frameTypes.batch && typeId === 1);
 
 const laneOf = (frame: OutgoingFrame): number =>
-  (frame.flags & flagBits.priority) + (isAnswer(frame) && frame.length > wholeBytesMax ? 4 : 0);
+  (frame.flags & flagBits.priority) + (isResponse(frame) && frame.length > wholeBytesMax ? 4 : 0);
 
 const sizeOf = (frame: OutgoingFrame): number =>
-  headerBytes + (frame.isCancelled ? 0 : wholeOf(frame) - frame.chunkedBytes);
+  headerBytes + (frame.isCancelled ? 0 : plainLengthOf(frame) - frame.chunkedBytes);
 
-/** What flow control charges for a frame. Answers cost nothing, because the number of calls bounds them. */
+/** What flow control charges for a frame. Responses cost nothing, because the number of calls bounds them. */
 function costOf(frame: OutgoingFrame): number {
   const { type, messages } = frame;
   if (type === frameTypes.batch)
-    return isAnswer(frame) ? 0 : messages * (messageOverheadBytes - headerBytes) + wholeOf(frame);
+    return isResponse(frame) ? 0 : messages * (messageOverheadBytes - headerBytes) + plainLengthOf(frame);
   const isCharged = type === frameTypes.message || type === frameTypes.request;
-  return isCharged ? messageOverheadBytes + wholeOf(frame) : 0;
+  return isCharged ? messageOverheadBytes + plainLengthOf(frame) : 0;
 }
 
-/** The plain length of a message, even when only a part of it is left. */
-const wholeOf = ({ length, plainLength }: OutgoingFrame): number => Math.max(plainLength, length);
+/** The uncompressed length of a message, even when only a part of it is left. */
+const plainLengthOf = ({ length, plainLength }: OutgoingFrame): number => Math.max(plainLength, length);
 
 /**
  * Turns a frame into a VOID frame, which tells the peer that the message will not come. Its `stream` field has what was charged.
  */
 export function turnIntoVoid(frame: OutgoingFrame): void {
   const cost = costOf(frame);
-  frame.typeId = isAnswer(frame) ? 1 : 0;
+  frame.typeId = isResponse(frame) ? 1 : 0;
   frame.type = frameTypes.void;
   frame.stream = cost;
   frame.bytes = empty;

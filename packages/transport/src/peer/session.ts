@@ -39,25 +39,25 @@ const sharedBytesMax = 1_048_576;
 /** By how much Critical frames may exceed the bound of bytes in flight. */
 const criticalExtraBytes = 65_536;
 
-/** For so long after frames of different priorities, more of them are expected. */
+/** For this long after frames of different priorities, more of them are expected. */
 const mixedForMs = 10_000;
 
-/** What the session and its parts tell their peer. */
+/** Callbacks from the session and its parts to their peer. */
 export interface SessionEvents {
   /** A frame waits to be written. */
   queued(priority: number): void;
   /** A handler has finished: the other side may send more, and has not been told. */
   consumed(): void;
-  /** Something was sent, has arrived or is over: callers that waited for that may continue. */
+  /** Something was sent, has arrived or has ended: callers that waited for that may continue. */
   progressed(): void;
-  /** The other side causes more frames than it reads, and is disconnected. `label` counts that. */
+  /** The other side triggers more frames than it reads, and is disconnected. `label` counts that. */
   flooded(label: string, refusal: Refusal): void;
 }
 
 export class PeerSession {
   /** The name of the connection to the peer (control, or bulk) in the core and in traces. */
   readonly key: string;
-  /** Who is at the other end. */
+  /** The node or client at the other end. */
   readonly peer: string;
   readonly line: Line;
   role: PeerRole = 'node';
@@ -65,12 +65,12 @@ export class PeerSession {
   refusal: Refusal | null = null;
   readonly queue: SendQueue;
   unacknowledged: UnacknowledgedFrames;
-  /** The bound of what may be unacknowledged. It starts anew with each connection, because that may use another path. */
+  /** The limit on unacknowledged bytes. It is reset with each connection, because that may use another path. */
   inFlight: InFlight;
   sendCredit: SendCredit;
   /**
-   * How much the peer may send. It starts anew with each session: messages of the last one do not count any more when
-   * their handlers finish.
+   * How much the peer may send. It is reset with each session: messages of the previous one no longer count when their handlers
+   * finish.
    */
   receiveCredit: ReceiveCredit;
   /** The limits that the peer has announced. */
@@ -81,13 +81,13 @@ export class PeerSession {
   hasLostFrames = false;
   /** The peer understands frames with several messages. */
   takesBatches = false;
-  /** Set by the scheduler: with so much in the queue, it does not wait for the end of the turn. */
+  /** Set by the scheduler: with this much queued, it does not wait for the end of the event-loop turn. */
   earlyBytes = Infinity;
   /** How many messages have come in. */
   arrived = 0;
   /** The connection that frames are written to. */
   target: WriteTarget | null = null;
-  /** The number of the frame that `nextFrame` has returned. */
+  /** The sequence number of the frame that `nextFrame` has returned. */
   sequence = 0;
   readonly traffic = new TrafficCounters();
   /** Frames written for the first time, and again, since they were last counted. */
@@ -97,7 +97,7 @@ export class PeerSession {
   readonly #local: LocalNode;
   readonly #buffers: SendBuffers;
   #acks = new AckTracker();
-  /** The bound of what is in flight holds something back. */
+  /** The in-flight limit is holding frames back. */
   #isHeldBack = false;
   readonly #batch = new OpenBatch();
   /** The priority of the last frame that was written, and when one of another priority was written before it. */
@@ -122,7 +122,7 @@ export class PeerSession {
     this.inFlight = new InFlight(config);
   }
 
-  /** The largest message that both sides take. */
+  /** The largest message that both sides accept. */
   get messageBytesMax(): number {
     return Math.min(this.#local.config.messageBytesMax, this.peerLimits.messageBytesMax);
   }
@@ -133,7 +133,7 @@ export class PeerSession {
   get bytes(): number {
     return this.queue.bytes + this.queue.acknowledgedChunkBytes + this.unacknowledged.bytes;
   }
-  /** The number of the last frame that came in. */
+  /** The sequence number of the last frame received. */
   get received(): number {
     return this.#acks.last;
   }
@@ -150,7 +150,7 @@ export class PeerSession {
     };
   }
 
-  // Frames that leave.
+  // Outgoing frames.
 
   /** There is room for a message of that size. */
   hasRoomFor(bytes: number): boolean {
@@ -183,7 +183,7 @@ export class PeerSession {
     );
   }
 
-  /** Queues a frame, which leaves soon. The payload is copied: callers may reuse their buffer immediately. */
+  /** Queues a frame, which is sent soon. The payload is copied: callers may reuse their buffer immediately. */
   send(
     type: FrameType,
     flags: number,
@@ -214,7 +214,7 @@ export class PeerSession {
     this.#buffers.grown(batch.block as Block, size);
     // With its second message, the frame has got a header of its own.
     queue.joined(batch.messages === 2 ? headerBytes + size : size);
-    // With a connection, that frame is already due to leave.
+    // With a connection, that frame is already scheduled for writing.
     if (this.target === null || queue.bytes >= this.earlyBytes) this.events.queued(flags & flagBits.priority);
     return batch;
   }
@@ -246,14 +246,14 @@ export class PeerSession {
     return frame;
   }
 
-  /** The caller of a request has given up before it was sent. */
+  /** A request's caller cancelled before it was sent. */
   withdraw(frame: OutgoingFrame, stream: number): void {
     if (frame.type !== frameTypes.batch || withdraw(frame, stream)) this.queue.cancel(frame);
   }
 
   /**
-   * Sends an answer, or an error if the answer does not fit. If there is no room even for the error, the peer does not
-   * read its answers, and is disconnected.
+   * Sends a response, or an error if the response does not fit. If there is no room even for the error, the peer is not reading its
+   * responses, and is disconnected.
    */
   reply(type: FrameType, flags: number, stream: number, bytes: Uint8Array): void {
     if (this.join(type, flags, 0, stream, bytes, null) !== null) return;
@@ -268,17 +268,17 @@ export class PeerSession {
   }
 
   /**
-   * The next frame to write, with its number in `sequence`; null: none may be written now. A frame waits in the queue
-   * for one of these reasons:
-   * - Connection: there is none (`target` is null), its socket is full, or `WriteScheduler` waits for the end of the
-   *   turn. Then nobody calls this method.
-   * - Reconnect: frames of the last connection are sent again first (`unacknowledged.resending`).
+   * The next frame to write, with its sequence number in `sequence`; null: none may be written now. A frame waits in the queue for
+   * one of these reasons:
+   * - Connection: there is none (`target` is null), its socket is full, or `WriteScheduler` waits for the end of the event-loop
+   *   turn. Then this method is not called.
+   * - Reconnect: frames of the last connection are retransmitted first (`unacknowledged.resending`).
    * - Order: frames on the other connection to the peer have to arrive first (`isPaused`).
    * - Acknowledgement: too much is unacknowledged (`isHeldBack`). The bounds are `inFlight` and `windowMessages`.
    * - Priority: more urgent frames go first (`SendQueue.next`).
    * - Flow control: the peer's handlers have not finished with earlier messages (`sendCredit`).
    *
-   * The data of a stream waits in `PeerStreams` until it becomes a frame.
+   * Stream data waits in `PeerStreams` until it becomes a frame.
    */
   nextFrame(nowMs: number): OutgoingFrame | null {
     const { unacknowledged } = this;
@@ -310,7 +310,7 @@ export class PeerSession {
     return frame;
   }
 
-  /** A caller's ping, or its answer, has to wait behind what is in flight. It counts as another priority. */
+  /** A caller's ping, or its response, has to wait behind what is in flight. It counts as another priority. */
   pinged(nowMs: number): void {
     if (this.unacknowledged.size > 0) this.#mix(nowMs);
   }
@@ -336,7 +336,10 @@ export class PeerSession {
     return isFull || bytes >= boundBytes + criticalExtraBytes ? undefined : queue.nextCritical();
   }
 
-  /** Whether so many bytes may be written at once: the path takes them quickly, and lately nothing of another priority would have waited. */
+  /**
+   * Whether this many bytes may go in one write: the path delivers them quickly, and recently nothing of another priority would have
+   * waited.
+   */
   allowsWrite(bytes: number): boolean {
     return !this.#isMixed && this.inFlight.wideBytes >= bytes;
   }
@@ -346,7 +349,7 @@ export class PeerSession {
     return this.#isHeldBack && this.unacknowledged.size > 0;
   }
 
-  /** The peer has acknowledged enough: what was held back may leave. */
+  /** The peer has acknowledged enough: held-back frames may be sent. */
   get mayWriteHeldBack(): boolean {
     const { isFull, bytes } = this.unacknowledged;
     return this.#isHeldBack && !isFull && bytes < this.boundBytes;
@@ -372,9 +375,9 @@ export class PeerSession {
     this.#buffers.releaseUnused(isIdle);
   }
 
-  // Frames that come in.
+  // Incoming frames.
 
-  /** Judges the number of a frame that came in. */
+  /** Validates the sequence number of a received frame. */
   accept({ sequence, flags, payload }: IncomingFrame): 'new' | 'duplicate' | 'gap' {
     const isWanted = (flags & flagBits.acknowledgeNow) !== 0;
     const verdict = this.#acks.accept(sequence, headerBytes + payload.length, isWanted);
@@ -383,7 +386,7 @@ export class PeerSession {
     return verdict;
   }
 
-  /** The peer has to be sent an acknowledgement, or how much it may send. */
+  /** The peer is owed an acknowledgement or a window update. */
   get owesAck(): boolean {
     return this.#acks.isOwed || this.receiveCredit.isOwed;
   }
@@ -413,9 +416,9 @@ export class PeerSession {
     return end;
   }
 
-  // Beginning and end.
+  // Session start and end.
 
-  /** A new session on a new connection. Numbers start at one, in both directions. */
+  /** A new session on a new connection. Sequence numbers start at one, in both directions. */
   begin(): void {
     const { config } = this.#local;
     this.#acks = new AckTracker();
@@ -429,7 +432,7 @@ export class PeerSession {
     this.refusal = null;
   }
 
-  /** The session goes on, and the peer has everything up to `received`. False when that was never sent. */
+  /** The session resumes, and the peer has everything up to `received`. False when that was never sent. */
   resume(received: number): boolean {
     if (!this.#remove(received)) return false;
     this.unacknowledged.resendAll();
@@ -441,7 +444,7 @@ export class PeerSession {
     return true;
   }
 
-  /** The session is over: abandons what was written and not acknowledged. @returns the one-way messages lost. */
+  /** The session has ended: abandons what was written and not acknowledged. @returns the one-way messages lost. */
   abandonSent(): number {
     let lost = 0;
     this.hasLostFrames = this.unacknowledged.size > 0;
@@ -464,13 +467,13 @@ export class PeerSession {
     return dropped;
   }
 
-  /** Gives back the memory of a frame that was written: the peer has acknowledged it, or the session is over. */
+  /** Releases the memory of a written frame: the peer has acknowledged it, or the session has ended. */
   readonly #releaseSent = (frame: OutgoingFrame): void => {
     this.#buffers.release(frame);
     if (frame.type === frameTypes.chunk) this.queue.chunkAcknowledged(frame);
   };
 
-  /** Tells the core what became of a frame, for the trace. */
+  /** Reports a frame's outcome to the core, for the trace. */
   #record(type: FrameInput['type'], sequence: number, frame?: OutgoingFrame): void {
     const session = this.#local.core.peer(this.key)?.sessionId ?? null;
     const about = frame === undefined ? {} : { frame: frame.type, attempt: frame.attempts };

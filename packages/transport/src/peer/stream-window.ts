@@ -1,21 +1,21 @@
 /**
- * The window of a stream: how many unread bytes it may have at its reader. It adapts to the path. If the window is
- * smaller than what the path can hold, the path is idle for a part of the time: 256 KiB over a round trip of 60 ms are
- * 4 MB/s, however fast the path is. So the reading side adjusts the window by the rule of QUIC's receivers: when half
- * of it was read within two round trips, it was too small, and is doubled. A fixed threshold, which ignores the round
- * trip or the size of the window, would stop the growth too early (go-yamux, issue 136).
+ * A stream's receive window: how many unread bytes it may have at its reader. It adapts to the path. If the window is smaller than
+ * the bandwidth-delay product, the path is idle for part of the time: 256 KiB over a round trip of 60 ms are 4 MB/s, however fast
+ * the path is. So the reading side adjusts the window by the rule of QUIC's receivers: when half of it was read within two round
+ * trips, it was too small, and is doubled. A fixed threshold, which ignores the round trip or the size of the window, would stop the
+ * growth too early (go-yamux, issue 136).
  *
- * Memory is bounded by the room that all streams of a peer share, and which the sender respects, whatever their windows
- * add up to. Therefore a large window may make other streams wait. To limit that, all windows together never grow by
- * more than half of the shared room: when streams have grown and are then not read, all others still have the other
- * half. Streams that want more share the growth equally. A stream with more than its share gives it back by granting
- * less than was read, because room that was announced to the peer cannot be taken back.
+ * Memory is bounded by a limit that all streams of a peer share, and which the sender respects, whatever their windows add up to.
+ * Therefore a large window may make other streams wait. To limit that, all windows together never grow by more than half of the
+ * shared limit: when streams have grown and are then not read, all other streams still have the other half. Streams that want more
+ * share the growth equally. A stream with more than its share returns it by granting less than was read, because credit that was
+ * announced to the peer cannot be revoked.
  *
- * The round trip is measured from a grant to its acknowledgement, which is requested at once, because a side that only
- * reads sends nothing else. There is at most one sample every 100 ms, and the shortest of ten seconds counts, as in
- * in-flight.ts. As there, `inFlightDelayMs` is added for the event loops.
+ * The round trip is measured from a grant to its acknowledgement, which is requested immediately, because a side that only reads
+ * sends nothing else. There is at most one sample every 100 ms, and the minimum of ten seconds counts, as in in-flight.ts. As there,
+ * `inFlightDelayMs` is added for event-loop delay.
  *
- * Rejected alternative: the probes of gRPC, which also measure the rate. That half a window was read in time says as much.
+ * Rejected alternative: gRPC's probes, which also measure the rate. That half a window was read in time gives the same information.
  */
 import { assert } from '@cluster/core';
 
@@ -56,8 +56,8 @@ export class StreamWindows {
   }
 
   /**
-   * So much was read in all streams together that the peer may be waiting for room, although no single stream has used
-   * half of its window.
+   * So much was read across all streams that the peer may be waiting for credit, although no single stream has used half of its
+   * window.
    */
   get isDue(): boolean {
     return this.unannouncedBytes * 2 >= this.limits.streamsBufferBytes;
@@ -82,8 +82,8 @@ export class StreamWindows {
   }
 
   /**
-   * Starts measuring anew for a new connection, which may use another path. A grant that was sent on the last
-   * connection is no sample for either path.
+   * Restarts the measurement for a new connection, which may use another path. A grant that was sent on the last connection is not a
+   * valid sample for either path.
    */
   newPath(): void {
     this.#roundTripMs = Infinity;
@@ -183,7 +183,7 @@ export class StreamWindow {
     return { consumedBytes, roomBytes };
   }
 
-  /** The stream receives nothing more, so others may use its room. */
+  /** The stream receives nothing more, so other streams may use its share. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -1,9 +1,9 @@
 /**
  * Opens and accepts the streams of one peer, passes them their frames, and enforces the limits that all of them share.
  *
- * The data of a stream waits outside the peer's queue, and enters it piece by piece, in turn with other streams. If all
- * of it were in the queue, later data of other streams would have to wait for it. Grants, ends and resets that the peer
- * causes are counted until they are acknowledged, so that their number is bounded.
+ * A stream's data waits outside the peer's queue, and enters it chunk by chunk, round-robin with other streams. If all of it were in
+ * the queue, later data of other streams would have to wait for it. Grants, ends and resets that the peer triggers are counted until
+ * they are acknowledged, so that their number is bounded.
  */
 import type { ActionOf } from '@cluster/core';
 import { reasonLabel, streamReset, tooManyStreams } from '../errors.ts';
@@ -36,17 +36,16 @@ export interface NodeStreams {
 }
 
 /**
- * How many frames about one stream a correct peer may leave unacknowledged: two grants for halves of its window, two
- * for halves of the room that all streams share, the end or the reset, that nobody reads it any more, and one frame of
- * the next stream in its place.
+ * How many frames about one stream a correct peer may leave unacknowledged: two grants for halves of its window, two for halves of
+ * the shared limit, the end or the reset, the STOP, and one frame of the next stream in its slot.
  */
 const framesOfStream = 7;
 
 const waitingBytesMaxDefault = 40 * 1024 * 1024;
 
 const ignore: StreamHandlers = { onData: () => undefined, onEnd: () => undefined, onReset: () => undefined };
-const unfitting = violation('stream', 'frame for an unknown stream, or beyond its window');
-const overWindow = violation('credit', unfitting.reason);
+const invalidStreamFrame = violation('stream', 'frame for an unknown stream, or beyond its window');
+const overWindow = violation('credit', invalidStreamFrame.reason);
 export const noTrace = violation('trace', 'missing trace context');
 
 /** The type field of a frame tells whether the sender of the frame has opened the stream. */
@@ -68,20 +67,20 @@ export class PeerStreams implements StreamOwner {
   /** The limits of the peer; null until they are known. */
   #limits: PeerLimits | null = null;
   /** The peer understands STOP. */
-  #takesStop = false;
+  #supportsStop = false;
   /**
    * The last stream that each side has opened, separately by priority, because a more urgent stream may be opened
    * before an earlier one.
    */
   readonly #lastOurs = new Uint32Array(4);
   readonly #lastTheirs = new Uint32Array(4);
-  /** Frames about streams that the peer has caused and not acknowledged. */
+  /** Stream frames that the peer has triggered and not acknowledged. */
   #caused = { frames: 0 };
-  /** Received bytes that the peer was not told to be read, by priority. */
+  /** Received bytes that have not been announced to the peer as read, by priority. */
   readonly #heldBytes = [0, 0, 0, 0];
   /** Bytes of all streams that were sent, and are not known to be read. */
   #outstanding = 0;
-  /** Streams that have data, and wait for room that all streams share, or for room in the queue. */
+  /** Streams that have data, and wait for space in the shared window or in the queue. */
   readonly #blocked = new Set<ByteStream>();
   /** Priorities whose streams wait until fewer of their bytes are in the queue, as bits. */
   #awaited = 0;
@@ -100,7 +99,7 @@ export class PeerStreams implements StreamOwner {
     this.waitingBytesMax = local.config.streamsQueueBytesMax ?? waitingBytesMaxDefault;
   }
 
-  /** How many streams are not over. */
+  /** How many streams are not closed. */
   get size(): number {
     return this.#ours.size + this.#theirs.size;
   }
@@ -109,7 +108,7 @@ export class PeerStreams implements StreamOwner {
     return [...this.#ours.values(), ...this.#theirs.values()];
   }
 
-  /** @throws ClusterError when the peer takes no more streams. */
+  /** @throws ClusterError when the peer accepts no more streams. */
   open(typeId: number, handlers: StreamHandlers, priority: Priority, traceparent?: string): ByteStream {
     const session = this.#session;
     const max = this.#limits?.streamsMax ?? this.#local.config.streamsMax;
@@ -128,13 +127,13 @@ export class PeerStreams implements StreamOwner {
   /** A connection carries the session, so the limits and capabilities of the peer are known. */
   attached(limits: PeerLimits, capabilities: readonly string[]): void {
     this.windows.newPath();
-    this.#takesStop = capabilities.includes(stopCapability);
+    this.#supportsStop = capabilities.includes(stopCapability);
     if (this.#limits !== null) return;
     this.#limits = limits;
     for (const stream of this.#ours.values()) this.#begin(stream);
   }
 
-  /** Sends what was written, once it is known how much the peer takes at first. */
+  /** Sends what was written, once the peer's initial window is known. */
   #begin(stream: ByteStream): void {
     if (this.#limits === null) return;
     stream.room = this.#limits.streamBufferBytes;
@@ -142,10 +141,10 @@ export class PeerStreams implements StreamOwner {
     if (stream.hasStoppedReading) this.stoppedReading(stream);
   }
 
-  /** The session is over, or could not be begun. */
+  /** The session has ended, or could not be started. */
   lost(refusal: Refusal): void {
     const streams = this.all();
-    // Before the machines are told: another session may begin meanwhile, and no frame of these streams may go there.
+    // Before the machines are notified: another session may begin meanwhile, and no frame of these streams may go there.
     this.#restart();
     for (const stream of streams) {
       stream.close();
@@ -170,20 +169,20 @@ export class PeerStreams implements StreamOwner {
     return body;
   }
 
-  /** Handles a frame of a stream. @returns how it breaks the protocol; null: it does not. */
+  /** Handles a stream frame. @returns the protocol violation, or null. */
   receive(frame: IncomingFrame, payload: Uint8Array): Violation | null {
     const { type, typeId, stream: id } = frame;
     if (type === frameTypes.open) return this.#accept(frame);
     const ours = typeId !== bySender;
     const stream = this.#get(ours, id);
-    // A stream that is over on this side is no error: the peer could not know that yet.
-    if (stream === undefined) return this.#isPast(ours, id) ? null : unfitting;
+    // A stream that is closed on this side is not an error: the peer could not know that yet.
+    if (stream === undefined) return this.#isPast(ours, id) ? null : invalidStreamFrame;
     if (type === frameTypes.window) return this.#granted(stream, payload);
     if (type === frameTypes.stop) {
       stream.peerStoppedReading();
       return null;
     }
-    if (stream.peerEnded && type !== frameTypes.reset) return unfitting;
+    if (stream.peerEnded && type !== frameTypes.reset) return invalidStreamFrame;
     if (type === frameTypes.data) return this.#data(stream, payload);
     if (type === frameTypes.end) {
       stream.peerEnded = true;
@@ -201,7 +200,7 @@ export class PeerStreams implements StreamOwner {
     if (this.#awaited !== 0) this.#sendBlocked();
   }
 
-  // What streams call.
+  // Called by streams.
 
   /** How many of these bytes a stream may send now. A stream that may send none is asked again when there is room. */
   roomFor(stream: ByteStream, bytes: number): number {
@@ -238,14 +237,15 @@ export class PeerStreams implements StreamOwner {
     for (const one of this.all()) if (one.window.unannounced > 0) this.#grant(one);
   }
 
-  /** An older peer is not told: it goes on sending, and what comes is dropped. */
+  /** An older peer is not notified: it keeps sending, and its data is dropped. */
   stoppedReading(stream: ByteStream): void {
     // Before the peer is known, `#begin` does this.
-    if (this.#limits === null || !this.#takesStop || stream.peerEnded) return;
-    if (this.#get(stream.ours, stream.id) === stream) this.#say(stream, frameTypes.stop, empty);
+    if (this.#limits === null || !this.#supportsStop || stream.peerEnded) return;
+    if (this.#get(stream.ours, stream.id) === stream)
+      this.#sendTriggeredFrame(stream, frameTypes.stop, empty);
   }
 
-  /** The stream is over, everything has been read, and its handler has finished. */
+  /** The stream is closed, everything has been read, and its handler has finished. */
   vacated(stream: ByteStream): void {
     this.#load.removeStream(stream);
   }
@@ -254,14 +254,14 @@ export class PeerStreams implements StreamOwner {
     this.#local.dispatch({ type: 'STREAM', stream: stream.key, event });
   }
 
-  /** Carries out what the machine of a stream decides. */
+  /** Executes an action of a stream's machine. */
   perform(stream: ByteStream, action: ActionOf<typeof streamMachine>): void {
-    // The machine may decide this before it has learned that the session is over. The next session does not know the
-    // stream, so nothing may be sent there.
+    // The machine may decide this before it has learned that the session has ended. The next session does not know the stream, so
+    // nothing may be sent there.
     const isKnown = this.#get(stream.ours, stream.id) === stream;
     switch (action.type) {
       case 'sendEnd':
-        if (isKnown) this.#say(stream, frameTypes.end, empty);
+        if (isKnown) this.#sendTriggeredFrame(stream, frameTypes.end, empty);
         return;
       case 'sendReset':
         this.broken++;
@@ -287,9 +287,9 @@ export class PeerStreams implements StreamOwner {
   #accept({ flags, typeId, stream: id, payload }: IncomingFrame): Violation | null {
     const isTraced = (flags & flagBits.traced) !== 0;
     if (isTraced && payload.length < traceBytes) return noTrace;
-    if (id < 4 || (id & 3) !== (flags & 3) || this.#isPast(false, id)) return unfitting;
+    if (id < 4 || (id & 3) !== (flags & 3) || this.#isPast(false, id)) return invalidStreamFrame;
     this.#lastTheirs[id & 3] = id;
-    const judged = this.#judge(typeId);
+    const judged = this.#findAcceptor(typeId);
     const traceparent = isTraced ? readTrace(payload) : undefined;
     const stream = this.#make({ id, ours: false, typeId, priority: priorityOf(flags), traceparent }, ignore);
     if (typeof judged !== 'function') {
@@ -308,7 +308,7 @@ export class PeerStreams implements StreamOwner {
   }
 
   /** The handler for a stream of the peer, or why there is none. */
-  #judge(typeId: number): StreamAcceptor | Refusal {
+  #findAcceptor(typeId: number): StreamAcceptor | Refusal {
     const { role, peer } = this.#session;
     const load = this.#load;
     const { config, clock, phase } = this.#local;
@@ -325,9 +325,9 @@ export class PeerStreams implements StreamOwner {
 
   #data(stream: ByteStream, payload: Uint8Array): Violation | null {
     const { length } = payload;
-    // Flow control would not bound empty pieces.
-    if (length === 0) return unfitting;
-    // Counted by priority: after a reset its sender has room again at once, and more urgent data of another stream may
+    // Flow control would not bound empty chunks.
+    if (length === 0) return invalidStreamFrame;
+    // Counted by priority: after a reset its sender regains its credit immediately, and more urgent data of another stream may
     // arrive before the reset.
     const held = this.#heldBytes[stream.id & 3] as number;
     if (held + length > this.#local.config.streamsBufferBytes || !stream.window.hasRoom(length))
@@ -338,7 +338,7 @@ export class PeerStreams implements StreamOwner {
     return null;
   }
 
-  /** The peer has read data of a stream, and takes more. */
+  /** The peer has read stream data, and grants more. */
   #granted(stream: ByteStream, payload: Uint8Array): Violation | null {
     const grant = decodeGrant(payload);
     if (grant === null || !stream.credited(grant.consumedBytes, grant.roomBytes)) return overWindow;
@@ -359,21 +359,27 @@ export class PeerStreams implements StreamOwner {
     const grant = stream.window.grant(nowMs);
     this.#hold(stream, -grant.consumedBytes);
     if (windows.times(nowMs))
-      this.#say(stream, frameTypes.window, encodeGrant(grant), flagBits.acknowledgeNow, () =>
+      this.#sendTriggeredFrame(stream, frameTypes.window, encodeGrant(grant), flagBits.acknowledgeNow, () =>
         windows.answered(nowMs, clock.nowMs()),
       );
-    else this.#say(stream, frameTypes.window, encodeGrant(grant), 0);
+    else this.#sendTriggeredFrame(stream, frameTypes.window, encodeGrant(grant), 0);
   }
 
   #sendReset(stream: ByteStream, { code, reason }: Refusal): void {
-    this.#say(stream, frameTypes.reset, encodeRemoteError({ code, message: reason }));
+    this.#sendTriggeredFrame(stream, frameTypes.reset, encodeRemoteError({ code, message: reason }));
   }
 
   /**
-   * Sends a frame that the peer has caused. Too many unacknowledged ones end the connection.
+   * Sends a frame that the peer has triggered. Too many unacknowledged ones end the connection.
    * @param answered called when the frame is acknowledged.
    */
-  #say(stream: ByteStream, type: FrameType, body: Uint8Array, flags?: number, answered?: () => void): void {
+  #sendTriggeredFrame(
+    stream: ByteStream,
+    type: FrameType,
+    body: Uint8Array,
+    flags?: number,
+    answered?: () => void,
+  ): void {
     const caused = this.#caused;
     caused.frames++;
     this.#send(stream, type, body, flags, {
@@ -399,9 +405,9 @@ export class PeerStreams implements StreamOwner {
   }
 
   /**
-   * Sends data of blocked streams when there may be room: one piece of each stream in turn, until none can send.
-   * Streams that could send nothing are first the next time. Data that is written meanwhile, by a handler whose stream
-   * has drained, waits for its turn as well.
+   * Sends data of blocked streams when there may be room: one chunk per stream, round-robin, until none can send. Streams that could
+   * send nothing are first the next time. Data that is written meanwhile, by a handler whose stream has drained, waits for its turn
+   * as well.
    */
   #sendBlocked(): void {
     if (this.#isSendingBlocked) {
@@ -430,10 +436,10 @@ export class PeerStreams implements StreamOwner {
     this.#mayWrite = true;
   }
 
-  /** The lowest two bits of a stream's number are its priority. Numbers increase within each priority. */
+  /** The lowest two bits of a stream ID are its priority. IDs increase within each priority. */
   #nextId(priority: number): number {
     const last = this.#lastOurs[priority] as number;
-    // After 2^30 streams of a priority the numbers start again. 0 means no stream.
+    // After 2^30 streams of a priority, the IDs wrap around. 0 means no stream.
     const id = after(last === 0 ? priority : last, 4) || 4;
     this.#lastOurs[priority] = id;
     return id;
@@ -443,7 +449,7 @@ export class PeerStreams implements StreamOwner {
     return (ours ? this.#ours : this.#theirs).get(id);
   }
 
-  /** A stream of this number has been opened before. */
+  /** A stream with this ID has been opened before. */
   #isPast(ours: boolean, id: number): boolean {
     const last = (ours ? this.#lastOurs : this.#lastTheirs)[id & 3] as number;
     return last !== 0 && ahead(id, last) <= 0;
@@ -465,10 +471,7 @@ export class PeerStreams implements StreamOwner {
     this.#local.metrics.streamsOpen.set(this.#node.open.size);
   }
 
-  /**
-   * Removes a stream that is over. It still counts against the limits while its handler runs, or while data of it has
-   * not been read.
-   */
+  /** Removes a closed stream. It still counts against the limits while its handler runs, or while it has unread data. */
   #remove(stream: ByteStream): void {
     const { ours, id } = stream;
     if (this.#get(ours, id) === stream) {
@@ -480,7 +483,7 @@ export class PeerStreams implements StreamOwner {
     if (stream.lingers) this.#load.addStream(stream, stream.unread);
   }
 
-  /** Prepares for another session, in which the numbers start again. */
+  /** Prepares for another session, in which the IDs start again. */
   #restart(): void {
     this.#ours.clear();
     this.#theirs.clear();

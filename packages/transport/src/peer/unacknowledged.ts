@@ -1,10 +1,10 @@
 /**
- * The frames that were written and not acknowledged. A frame is never sent twice on one connection, because TCP does
- * that. When a connection is lost, the next one begins with all frames that the peer lacks. A message that was written
- * on `1 + retriesMax` connections is given up: perhaps it is the reason why each of them broke.
+ * The frames that were written and not acknowledged. A frame is never sent twice on one connection, because TCP handles
+ * retransmission. When a connection is lost, the next one begins with all frames that the peer lacks. A message that was written on
+ * `1 + retriesMax` connections is dropped: it may be the reason why each of them broke.
  *
- * `config.ts` sets how many times a message is sent again (`retriesMax`), and how long this side waits before it dials
- * again (`backoffMinMs`, `backoffMaxMs`).
+ * `config.ts` sets how many times a message is retransmitted (`retriesMax`), and the backoff before this side redials
+ * (`backoffMinMs`, `backoffMaxMs`).
  */
 import { Fifo } from '@cluster/core';
 import { floatZero } from '../float-zero.ts';
@@ -16,12 +16,12 @@ import { turnIntoVoid } from './send-queue.ts';
 export interface ResendLimits {
   /** Frames that may be unacknowledged. */
   readonly windowMessages: number;
-  /** How many times a message is sent again. */
+  /** How many times a message is retransmitted. */
   readonly retriesMax: number;
 }
 
 export class UnacknowledgedFrames {
-  /** The oldest unacknowledged sequence number, or the next there will be. */
+  /** The oldest unacknowledged sequence number, or the next one to be assigned. */
   first: number;
   bytes = 0;
   /** How many messages the frames hold. */
@@ -37,7 +37,7 @@ export class UnacknowledgedFrames {
   #written = 0;
 
   /**
-   * @param release called with each frame whose bytes nobody needs any more.
+   * @param release called with each frame whose bytes are no longer needed.
    * @param first the first sequence number of the session.
    */
   constructor(limits: ResendLimits, release: (frame: OutgoingFrame) => void = () => undefined, first = 1) {
@@ -66,7 +66,7 @@ export class UnacknowledgedFrames {
     const sequence = after(this.first, this.#frames.size);
     this.#frames.push(frame);
     this.#written++;
-    // If the message is given up, its payload is dropped. The VOID frame still names what flow control charged for it.
+    // If the message is abandoned, its payload is dropped. The VOID frame still reports what flow control charged for it.
     if (frame.plainLength === 0) frame.plainLength = frame.length;
     this.bytes += headerBytes + frame.length;
     this.messages += frame.messages;
@@ -93,22 +93,22 @@ export class UnacknowledgedFrames {
   }
 
   /**
-   * The next frame to send again. A message that is given up is replaced by an empty VOID frame of its number, so that
-   * the peer sees no gap.
+   * The next frame to retransmit. An abandoned message is replaced by an empty VOID frame with its sequence number, so that the peer
+   * sees no gap.
    */
   nextResend(): OutgoingFrame | undefined {
     const frame = this.#frames.at(this.#written);
     if (frame === undefined) return undefined;
     this.#written++;
     frame.attempts++;
-    // Only the last chunk of a message decides whether it is given up. Frames of streams are never given up, because
-    // the stream would have a gap.
+    // Only the last chunk of a message decides whether it is abandoned. Stream frames are never abandoned, because the stream would
+    // have a gap.
     const mayGiveUp = frame.type < frameTypes.void || frame.type === frameTypes.batch;
-    if (mayGiveUp && frame.attempts > 1 + this.#limits.retriesMax) this.#giveUp(frame);
+    if (mayGiveUp && frame.attempts > 1 + this.#limits.retriesMax) this.#abandon(frame);
     return frame;
   }
 
-  /** The session is over: every frame is shown to `visit`, then abandoned. */
+  /** The session has ended: every frame is passed to `visit`, then abandoned. */
   abandonAll(visit: (frame: OutgoingFrame) => void): void {
     while (this.#frames.size > 0) {
       const frame = this.#removeFirst();
@@ -119,7 +119,7 @@ export class UnacknowledgedFrames {
     }
   }
 
-  #giveUp(frame: OutgoingFrame): void {
+  #abandon(frame: OutgoingFrame): void {
     const { listener } = frame;
     this.bytes -= frame.length;
     this.givenUpPosts += postsIn(frame);

@@ -24,7 +24,7 @@ export const frameTypes = {
   pong: 6,
   ack: 7,
   credit: 8,
-  /** The MESSAGE of this number has arrived, and reached no handler. Goes before its acknowledgement. JSON: code, message. */
+  /** The MESSAGE with this sequence number has arrived, and reached no handler. Precedes its acknowledgement. JSON: code, message. */
   unhandled: 9,
   /** From here on sequenced: numbered, acknowledged, resent, delivered once and in order. */
   message: 16,
@@ -32,9 +32,9 @@ export const frameTypes = {
   response: 18,
   error: 19,
   cancel: 20,
-  /** Takes the number of a frame that was given up. */
+  /** Takes the sequence number of an abandoned frame. */
   void: 21,
-  /** Part of a large message, not the last. Type id 1: of an answer. */
+  /** Part of a large message, not the last. Type id 1: part of a response. */
   chunk: 22,
   /** Streams. OPEN names the type; in the others the type field is 1 when their sender has opened the stream. */
   open: 23,
@@ -44,15 +44,15 @@ export const frameTypes = {
   reset: 26,
   /** How much has been read, and how much more may be sent (`grant.ts`). */
   window: 27,
-  /** The sender reads no more of the stream. Only for peers with the capability `stop`. */
+  /** The sender has stopped reading the stream. Only for peers with the capability `stop`. */
   stop: 28,
   /** Small messages, each with a header without a number. Type id 0: MESSAGE, 1: RESPONSE, 2: REQUEST. Only for peers with the capability `batches-64k`. */
   batch: 29,
 } as const;
-/** The number of a type of frames. */
+/** The numeric code of a frame type. */
 export type FrameType = (typeof frameTypes)[keyof typeof frameTypes];
 
-/** A frame that has come in. Its object is used again for the next one. */
+/** A received frame. Its object is reused for the next one. */
 export interface IncomingFrame {
   type: FrameType;
   flags: number;
@@ -85,7 +85,7 @@ export const flagsOf = (priority: number, isTraced: boolean, compress: boolean):
 
 /** A message up to this size is one frame. */
 export const wholeBytesMax = 73_728;
-/** A larger one is cut in pieces of this size; the last is what is left. */
+/** A larger one is split into chunks of this size; the last holds the remainder. */
 export const chunkBytes = 65_536;
 
 /** Writes a header at `at`. */
@@ -127,11 +127,11 @@ export const readI32 = (bytes: Uint8Array, at: number): number =>
 /** Reads four bytes. The caller has checked that they exist. */
 export const readU32 = (bytes: Uint8Array, at: number): number => readI32(bytes, at) >>> 0;
 
-/** Reads the number of the frame whose header begins at `at`. In CREDIT it is a total of flow control, which is signed. */
+/** Reads the sequence number of the frame whose header begins at `at`. In CREDIT it is a flow control total, which is signed. */
 export const readSequence = (header: Uint8Array, at: number): number =>
   header[at + 4] === frameTypes.credit ? readI32(header, at + 12) : readU32(header, at + 12);
 
-/** Reads a frame that begins at `at`. @returns where it ends: behind the end of the bytes if it is not whole. */
+/** Reads a frame that begins at `at`. @returns where it ends: past the end of the bytes if it is incomplete. */
 export function readFrame(bytes: Uint8Array, at: number, into: IncomingFrame): number {
   const from = at + headerBytes;
   if (from > bytes.length) return from;
@@ -144,7 +144,7 @@ export function readFrame(bytes: Uint8Array, at: number, into: IncomingFrame): n
   return end;
 }
 
-/** A frame of its own: for the few that are not written in batches. */
+/** Encodes a standalone frame, for the few that are not written in batches. */
 export function encodeFrame(
   type: FrameType,
   payload: Uint8Array = new Uint8Array(0),

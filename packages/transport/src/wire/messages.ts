@@ -22,10 +22,10 @@ const windowBytes = z.int().min(1024).max(0x3fff_ffff);
 
 const limitsSchema = z.object({
   messageBytesMax: z.int().min(1024).max(0x7fff_ffff),
-  /** For everything that it has not consumed: of one priority, and of all but Critical. */
+  /** Limits on unconsumed bytes: per priority, and for all but Critical together. */
   streamWindowBytes: windowBytes,
   sessionWindowBytes: windowBytes,
-  /** Streams that the other side may have open at once. */
+  /** Streams that the other side may have open concurrently. */
   streamsMax: u16.default(0),
   /** Bytes of one stream, and of all together, that may be sent and not yet read. */
   streamBufferBytes: windowBytes.default(1024),
@@ -53,28 +53,28 @@ const helloSchema = z.object({
   /** HELLO: the session to resume, or null. HELLO_ACK: the session from now on. */
   sessionId: name.nullable(),
   /**
-   * HELLO: the name of a new session, should that one not go on. It stays the same until the dialler has seen an answer: a
-   * listener whose HELLO_ACK was lost may have sent messages behind it, and finds them again under this name. HELLO_ACK: what
-   * the listener has proposed in a HELLO of its own, which this connection has made void and which may yet arrive.
+   * HELLO: the ID of a new session, in case that one cannot be resumed. It stays the same until the dialler has seen a response: a
+   * listener whose HELLO_ACK was lost may have sent messages after it, and finds them again under this ID. HELLO_ACK: what the
+   * listener has proposed in its own HELLO, which this connection has made void and which may still arrive.
    */
   proposedId: name.nullable(),
   /** The last sequence received in `sessionId`; the peer resends what follows. */
   received: z.int().min(0).max(0xffff_ffff),
 });
 
-/** What each side says first on a connection. */
+/** The first message from each side of a connection. */
 export type Hello = Readonly<z.output<typeof helloSchema>>;
-/** What a node says of itself in HELLO, and compares with the HELLO of the other side. */
+/** What a node announces about itself in HELLO, and compares with the other side's HELLO. */
 export type LocalParty = Pick<
   Hello,
   'clusterName' | 'nodeId' | 'bootId' | 'capabilities' | 'limits' | 'codecHashes'
 >;
 /** The limits that a peer announces. */
 export type PeerLimits = Readonly<Hello['limits']>;
-/** What a node takes, as it tells its peers: those of its settings that are limits. */
+/** The limits that a node announces to its peers, taken from its settings. */
 export const limitsOf = (settings: PeerLimits): PeerLimits => limitsSchema.parse(settings, { jitless: true });
 
-// Text of a peer is shown in logs and terminals, so control characters are removed.
+// Strings from a peer appear in logs and terminals, so control characters are removed.
 const peerText = (max: number) =>
   z
     .string()

@@ -18,8 +18,8 @@ export interface FrameSink {
     payload: Uint8Array,
   ): boolean;
   /**
-   * Where the payload of a frame that spans chunks is to be gathered, whose length has been checked; null: in a buffer of its
-   * own. Its content is undefined until `onFrame` is called with it.
+   * Where to assemble the payload of a frame that spans chunks, after its length has been checked; null: in its own buffer. Its
+   * content is undefined until `onFrame` is called with it.
    */
   place?(
     type: FrameType,
@@ -43,10 +43,10 @@ export class FrameParser {
   #gathering: Uint8Array | null = null;
   #gathered = 0;
   #stopped = false;
-  /** The largest payload taken. Small until the peer has been admitted. */
+  /** The largest payload accepted. Small until the peer has been admitted. */
   payloadBytesMax: number;
 
-  /** @param allocate a buffer for a frame that spans chunks; it is written whole before anybody sees it. */
+  /** @param allocate a buffer for a frame that spans chunks; it is completely written before it is exposed. */
   constructor(payloadBytesMax: number, sink: FrameSink, allocate: Allocate = zeroed) {
     this.payloadBytesMax = payloadBytesMax;
     this.#sink = sink;

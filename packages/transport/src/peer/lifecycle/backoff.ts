@@ -11,8 +11,8 @@ export interface BackoffBounds {
 const closedPortMaxMs = 1000;
 
 /**
- * @param failures how many dials have failed in a row. @param draw uniform in [0, 1). @param isPortClosed only the process
- * of the peer is missing.
+ * @param failures how many consecutive dials have failed. @param draw uniform in [0, 1). @param isPortClosed the host is up, and
+ * only the peer's process is missing.
  */
 export function backoffDelayMs(
   failures: number,

@@ -3,7 +3,10 @@ import { effect } from '@cluster/core';
 import { backoffDelayMs, type BackoffBounds } from './backoff.ts';
 
 export type BreakerEvent =
-  /** A dial failed. `draw`: uniform in [0, 1), for the jitter. `isPortClosed`: only the process of the peer is missing. */
+  /**
+   * A dial failed. `draw`: uniform in [0, 1), for the jitter. `isPortClosed`: the host is up, and only the peer's process is
+   * missing.
+   */
   | {
       readonly type: 'FAILED';
       readonly definitive: boolean;
@@ -12,7 +15,7 @@ export type BreakerEvent =
     }
   /** There is a connection, dialled by either side. */
   | { readonly type: 'SUCCEEDED' }
-  /** Somebody wants to reach the peer. */
+  /** A caller needs the peer. */
   | { readonly type: 'ASKED' };
 
 export interface BreakerLimits extends BackoffBounds {
@@ -23,17 +26,17 @@ export interface BreakerLimits extends BackoffBounds {
 export interface BreakerContext extends BreakerLimits {
   /** How many dials in a row have failed. */
   readonly failures: number;
-  /** How long to wait until the next dial: so long the breaker stays open. */
+  /** The backoff until the next dial, for which the breaker stays open. */
   readonly delayMs: number;
-  /** Somebody has needed the peer since the breaker opened. */
+  /** A caller has needed the peer since the breaker opened. */
   readonly isAsked: boolean;
 }
 
 /**
- * Decides whether a peer may be dialled (the circuit breaker of Nygard, "Release It!", 2007). A dead node should cost its
- * peers only an occasional packet, and no caller should wait for it: after enough failures in a row, calls fail at once.
- * When the wait is over, a single dial probes the peer. If somebody has needed the peer meanwhile, this happens without
- * another call, so that no caller has to wait for the result. Otherwise the next call triggers it.
+ * Decides whether a peer may be dialled (the circuit breaker of Nygard, "Release It!", 2007). A dead node should cost its peers only
+ * an occasional packet, and no caller should wait for it: after enough consecutive failures, calls fail fast. When the backoff ends,
+ * a single dial probes the peer. If a caller has needed the peer meanwhile, this happens without another call, so that no caller has
+ * to wait for the result. Otherwise the next call triggers it.
  */
 export const breakerMachine = setup({
   types: {

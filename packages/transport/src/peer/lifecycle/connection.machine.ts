@@ -26,7 +26,7 @@ export type ConnectionEvent =
   | ({ readonly type: 'HELLO_ACK' } & Judged)
   /** The peer has refused the connection, and given a reason. */
   | { readonly type: 'REFUSED' }
-  /** The peer broke the protocol: bad frames, frames out of place. */
+  /** The peer violated the protocol, with malformed or unexpected frames. */
   | { readonly type: 'BROKEN' }
   | { readonly type: 'CLOSED' }
   /** Another connection to the same peer is used instead. */
@@ -40,7 +40,7 @@ export type ConnectionEvent =
   | { readonly type: 'STALLED' }
   /** The connection has not been used for too long. */
   | { readonly type: 'UNUSED' }
-  /** The keys of the connection are used up, and no other connection has replaced it in time. */
+  /** The connection's keys are exhausted, and no other connection has replaced it in time. */
   | { readonly type: 'EXHAUSTED' }
   | { readonly type: 'GOAWAY' }
   | { readonly type: 'SHUTDOWN' }
@@ -73,11 +73,11 @@ const endsWith = <T extends string>(target: T, refusal: Refusal) =>
   ({ target, actions: { type: 'blame', params: { refusal } } }) as const;
 
 /**
- * One connection to a peer, dialled or accepted, from its first packet to its last. No message is sent before both sides
- * have checked certificate and HELLO. An established stream is no proof that the peer accepts the certificate: in TLS 1.3
- * the dialler's handshake is complete before the listener has checked it.
+ * One connection to a peer, dialled or accepted, from its first packet to its last. No message is sent before both sides have
+ * checked certificate and HELLO. An established stream is no proof that the peer accepts the certificate: in TLS 1.3 the dialler's
+ * handshake is complete before the listener has checked it.
  *
- * The owner of the machine stores the reason why the connection ends. `blame` tells it the reason if that is a timer.
+ * The owner of the machine stores the reason why the connection ends. If the reason is a timeout, `blame` reports it to the owner.
  */
 export const connectionMachine = setup({
   types: {
@@ -88,7 +88,7 @@ export const connectionMachine = setup({
   actions: {
     openStream: effect(),
     sendHello: effect(),
-    /** Gives the connection to its peer's session, and answers a HELLO. */
+    /** Attaches the connection to its peer's session, and responds to a HELLO. */
     admit: effect(),
     sendPing: effect(),
     sendGoaway: effect(),

@@ -10,7 +10,7 @@ import { bulkCapability, type Line, type PeerIdentity } from './identity.ts';
 import { duplicateCode, type Refusal } from './refusal.ts';
 import type { ConnectionState, PeerState } from './state.ts';
 
-/** Versions of the wire this build speaks. */
+/** The wire protocol versions that this build supports. */
 const versions = { min: 1, max: 1 } as const;
 
 export const outOfPlace = (frame: string): Refusal => ({
@@ -43,7 +43,7 @@ export function judgeIdentity(
 }
 
 /** @param peer the identity that the certificate has proved. */
-function judgeHello(hello: Hello, peer: PeerIdentity, local: LocalParty): Refusal | null {
+function validateHello(hello: Hello, peer: PeerIdentity, local: LocalParty): Refusal | null {
   const { nodeId, clusterName } = local;
   if (hello.versionMin > versions.max || hello.versionMax < versions.min)
     return {
@@ -112,9 +112,9 @@ export function chooseSession(peer: PeerState | undefined, hello: Hello, fresh: 
     peer === undefined || peer.session.in('absent') || peer.bootId !== hello.bootId ? null : peer.sessionId;
   const { sessionId, proposedId, received } = hello;
   if (ours !== null && ours === sessionId) return { sessionId: ours, resumes: true, received };
-  // Begun by an earlier HELLO of this dialler, which has not seen our answer: it has received nothing.
+  // Begun by an earlier HELLO from this dialler, which has not seen our response: it has received nothing.
   if (ours !== null && ours === proposedId) return { sessionId: ours, resumes: true, received: 0 };
-  // Begun by the peer on a HELLO of ours, whose answer we have not seen: new to us.
+  // Begun by the peer on a HELLO of ours, whose response we have not seen: new to us.
   if (sessionId !== null && sessionId === peer?.proposedId) return { sessionId, resumes: false, received: 0 };
   return { sessionId: proposedId ?? fresh(), resumes: false, received: 0 };
 }
@@ -137,7 +137,7 @@ export interface AdmittingParty extends LocalParty {
   readonly isFull: boolean;
   /** The client has fewer connections than are left for others. */
   readonly hasShare: boolean;
-  /** This side has sent a HELLO of its own to this peer, and has no answer yet. */
+  /** This side has sent its own HELLO to this peer, and has no response yet. */
   readonly isGreeting: boolean;
 }
 
@@ -149,7 +149,7 @@ export function judgeAdmission(
   party: AdmittingParty,
 ): Refusal | null {
   if (identity === null) return judgeIdentity(null, party, null);
-  const refusal = judgeHello(hello, identity, party);
+  const refusal = validateHello(hello, identity, party);
   if (refusal !== null) return refusal;
   if (dialled) return acceptSession(peer, hello) === null ? outOfPlace('HELLO_ACK') : null;
   // Only a node may open a connection for bulk, and only if this side has announced that it accepts them.

@@ -1,8 +1,8 @@
 /**
  * Reads the identity from a certificate. It is in a SAN URI, `spiffe://<clusterName>/node/<id>` or
- * `spiffe://<clusterName>/client/<id>`. There must be exactly one, as SPIFFE's X.509-SVID section 2 demands: with two,
- * the holder could choose its identity. If there is none, a SAN DNS name is used, for authorities that issue no URIs:
- * `<id>.node.<clusterName>` or `<id>.client.<clusterName>`.
+ * `spiffe://<clusterName>/client/<id>`. There must be exactly one, as SPIFFE's X.509-SVID section 2 demands: with two, the holder
+ * could choose its identity. If there is none, a SAN DNS name is used, for CAs that issue no URIs: `<id>.node.<clusterName>` or
+ * `<id>.client.<clusterName>`.
  */
 import type { Refusal } from './refusal.ts';
 
@@ -31,7 +31,7 @@ export function parseIdentityUri(uri: string): PeerIdentity | null {
   return { clusterName, role: role as PeerRole, id };
 }
 
-/** Null for anything that is not of the form, or could be read in two ways: ids and clusters may have dots of their own. */
+/** Null for a name that is malformed or ambiguous: IDs and cluster names may contain dots. */
 export function parseIdentityDns(name: string): PeerIdentity | null {
   const parts = name.split(/\.(node|client)(?=\.)/);
   const [id = '', role = '', suffix = ''] = parts;
@@ -40,7 +40,7 @@ export function parseIdentityDns(name: string): PeerIdentity | null {
 
 /**
  * @param uris every SAN URI of a certificate whose chain has been verified.
- * @param dnsNames its SAN DNS names; those that name no node are of no interest.
+ * @param dnsNames its SAN DNS names; those that name no node are ignored.
  */
 export function identityOf(
   uris: readonly string[],
@@ -67,8 +67,8 @@ export function identityOf(
 export const isRefusal = (value: PeerIdentity | Refusal): value is Refusal => 'code' in value;
 
 /**
- * The name under which a peer is known here. Clients get a prefix that no node id can have, so that a client called `n1` cannot
- * take the place of the node `n1`. Several processes may be one client, so the name of each ends with its boot.
+ * The local name of a peer. Clients get a prefix that no node ID can have, so that a client called `n1` cannot impersonate the node
+ * `n1`. Several processes may be one client, so each name ends with its boot ID.
  */
 export function peerKey(
   { role, id }: { readonly role: PeerRole; readonly id: string },
@@ -96,9 +96,9 @@ export const bulkCapability = 'bulk';
 /** A capability in HELLO: its sender accepts compressed messages. */
 export const deflateCapability = 'deflate';
 
-/** The peer takes frames that hold several messages. */
+/** The peer accepts frames that hold several messages. */
 export const batchCapability = 'batches-64k';
-/** A capability in HELLO: its sender understands that nobody reads a stream any more. */
+/** A capability in HELLO: its sender supports the signal that a stream's reader has stopped. */
 export const stopCapability = 'stop';
 
 /** A capability in HELLO: this connection goes through a relay. Only the node that has dialled knows that. */

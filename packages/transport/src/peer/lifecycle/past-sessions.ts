@@ -1,10 +1,10 @@
 /**
- * Remembers sessions and boots that have ended, so that recorded traffic cannot be replayed: otherwise a session with
- * the old name would begin, and take every old message for a new one. A boot is one start of a peer's process. When a
- * later boot has been admitted, an earlier one is never admitted again.
+ * Remembers sessions and boots that have ended, so that recorded traffic cannot be replayed: otherwise a session with the old ID
+ * would begin, and treat every old message as new. A boot is one start of a peer's process. When a later boot has been admitted, an
+ * earlier one is never admitted again.
  *
- * The memory is limited in number and time, and the oldest entries are dropped first. After that, somebody with the
- * peer's key could replay them.
+ * The history is limited in size and time, and the oldest entries are dropped first. After that, an attacker with the peer's key
+ * could replay them.
  */
 import type { Refusal } from './refusal.ts';
 
@@ -30,7 +30,7 @@ export class PastSessions {
     this.#state = state;
   }
 
-  /** A session with this boot of the peer is over. */
+  /** A session with this boot of the peer has ended. */
   ended(peer: string, bootId: string, sessionId: string, nowMs: number): void {
     this.#note(this.#state.endedMs, nameOf(peer, bootId, sessionId), nowMs, nowMs);
     this.#note(this.#state.lastBoots, peer, [bootId, nowMs], nowMs);
@@ -44,7 +44,7 @@ export class PastSessions {
 
   /**
    * Why the peer may not continue or begin the proposed session; null: it may.
-   * @param proposedId null in the answer to a HELLO of this side.
+   * @param proposedId null in the response to this side's HELLO.
    */
   judge(peer: string, bootId: string, proposedId: string | null, nowMs: number): Refusal | null {
     const isPast = (name: string): boolean => {

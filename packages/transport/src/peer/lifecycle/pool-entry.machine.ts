@@ -8,7 +8,7 @@ export type PoolEntryEvent =
   | { readonly type: 'ATTACHED' }
   /** `again`: the breaker allows another dial after `delayMs`. */
   | { readonly type: 'DIAL_FAILED'; readonly again: boolean; readonly delayMs: number }
-  /** Both sides dialled at once, and the connection of the peer is used. */
+  /** Both sides dialled simultaneously, and the peer's connection is used. */
   | { readonly type: 'YIELDED' }
   /** The connection is due for replacement. */
   | { readonly type: 'AGED' }

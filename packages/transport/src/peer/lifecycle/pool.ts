@@ -28,7 +28,7 @@ export class Pool {
     return this.#isTaken(line) && !this.#of(line).some(isOver);
   }
 
-  /** Whether another process of a client may connect: one client may have as many as there is room for others. */
+  /** Whether another process of a client may connect: one client may use as many slots as remain free for other peers. */
   hasShare(key: string): boolean {
     if (!isClient(key)) return true;
     const name = peerOf(key);
@@ -41,7 +41,7 @@ export class Pool {
     const known = this.#peers.get(key);
     if (known !== undefined) return known;
     const line = lineOf(key);
-    if (this.#isTaken(line) && !this.#makeRoom(line, out)) return null;
+    if (this.#isTaken(line) && !this.#evict(line, out)) return null;
     const peer = new PeerState(key, role, this.#machinesOf(key));
     this.#peers.set(key, peer);
     peer.entry.start(this.#config, nowMs, out);
@@ -80,7 +80,7 @@ export class Pool {
       return;
     }
     if (open !== null) {
-      // Only the next connection could not be made: the peer can be reached by the one there is.
+      // Only the replacement connection failed: the peer is still reachable over the existing one.
       entry.send({ type: 'DIAL_FAILED', again: false, delayMs: 0 }, nowMs, out);
       return;
     }
@@ -122,8 +122,8 @@ export class Pool {
     return this.#peers.size >= peersMax && this.#of(line).length >= peersMax;
   }
 
-  /** Makes room by forgetting a peer of which only its failures are remembered. */
-  #makeRoom(line: Line, out: Out): boolean {
+  /** Makes room by evicting a peer that is remembered only for its failures. */
+  #evict(line: Line, out: Out): boolean {
     for (const peer of this.#of(line)) {
       if (!isOver(peer)) continue;
       this.#forget(peer, out);

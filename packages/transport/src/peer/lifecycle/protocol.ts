@@ -20,7 +20,7 @@ export interface FrameInput {
   readonly type:
     | 'FRAME_SENT'
     | 'FRAME_RESENT'
-    /** The frame was sent again too often. An empty frame gets its number. */
+    /** The frame was retransmitted too often. An empty frame takes its sequence number. */
     | 'FRAME_GIVEN_UP'
     | 'FRAME_RECEIVED'
     /** All up to `sequence`. */
@@ -28,7 +28,7 @@ export interface FrameInput {
   readonly peer: string;
   readonly session: string | null;
   readonly sequence: number;
-  /** Its type, as the frame header has it. */
+  /** Its type, as encoded in the frame header. */
   readonly frame?: number;
   /** On how many connections it has been written. */
   readonly attempt?: number;
@@ -86,8 +86,8 @@ export type ConnectionEffect = { readonly connection: number } & (
 );
 
 /**
- * HELLO or HELLO_ACK is to be sent. The engine adds what the core does not know: `received` if the session goes on
- * (`resumes`), and whether there is a relay.
+ * HELLO or HELLO_ACK is to be sent. The engine adds what the core does not know: `received` if the session continues (`resumes`),
+ * and whether there is a relay.
  */
 export interface HelloEffect {
   readonly type: 'sendHello' | 'sendHelloAck';
@@ -104,10 +104,10 @@ export interface Attachment {
   readonly peer: string;
   readonly role: PeerRole;
   readonly resumed: boolean;
-  /** The peer has everything of the session up to this number. */
+  /** The peer has received every frame of the session up to this sequence number. */
   readonly received: number;
   readonly limits: PeerLimits;
-  /** What the peer says it can do. */
+  /** The capabilities that the peer announced. */
   readonly capabilities: readonly string[];
 }
 
@@ -125,7 +125,7 @@ export type PeerEffect = { readonly peer: string } & (
   /** Everything that waits for this peer fails with this reason. */
   | { readonly type: 'giveUp'; readonly refusal: Refusal }
   /**
-   * The peer cannot be dialled, for this reason, but may dial in and go on with the session. `isProbablyDead`: it could be dialled
+   * The peer cannot be dialled, for this reason, but may dial in and resume the session. `isProbablyDead`: it could be dialled
    * before.
    */
   | { readonly type: 'awaitPeer'; readonly refusal: Refusal; readonly isProbablyDead: boolean }

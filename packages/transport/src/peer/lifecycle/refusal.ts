@@ -35,7 +35,7 @@ export const drainTimedOut: Refusal = {
   code: 'TRANSPORT_DRAIN_TIMEOUT',
   reason: 'calls in flight did not finish within drainTimeoutMs',
 };
-/** The peer reads less than it causes, and the session would grow without bound. So both sides end it. */
+/** The peer triggers more frames than it reads, and the session would grow without bound. So both sides end it. */
 export const controlFlood: Refusal = {
   code: 'TRANSPORT_CONTROL_FLOOD',
   reason: 'the peer triggers control frames faster than it reads them',
@@ -76,7 +76,7 @@ export const unreachable: Refusal = {
   reason: 'all connection attempts failed',
 };
 
-/** Refused because both sides dialled each other at once. This is no fault: the other connection is used. */
+/** Refused because both sides dialled each other simultaneously. This is not an error: the other connection is used. */
 export const duplicateCode = 'TRANSPORT_DUPLICATE_CONNECTION';
 
 // Refusals that another attempt cannot change, because identities, versions or codecs do not match.
@@ -96,10 +96,10 @@ const definitiveCodes = new Set([
   'TRANSPORT_PEER_UNKNOWN',
 ]);
 
-/** True when trying again soon is pointless: the caller is told at once. */
+/** True when an early retry is pointless: the call fails immediately. */
 export const isDefinitive = ({ code }: Refusal): boolean => definitiveCodes.has(code);
 
-/** What about a frame breaks the protocol: `label` counts it (`frames_rejected`), the refusal is said to the peer. */
+/** A protocol violation in a frame: `label` counts it (`frames_rejected`), and the refusal is sent to the peer. */
 export interface Violation extends Refusal {
   readonly label: string;
 }

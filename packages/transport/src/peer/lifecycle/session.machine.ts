@@ -1,7 +1,7 @@
 import { setup } from 'xstate';
 import { effect } from '@cluster/core';
 
-/** Why a session is over. */
+/** Why a session ended. */
 export type SessionEnd = 'the peer began anew' | 'it was not resumed in time' | 'the peer left';
 
 export type SessionEvent =
@@ -30,9 +30,9 @@ export const sessionMachine = setup({
     input: {} as SessionLimits,
   },
   actions: {
-    /** Numbers start at one, on the connection just admitted. */
+    /** Sequence numbers start at one, on the connection just admitted. */
     begin: effect(),
-    /** Drops the frames that the peer has received, and sends the others again. */
+    /** Drops the frames that the peer has received, and resends the rest. */
     resume: effect(),
     detach: effect(),
     /** Fails calls that were sent. `keepQueued`: frames that were never sent go to the next session. */

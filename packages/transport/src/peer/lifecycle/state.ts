@@ -60,12 +60,12 @@ export class PeerState implements PeerMachines {
   dialing: number | null = null;
   bootId: string | null = null;
   sessionId: string | null = null;
-  /** The name of the next session, from the HELLO that first proposed it until a session begins. */
+  /** The ID of the next session, from the HELLO that first proposed it until a session begins. */
   proposedId: string | null = null;
-  /** What the peer had proposed before it accepted the current connection: a HELLO with this name is outdated. */
+  /** What the peer had proposed before it accepted the current connection: a HELLO with this ID is stale. */
   outdatedId: string | null = null;
   lastRefusal: Refusal | null = null;
-  /** The session has been given more time, because a HELLO that offers it was being answered. */
+  /** The session has been extended, because the peer was responding to a HELLO that offers it. */
   isExtended = false;
 
   constructor(key: string, role: PeerRole, { entry, breaker, session }: PeerMachines) {
@@ -93,7 +93,7 @@ export class CoreState implements PastSessionsState {
 export const isOver = ({ open, dialing, entry, breaker, session }: PeerState): boolean =>
   open === null && dialing === null && entry.in('idle') && !breaker.in('open') && session.in('absent');
 
-/** Whether calls to the peer fail at once, because it cannot be reached. */
+/** Whether calls to the peer fail fast, because it is unreachable. */
 export const isShut = ({ breaker }: PeerState): boolean =>
   breaker.in('open') || breaker.in('halfOpen.probing');
 

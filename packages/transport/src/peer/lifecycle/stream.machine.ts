@@ -7,10 +7,10 @@ export type StreamEvent =
   | { readonly type: 'ENDED' }
   /** The peer's last byte has arrived. */
   | { readonly type: 'PEER_ENDED' }
-  /** This side gives the stream up. */
+  /** This side resets the stream. */
   | { readonly type: 'RESET'; readonly refusal: Refusal }
   | { readonly type: 'PEER_RESET'; readonly refusal: Refusal }
-  /** The session is over, or the peer has left before it accepted the stream. */
+  /** The session has ended, or the peer has left before it accepted the stream. */
   | { readonly type: 'LOST'; readonly refusal: Refusal };
 
 const closes = <T extends string>(type: T) =>

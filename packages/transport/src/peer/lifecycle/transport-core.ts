@@ -1,10 +1,10 @@
 /**
- * The control core. It decides about all connections, pool entries and sessions of a node.
+ * The control core. It manages all connections, pool entries and sessions of a node.
  *
- * A *pool entry* dials its peer when it is needed and the *breaker* allows it. A *connection* is one stream to a peer,
- * dialled by either side. A *session* carries the messages, and may outlive its connection. When two nodes dial each
- * other at once, the connection of the lower node id is used. This is decided when the HELLO of the other side arrives,
- * because then each side knows of both connections.
+ * A *pool entry* dials its peer when it is needed and the *breaker* allows it. A *connection* is one stream to a peer, dialled by
+ * either side. A *session* carries the messages, and may outlive its connection. When two nodes dial each other simultaneously, the
+ * connection of the lower node ID is used. This is decided when the other side's HELLO arrives, because then each side knows of both
+ * connections.
  */
 import {
   MachineInstance,
@@ -109,9 +109,9 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       const connection = this.#state.connections.get(input.connection);
       // The connection was closed meanwhile.
       if (connection === undefined) return;
-      const event = this.#judgeInput(connection, input, nowMs);
+      const event = this.#classifyInput(connection, input, nowMs);
       if (event !== null) connection.machine.send(event, nowMs, out);
-      // A ping and its answer end nothing. Each of many idle connections has them all the time.
+      // A ping and its response end nothing, and many idle connections exchange them constantly.
       if (input.type === 'QUIET' || input.type === 'HEARD') return;
     }
     this.#sweep(out);
@@ -121,7 +121,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
    * Turns an input about a connection into an event of its machine. Certificates and HELLOs are checked first, and the reason
    * for an end is stored beside the machine.
    */
-  #judgeInput(connection: ConnectionState, input: ConnectionInput, nowMs: number): ConnectionEvent | null {
+  #classifyInput(connection: ConnectionState, input: ConnectionInput, nowMs: number): ConnectionEvent | null {
     const { machine, peer } = connection;
     switch (input.type) {
       case 'DIALLED': {
@@ -139,7 +139,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
           connection.refusal ??= outOfPlace(input.type);
           return { type: 'BROKEN' };
         }
-        const refusal = this.#judge(connection, input.hello, nowMs);
+        const refusal = this.#validateHello(connection, input.hello, nowMs);
         connection.refusal ??= refusal;
         if (refusal === null) connection.hello = input.hello;
         return { type: input.type, refusal };
@@ -201,7 +201,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
 
   #stream({ stream, event }: StreamInput, nowMs: number, out: Out): void {
     if (event === null) this.#streams.add(stream, nowMs, out);
-    // A stream that is not in the table is over on this side, which the peer or the user could not know yet.
+    // A stream that is not in the table is closed on this side, which the peer or the user could not know yet.
     else if (this.#streams.has(stream)) {
       this.#streams.send(stream, event, nowMs, out);
       if (this.#streams.state(stream) === 'closed') this.#streams.remove(stream, out);
@@ -231,8 +231,8 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
   }
 
   /**
-   * Gives a session that is due to end the time of a handshake, but only once: the peer may be answering the HELLO that
-   * offers to continue it, and would continue a session that is gone here. False when the session has to end.
+   * Extends an expiring session by one handshake timeout, but only once: the peer may be responding to the HELLO that offers to
+   * resume it, and would resume a session that is gone here. False when the session has to end.
    */
   #extendSession(timer: string, out: Out): boolean {
     for (const peer of this.#state.peers.values()) {
@@ -246,7 +246,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     return false;
   }
 
-  #judge(connection: ConnectionState, hello: Hello, nowMs: number): Refusal | null {
+  #validateHello(connection: ConnectionState, hello: Hello, nowMs: number): Refusal | null {
     const { identity } = connection;
     const key = connection.peer ?? (identity === null ? null : peerKey(identity, hello.line, hello.bootId));
     const peer = key === null ? undefined : this.#state.peers.get(key);
@@ -387,7 +387,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     }
   }
 
-  /** @param renews the peer has dialled the new connection to go on with the session. */
+  /** @param renews the peer has dialled the new connection to continue the session. */
   #supersede(id: number, renews: boolean, nowMs: number, out: Out): void {
     const rival = this.#state.connections.get(id);
     if (rival === undefined) return;
@@ -440,7 +440,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     this.#connect(this.#state.dialled, peer.key, nowMs, out).machine.send({ type: 'DIAL' }, nowMs, out);
   }
 
-  /** A connection has ended: the machines of its peer are told, unless another connection has taken its place. */
+  /** A connection has ended: its peer's machines are notified, unless another connection has replaced it. */
   #finish(connection: ConnectionState, nowMs: number, out: Out): void {
     if (connection.finished) return;
     connection.finished = true;
@@ -460,7 +460,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       // A connection that was closed as unused is dialled again only when it is needed.
       const isWanted = !orderly && refusal.code !== connectionIdle.code;
       const redial = connection.redial && peer.role === 'node' && isWanted && !this.#state.isStopping;
-      // After a flood the session ends as well: otherwise its frames would wait for the next connection, and become even more.
+      // After a flood the session ends as well: otherwise its frames would wait for the next connection, and keep accumulating.
       const isOver = orderly || refusal.code === controlFlood.code;
       peer.session.send({ type: isOver ? 'ENDED' : 'INTERRUPTED' }, nowMs, out);
       out.emit({ type: 'peerDown', peer: peer.key, refusal });
@@ -468,7 +468,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     } else if (peer.dialing === id) {
       peer.dialing = null;
       peer.lastRefusal = refusal;
-      // At the peer, the proposed session has begun and ended before this side got an answer. So the next one needs another name.
+      // At the peer, the proposed session began and ended before this side got a response. So the next one needs another ID.
       if (refusal.code === 'TRANSPORT_SESSION_ENDED') peer.proposedId = null;
       this.#pool.dialFailed(peer, refusal, draw, nowMs, out);
     }
