@@ -14,7 +14,7 @@ const report: ValueRule = {
   expected: 'the report() of another monitor',
 };
 
-/** An endpoint as the balancer takes it. */
+/** An endpoint in the balancer's format. */
 export const peerOf = (endpoint: string | { readonly nodeId: string }): string =>
   typeof endpoint === 'string' ? endpoint : endpoint?.nodeId;
 

@@ -8,7 +8,7 @@ const ratio = (value: number, description: string, advice: string) =>
 const count = (value: number, max: number, description: string, advice: string) =>
   z.int().min(1).max(max).default(value).meta({ description, advice });
 
-/** The settings of a health monitor, as a schema of zod. */
+/** The zod schema of a health monitor's settings. */
 export const healthConfigSchema = z
   .strictObject({
     nodeId: z.string().min(1).optional().meta({
@@ -128,6 +128,6 @@ export const healthConfigSchema = z
 /** The settings of a health monitor, with every default filled in. */
 export type HealthConfig = z.output<typeof healthConfigSchema>;
 
-/** @throws ClusterError `HEALTH_CONFIG_INVALID` naming every wrong key. */
+/** @throws ClusterError `HEALTH_CONFIG_INVALID` naming every invalid key. */
 export const parseHealthConfig = (input: z.input<typeof healthConfigSchema> = {}): HealthConfig =>
   parseConfig(healthConfigSchema, input, 'HEALTH_CONFIG_INVALID');

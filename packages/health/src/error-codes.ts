@@ -1,6 +1,6 @@
 import { ClusterError as AnyClusterError, type ClusterErrorClass, type CoreErrorCode } from '@cluster/core';
 
-/** Every code of an error of this package, and what it means. */
+/** This package's error codes and their meanings. */
 export const healthErrors = {
   HEALTH_ABORTED: 'The call was aborted by its signal.',
   HEALTH_ARGUMENT_INVALID: 'An argument is invalid. Nothing has changed.',
@@ -14,7 +14,7 @@ export const healthErrors = {
 /** A code of healthErrors. */
 export type HealthErrorCode = keyof typeof healthErrors;
 
-/** The one error type of the cluster, with the codes that this package throws: one that is misspelt does not compile. */
+/** The shared error class, typed with this package's codes, so that a misspelt code does not compile. */
 export const ClusterError: ClusterErrorClass<HealthErrorCode | CoreErrorCode> = AnyClusterError;
-/** An error with a code of this package, or of the disk and the network. */
+/** An error with one of this package's codes, or a disk or network code. */
 export type ClusterError = AnyClusterError<HealthErrorCode | CoreErrorCode>;

@@ -34,15 +34,15 @@ import { LiveTraffic } from './live-traffic.ts';
 import { HealthMetrics } from './metrics.ts';
 import type { HealthPorts, HealthReport, ProbeAnswer } from './ports.ts';
 
-/** The quality of a path, with figures from live traffic. */
+/** The quality of a path, with statistics from live traffic. */
 export interface PathHealth extends PathQuality {
   /** Latency of the calls to the peer in the last minute, including its processing time. Absent if there were none. */
   readonly calls?: Distribution;
 }
 
 /** Changes within this time go into one report. */
-const changesTogetherMs = 200;
-/** A path is opened up by the first train, and measured by the second. */
+const reportDebounceMs = 200;
+/** The first packet train warms up the path, and the second measures it. */
 const trainBytes = [65_536, 1_048_576] as const;
 
 /** Measures the paths from this node to its peers. */
@@ -58,7 +58,7 @@ export class HealthMonitor {
   /** For conditions that can recur with every probe. */
   readonly #limitedLogger: Logger;
   readonly #recording: Recording;
-  /** Why the latest probe of a peer failed, if the prober said so. */
+  /** Why the latest probe of a peer failed, if the prober gave a reason. */
   readonly #probeErrors = new Map<string, unknown>();
   readonly #tracer: Tracer | undefined;
   readonly #events: EventHub<HealthEvent, EventsOverflow>;
@@ -84,7 +84,7 @@ export class HealthMonitor {
     this.#ports = ports;
     this.#steady = new StallMeter(ports.clock);
     this.#traffic = new LiveTraffic(ports.clock, this.#steady, {
-      onJudged: (peer, observers, failureRatio) => this.#judged(peer, observers, failureRatio),
+      onJudged: (peer, observers, failureRatio) => this.#handleVerdict(peer, observers, failureRatio),
       onDoubts: () => this.#reportWithin(),
     });
     this.#metrics = ports.metrics ? new HealthMetrics(ports.metrics, this.config.pathsMax) : null;
@@ -317,9 +317,9 @@ export class HealthMonitor {
     this.#run(() => this.#driver.dispatch(input));
   }
 
-  /** Runs steps, and then publishes their events: what listeners do or throw is no part of a step. */
+  /** Runs steps, and then publishes their events, so that listeners' actions and errors stay outside any step. */
   #run(steps: () => void): void {
-    // A prober that completes at once gets here in the middle of a step. The outer call publishes the events.
+    // A prober that completes synchronously gets here in the middle of a step. The outer call publishes the events.
     if (this.#running) return steps();
     this.#running = true;
     try {
@@ -369,7 +369,7 @@ export class HealthMonitor {
       const input = { type: 'PROBE_DONE', peer, probe, roundTripMs } as const;
       const isCounted = datagrams !== undefined && isCount(datagrams.sent, datagrams.answered);
       const step = (): void => this.#driver.dispatch(isCounted ? { ...input, datagrams } : input);
-      // In the trace, the answer is a consequence of the probe, however much later it comes.
+      // In the trace, the probe is the cause of its response, however late that arrives.
       this.#run(tracer ? () => tracer.within(cause, step) : step);
     };
     const threw = (error: unknown): void => {
@@ -406,7 +406,7 @@ export class HealthMonitor {
     return end;
   }
 
-  #judged(peer: string, observers: number, failureRatio: number): void {
+  #handleVerdict(peer: string, observers: number, failureRatio: number): void {
     if (!this.#core.has(peer) || this.#bug !== null) return;
     // In a cluster of two, no other node could confirm it.
     const needed = Math.min(this.config.observers, this.#core.size);
@@ -450,7 +450,7 @@ export class HealthMonitor {
 
   #isReportUseful(): boolean {
     const { links, doubted } = this.report();
-    // After the last doubt, one more report takes it back.
+    // After the last doubt, one more report withdraws it.
     if (doubted.length > 0 || this.#hasDoubted) {
       this.#hasDoubted = doubted.length > 0;
       return true;
@@ -465,7 +465,7 @@ export class HealthMonitor {
   #publish(): void {
     for (let event = this.#unpublished.shift(); event !== undefined; event = this.#unpublished.shift()) {
       if (event.type === 'Down') {
-        this.#reportWithin(changesTogetherMs);
+        this.#reportWithin(reportDebounceMs);
         const error = describeError(this.#probeErrors.get(event.peer) ?? 'no valid response in time');
         this.#logger.log('info', 'health check failed', { peer: event.peer, error });
       }
@@ -483,10 +483,10 @@ export class HealthMonitor {
 
 const ignored = (): void => undefined;
 
-/** An untyped prober may return anything. A value that is no answer becomes `NaN`, which counts as a lost probe. */
+/** An untyped prober may return anything. An invalid value becomes `NaN`, which counts as a lost probe. */
 const asAnswer = (value: number | ProbeAnswer | null | undefined): ProbeAnswer =>
   typeof value === 'object' && value !== null ? value : { roundTripMs: value ?? Number.NaN };
 
-/** @param part of the whole. */
+/** @param part a count out of `whole`. */
 const isCount = (whole: number, part = 0): boolean =>
   Number.isSafeInteger(whole) && Number.isSafeInteger(part) && part >= 0 && part <= whole;

@@ -1,10 +1,10 @@
-/** Learns from the calls to peers, without probes: how long answers take, and which peers fail their work. */
+/** Passive monitoring of calls to peers, without probes: response times, and which peers fail calls. */
 import type { Clock, StallMeter, TimerHandle } from '@cluster/core';
 import { Observers } from './core/observers.ts';
 import type { Distribution } from './core/rolling-histogram.ts';
 import { CallTracker } from './core/call-tracker.ts';
 
-const judgeEveryMs = 1000;
+const evaluationPeriodMs = 1000;
 
 export interface TrafficListener {
   /** Called every second while any node doubts the peer, and once more when none does. */
@@ -20,7 +20,7 @@ export class LiveTraffic {
   readonly #work = new CallTracker();
   readonly #observers = new Observers();
   #doubted: ReadonlyMap<string, number> = new Map();
-  /** Peers that any node doubted at the last judgement. */
+  /** Peers that any node doubted at the last evaluation. */
   #suspects: ReadonlySet<string> = new Set();
   #timer: TimerHandle | null = null;
 
@@ -41,7 +41,7 @@ export class LiveTraffic {
     const calls = this.#work.of(peer);
     const at = calls.begin(beganMs);
     const begun = this.#steady.begin(beganMs);
-    this.#timer ??= this.#clock.setTimer(judgeEveryMs, this.#judge);
+    this.#timer ??= this.#clock.setTimer(evaluationPeriodMs, this.#evaluate);
     let isOver = false;
     return (ok) => {
       if (isOver) return;
@@ -49,7 +49,7 @@ export class LiveTraffic {
       const endedMs = this.#clock.nowMs();
       const tookMs = this.#steady.end(begun, endedMs);
       calls.end(at, ok);
-      // The time of a failure says nothing about the path.
+      // The duration of a failed call says nothing about the path.
       if (ok === true) calls.times.add(tookMs, endedMs);
     };
   }
@@ -60,7 +60,7 @@ export class LiveTraffic {
 
   receiveReport(from: string, doubted: readonly string[]): void {
     this.#observers.report(from, doubted, this.#clock.nowMs());
-    if (!this.#observers.isEmpty) this.#judgeSuspects();
+    if (!this.#observers.isEmpty) this.#evaluateSuspects();
   }
 
   forget(peer: string): void {
@@ -71,18 +71,18 @@ export class LiveTraffic {
     this.#timer?.cancel();
   }
 
-  readonly #judge = (): void => {
+  readonly #evaluate = (): void => {
     this.#timer = null;
     const nowMs = this.#clock.nowMs();
     const before = this.#doubted.size;
     this.#doubted = this.#work.doubted(nowMs);
     if (this.#doubted.size + before > 0) this.#listener.onDoubts();
-    this.#judgeSuspects();
+    this.#evaluateSuspects();
     if (this.#work.isBusy(nowMs) || this.#suspects.size > 0)
-      this.#timer ??= this.#clock.setTimer(judgeEveryMs, this.#judge);
+      this.#timer ??= this.#clock.setTimer(evaluationPeriodMs, this.#evaluate);
   };
 
-  #judgeSuspects(): void {
+  #evaluateSuspects(): void {
     const nowMs = this.#clock.nowMs();
     const suspects = new Set([...this.#doubted.keys(), ...this.#observers.suspects(nowMs)]);
     for (const peer of new Set([...suspects, ...this.#suspects])) {
@@ -91,6 +91,6 @@ export class LiveTraffic {
       this.#listener.onJudged(peer, others + (ratio === undefined ? 0 : 1), ratio ?? 0);
     }
     this.#suspects = suspects;
-    if (suspects.size > 0) this.#timer ??= this.#clock.setTimer(judgeEveryMs, this.#judge);
+    if (suspects.size > 0) this.#timer ??= this.#clock.setTimer(evaluationPeriodMs, this.#evaluate);
   }
 }

@@ -8,12 +8,12 @@ interface PeerSeries {
   readonly optimizations: Counter;
   readonly latency: Histogram;
   readonly score: Gauge;
-  /** Created with the first figure: an unknown loss must not look like no loss. */
+  /** Created with the first measurement: an unknown loss must not look like no loss. */
   loss: Gauge | null;
   bandwidth: Gauge | null;
 }
 
-/** Names and meanings of what the health monitor counts. */
+/** The health monitor's metrics, with their names and descriptions. */
 export class HealthMetrics {
   readonly #metrics: Metrics;
   readonly #peersMax: number;
@@ -98,7 +98,7 @@ export class HealthMetrics {
     }
   }
 
-  /** The registry keeps the series; a path that is not measured has no quality to show. */
+  /** The registry keeps the series; an unwatched path has no quality to report. */
   forget(peer: string): void {
     const series = this.#peers.get(peer);
     for (const gauge of [series?.score, series?.loss, series?.bandwidth]) gauge?.set(0);

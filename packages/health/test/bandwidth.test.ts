@@ -17,7 +17,7 @@ function measured(more: Partial<HealthPorts>): {
 }
 
 describe('bandwidth', () => {
-  it('is what the peer has acknowledged in ten seconds, and nothing before two readings', () => {
+  it('is the bytes that the peer acknowledged in ten seconds, and unknown before two samples', () => {
     let bytes: number | null = 5_000_000;
     const { clock, monitor, metrics } = measured({ acknowledgedBytes: () => bytes });
     clock.advance(10_000);
@@ -26,7 +26,7 @@ describe('bandwidth', () => {
     clock.advance(10_000);
     expect(monitor.quality('p')?.bandwidthMbps).toBeCloseTo(2, 6);
     expect(metrics.value('bandwidth_mbps', { peer: 'p' })).toBeCloseTo(2, 6);
-    // What is no number changes nothing; a count that begins anew is no traffic backwards.
+    // Invalid values change nothing, and a counter reset does not count as negative traffic.
     for (const nonsense of [Number.NaN, -5, null, 1.5]) {
       bytes = nonsense;
       clock.advance(10_000);
@@ -39,7 +39,7 @@ describe('bandwidth', () => {
     expect(monitor.quality('p')?.bandwidthMbps).toBe(0);
   });
 
-  it('is read by a timer, which throws nothing when the monitor breaks', () => {
+  it('is sampled by a timer, which does not throw when the monitor fails', () => {
     const sink = {
       record: (record: object) => {
         if ('input' in record && (record.input as { type: string }).type === 'ACKNOWLEDGED')
@@ -52,12 +52,12 @@ describe('bandwidth', () => {
     expect(() => monitor.watch('q')).toThrow(monitor.failure);
   });
 
-  it('that a path could carry is measured when somebody asks, whatever the round trip', async () => {
+  it('capacity is measured on request, independently of the round-trip time', async () => {
     const clock = new VirtualClock();
     const sent: number[] = [];
     const { monitor } = measured({
       clock,
-      // 40 ms there and back, and 100 Mbit/s.
+      // A 40 ms round trip, and 100 Mbit/s.
       sendTrain: (_peer, bytes, done) => {
         sent.push(bytes);
         clock.setTimer(40 + (bytes * 8) / 100_000, () => done({ ok: true, value: undefined }));
@@ -77,7 +77,7 @@ describe('bandwidth', () => {
     });
   });
 
-  it('is not measured where the peer cannot be reached', async () => {
+  it('is not measured when the peer is unreachable', async () => {
     const { monitor } = measured({
       sendTrain: (_peer, _bytes, done) => done({ ok: false, error: unreachable }),
     });
@@ -86,8 +86,8 @@ describe('bandwidth', () => {
   });
 });
 
-describe('datagrams of a probe', () => {
-  it('tell the loss each 15 s, and are more while some are lost', () => {
+describe('probe datagrams', () => {
+  it('report packet loss every 15 s, and increase in number during loss', () => {
     const { probe, quality, sent, metrics } = workbench();
     const answer = (count: number, answered: number): void =>
       probe({ roundTripMs: 5, datagrams: { sent: count, answered } });
@@ -120,13 +120,13 @@ describe('datagrams of a probe', () => {
     expect(sent.at(-1)?.datagrams).toBe(after);
   });
 
-  it('are the usual ones where the traffic is unknown', () => {
+  it('use the regular count when the traffic is unknown', () => {
     const { probe, sent } = workbench(two);
     for (let i = 0; i < 8; i++) probe(answered(2));
     expect(sent.at(-1)?.datagrams).toBe(6);
   });
 
-  it('that cannot be are not counted, and the answer is', () => {
+  it('with invalid counts are ignored, but the response still counts', () => {
     const { probe, quality } = workbench();
     for (const datagrams of [
       { sent: 6, answered: 7 },
@@ -139,7 +139,7 @@ describe('datagrams of a probe', () => {
     expect(quality()).toMatchObject({ samples: 5, packetLoss: null });
   });
 
-  it('are null where the prober numbers none', () => {
+  it('are null when the prober reports no counts', () => {
     const { probe, quality } = workbench();
     for (let i = 0; i < 10; i++) probe(5);
     expect(quality()).toMatchObject({ packetLoss: null, bandwidthMbps: null, capacityMbps: null });

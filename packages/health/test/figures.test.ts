@@ -1,11 +1,11 @@
-/** The formulas and tables behind the figures, each by itself. */
+/** Unit tests of the formulas and tables behind the statistics. */
 import { Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { PacketLoss } from '../src/core/packet-loss.ts';
 import { RollingHistogram, scoreOf } from '../src/index.ts';
 
-describe('the histogram of a minute', () => {
-  it('tells percentiles within 2.2 %, whatever their size', () => {
+describe('the one-minute histogram', () => {
+  it('reports percentiles within 2.2 % at any magnitude', () => {
     const histogram = new RollingHistogram();
     const prng = Prng.fromSeed(3, 'times');
     const values = Array.from({ length: 20_000 }, () => 0.1 * 10 ** (4 * prng.float()));
@@ -18,7 +18,7 @@ describe('the histogram of a minute', () => {
     expect(figures?.averageMs).toBeCloseTo(values.reduce((sum, value) => sum + value, 0) / 20_000, 6);
   });
 
-  it('forgets what is older, and never counts nonsense', () => {
+  it('drops older samples, and ignores invalid values', () => {
     const histogram = new RollingHistogram();
     expect(histogram.distribution(0)).toBeNull();
     histogram.add(5, 1000);
@@ -26,14 +26,14 @@ describe('the histogram of a minute', () => {
     histogram.add(7, 45_000);
     expect(histogram.distribution(59_000)?.count).toBe(2);
     expect(histogram.distribution(61_000)).toMatchObject({ count: 1, averageMs: 7, p50Ms: 7 });
-    // A clock that goes back takes nothing away.
+    // A clock that goes backwards drops no samples.
     expect(histogram.distribution(1000)?.count).toBe(1);
     expect(histogram.distribution(1e9)).toBeNull();
   });
 });
 
 describe('packet loss', () => {
-  /** Datagrams and their answers over a path that loses each with this probability. */
+  /** Datagrams and their acks over a path that loses each with this probability. */
   const run = (loss: PacketLoss, ratio: number, seed: number, rounds: number, fromMs = 0): number => {
     const prng = Prng.fromSeed(seed, 'loss');
     const passes = (): boolean => prng.float() >= ratio;
@@ -51,15 +51,18 @@ describe('packet loss', () => {
     return lost / sent;
   };
 
-  it.each([0.01, 0.05, 0.1, 0.2])('of %f is known to half a point after 20 minutes', (ratio) => {
-    for (let seed = 0; seed < 6; seed++) {
-      const loss = new PacketLoss();
-      const truth = run(loss, ratio, seed, 80);
-      expect(Math.abs((loss.ratio ?? 1) - truth)).toBeLessThan(0.005);
-    }
-  });
+  it.each([0.01, 0.05, 0.1, 0.2])(
+    'of %f is estimated to within half a percentage point after 20 minutes',
+    (ratio) => {
+      for (let seed = 0; seed < 6; seed++) {
+        const loss = new PacketLoss();
+        const truth = run(loss, ratio, seed, 80);
+        expect(Math.abs((loss.ratio ?? 1) - truth)).toBeLessThan(0.005);
+      }
+    },
+  );
 
-  it('that changes is known within a minute, without the past', () => {
+  it('reflects a change within a minute, unaffected by older samples', () => {
     const loss = new PacketLoss();
     run(loss, 0.01, 1, 200);
     run(loss, 0.15, 2, 4, 3_000_000);
@@ -81,7 +84,7 @@ describe('packet loss', () => {
 });
 
 describe('a score', () => {
-  it('is 1 without fault, and says what each part takes off', () => {
+  it('is 1 for a perfect path, and reports the penalty of each component', () => {
     expect(scoreOf(0, 0, 0)).toEqual({
       score: 1,
       components: { latency: 0, loss: 0, bandwidth: 0, failures: 0 },

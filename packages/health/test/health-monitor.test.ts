@@ -6,7 +6,7 @@ import { unreachable, workbench } from './support/bench.ts';
 import { VirtualClock } from '@cluster/sim';
 
 describe('the schedule', () => {
-  it('probes each path every 5 s, a tenth more or less, beginning within half a second', () => {
+  it('probes each path every 5 s with 10 % jitter, starting within half a second', () => {
     const clock = new VirtualClock();
     const sent = new Map<string, number[]>();
     const prober: Prober = {
@@ -32,7 +32,7 @@ describe('the schedule', () => {
     expect(monitor.quality('p0')?.samples).toBe(before);
   });
 
-  it('is the same for the same seed and another for another', () => {
+  it('is the same for the same seed, and differs for a different seed', () => {
     const times = (seed: number): number[] => {
       const clock = new VirtualClock();
       const at: number[] = [];
@@ -50,7 +50,7 @@ describe('the schedule', () => {
 });
 
 describe('a path', () => {
-  it('has the figures of its probes', () => {
+  it('reports the statistics of its probes', () => {
     const { probe, quality, metrics } = workbench();
     for (let i = 1; i <= 100; i++) probe(i % 20 === 0 ? 'silence' : i);
     expect(quality()).toMatchObject({
@@ -69,7 +69,7 @@ describe('a path', () => {
     expect(metrics.value('probe_failures', { cause: 'timeout' })).toBe(5);
   });
 
-  it('has the round trips that its prober tells, although a timer fires early and each look at the clock takes time', () => {
+  it('uses the round-trip times that its prober reports, even if a timer fires early and reading the clock takes time', () => {
     const virtual = new VirtualClock();
     let looks = 0;
     const clock = {
@@ -85,7 +85,7 @@ describe('a path', () => {
     expect(monitor.quality('p')).toMatchObject({ minMs: 3, averageMs: 3, maxMs: 3 });
   });
 
-  it('has no figures before its first probe, and no latency while none is answered', () => {
+  it('has no statistics before its first probe, and no latency until one succeeds', () => {
     const { probe, quality } = workbench();
     expect(quality()).toMatchObject({
       samples: 0,
@@ -105,7 +105,7 @@ describe('a path', () => {
     });
   });
 
-  it('is the worse the more its round trips differ', () => {
+  it('scores lower as jitter increases', () => {
     const [even, uneven] = [workbench(), workbench()];
     for (let i = 0; i < 40; i++) {
       even.probe(100);
@@ -116,7 +116,7 @@ describe('a path', () => {
     expect(uneven.quality().score ?? 1).toBeLessThan(even.quality().score ?? 0);
   });
 
-  it('counts a prober that fails, throws or talks nonsense as a loss', () => {
+  it('counts a prober that fails, throws or returns an invalid result as a loss', () => {
     const { probe, quality, metrics } = workbench();
     probe('error');
     for (const nonsense of [Number.NaN, -1, Infinity, undefined as never]) probe(nonsense);
@@ -137,14 +137,14 @@ describe('a path', () => {
 });
 
 describe('a completion', () => {
-  it('that is late or comes twice changes nothing but a counter', () => {
+  it('that is late or duplicated only increments a counter', () => {
     const { probe, sent, quality, metrics, clock } = workbench();
     probe(10);
     sent[0]?.done({ ok: true, value: 999 });
     probe('silence');
     sent[1]?.done({ ok: true, value: 999 });
     clock.advance(3000);
-    // The third probe is under way; an answer to the second is no answer to it.
+    // The third probe is in flight; a response to the second does not complete it.
     expect(sent).toHaveLength(3);
     sent[1]?.done({ ok: false, error: unreachable });
     expect(quality()).toMatchObject({ samples: 1, probes: 2, lastMs: 10 });
@@ -154,7 +154,7 @@ describe('a completion', () => {
     expect(quality()).toMatchObject({ samples: 2, probes: 3 });
   });
 
-  it('of a path that was unwatched, even when it is watched anew', () => {
+  it('for an unwatched path is ignored, even if the path is watched again', () => {
     const { monitor, sent, quality, clock, metrics } = workbench();
     clock.advance(0);
     monitor.unwatch('p');
@@ -182,7 +182,7 @@ describe('a monitor', () => {
     expect(metrics.value('peer_quality_score', { peer: 'p' })).toBe(0);
   });
 
-  it('does not let anybody wait for a path that it no longer watches, nor after its end', async () => {
+  it('leaves no caller waiting on an unwatched path, or after it stops', async () => {
     const [first, second] = [workbench().monitor, workbench().monitor];
     const waiting = [first.settled(), second.settled()];
     first.unwatch('p');
@@ -190,7 +190,7 @@ describe('a monitor', () => {
     expect(await Promise.all(waiting)).toHaveLength(2);
   });
 
-  it('watches a path once, refuses more paths than it may, and bounds the peers its metrics name', () => {
+  it('deduplicates watched paths, enforces the path limit, and bounds the peer labels in its metrics', () => {
     const { monitor, sent, clock, metrics } = workbench({ pathsMax: 3 });
     expect([monitor.watch('p'), monitor.watch('q'), monitor.watch('r'), monitor.watch('s')]).toEqual([
       true,
@@ -220,7 +220,7 @@ describe('a monitor', () => {
     expect(metrics.value('average_latency_ms')).toBe(20);
   });
 
-  it('lets a listener watch and unwatch, and survives one that throws', () => {
+  it('lets a listener watch and unwatch, and survives a listener that throws', () => {
     const clock = new VirtualClock();
     const prober = { probe: (_peer: string, done: Done<number>) => done({ ok: true, value: 1 }) };
     const monitor = new HealthMonitor({ jitter: 0 }, { clock, prober, seed: 1 });
@@ -242,7 +242,7 @@ describe('a monitor', () => {
     expect(watched).toHaveLength(1);
   });
 
-  it('names every wrong key of its configuration', () => {
+  it('reports every invalid configuration key', () => {
     expect(() => parseHealthConfig({ timeoutMs: 4600 })).toThrow(/timeoutMs: must be below intervalMs/);
     expect(() => parseHealthConfig({ windowSize: 0, colour: 'red' } as never)).toThrow(
       /windowSize: .*colour/s,
@@ -297,7 +297,7 @@ describe('a recorded monitor', () => {
     );
   });
 
-  it('names the probe as the cause of its answer, and shows the path at every step', () => {
+  it('records the probe as the cause of its response, and shows the path at every step', () => {
     const clock = new VirtualClock();
     const recorder = new ListRecorder();
     const tracer = new Tracer({ sink: recorder });
@@ -321,8 +321,8 @@ describe('a recorded monitor', () => {
   });
 });
 
-describe('an argument that is wrong', () => {
-  it('is named, and nothing is watched', () => {
+describe('an invalid argument', () => {
+  it('is named in the error, and nothing is watched', () => {
     const prober = { probe: () => undefined };
     const monitor = new HealthMonitor({}, { clock: new VirtualClock(), prober, seed: 1 });
     expect(() => monitor.watch(undefined as never)).toThrow(

@@ -1,4 +1,4 @@
-/** Several monitors that tell each other, in virtual time: a cluster as health sees it. */
+/** Several monitors that exchange reports, in virtual time. */
 import { ClusterError, type Done, MetricsRegistry } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
 import { type HealthConfigInput, type HealthEvent, HealthMonitor, type HealthReport } from '../src/index.ts';

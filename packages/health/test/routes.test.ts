@@ -20,7 +20,7 @@ describe('a route', () => {
     nodes.stop();
   });
 
-  it('goes over the best relay as soon as the direct path is down, and back when it is up again', () => {
+  it('switches to the best relay as soon as the direct path is down, and back when it recovers', () => {
     const nodes = new Nodes(names, config);
     nodes.setLink('n1', 'n3', 9);
     nodes.setLink('n1', 'n4', 9);
@@ -46,7 +46,7 @@ describe('a route', () => {
     nodes.stop();
   });
 
-  it('takes another relay when that dies, and none when there is none', () => {
+  it('fails over to another relay when its relay dies, and has none when no relay is left', () => {
     const nodes = new Nodes(names.slice(0, 4), config);
     nodes.setLink('n1', 'n4', 5);
     nodes.clock.advance(10_000);
@@ -62,7 +62,7 @@ describe('a route', () => {
     nodes.stop();
   });
 
-  it('goes over a relay that is much better, after three judgements, where it is in use', () => {
+  it('switches to a much better relay after three evaluations, if it is in use', () => {
     const nodes = new Nodes(names, config);
     nodes.setLink('n1', 'n2', 100);
     nodes.clock.advance(400_000);
@@ -79,7 +79,7 @@ describe('a route', () => {
     expect(relayed?.savesMs).toBeCloseTo(98, 0);
     const relay = { relay: relayed?.relay, relaySavesMs: expect.closeTo(98, 0) };
     expect(nodes.monitor('n1').quality('n2')).toMatchObject({ state: 'up', ...relay });
-    // It has to be pointless as often before it is given up.
+    // It must show no benefit equally often before it is dropped.
     nodes.setLink('n1', 'n2', 1);
     nodes.clock.advance(100_000);
     expect(nodes.monitor('n1').quality('n2')?.relay).not.toBeNull();

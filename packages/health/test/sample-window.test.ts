@@ -16,7 +16,7 @@ const filled = (size: number, outcomes: Outcomes): SampleWindow => {
   return window;
 };
 
-/** The same figures, the slow and obvious way. */
+/** A naive reference implementation of the same statistics. */
 function naive(size: number, outcomes: Outcomes) {
   const last = outcomes.slice(-size);
   const sorted = last.filter((value) => value !== null).toSorted((a, b) => a - b);
@@ -34,8 +34,8 @@ function naive(size: number, outcomes: Outcomes) {
   };
 }
 
-describe('the window of samples', () => {
-  it('has the figures of a naive implementation, whatever it is fed', () => {
+describe('the sample window', () => {
+  it('matches the statistics of a naive implementation for any input', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 120 }),
@@ -56,13 +56,13 @@ describe('the window of samples', () => {
     );
   });
 
-  it('gives the second largest of a hundred as their p99', () => {
+  it('returns the second largest of 100 samples as p99', () => {
     const samples = Array.from({ length: 100 }, (_, i) => ((i * 37) % 100) + 1);
     expect(filled(100, samples).percentileMs(0.99)).toBe(99);
     expect(filled(100, samples.slice(1)).percentileMs(0.99)).toBe(100);
   });
 
-  it('knows nothing before the first probe', () => {
+  it('has no statistics before the first probe', () => {
     const window = new SampleWindow(100);
     expect([window.averageMs, window.percentileMs(0.99), window.lossRatio, window.minMs]).toEqual([
       null,
@@ -73,7 +73,7 @@ describe('the window of samples', () => {
   });
 });
 
-describe('the score of a path', () => {
+describe('the path score', () => {
   const latency = fc.double({ min: 0, max: 5000, noNaN: true });
   const loss = fc.double({ min: 0, max: 1, noNaN: true });
 
@@ -108,7 +108,7 @@ describe('the score of a path', () => {
     );
   });
 
-  it('follows the E-model: little for latency up to 160 ms, steeply more beyond, 2.5 points for a per cent of loss', () => {
+  it('follows the E-model: a small penalty for latency up to 160 ms, a steep one beyond, and 2.5 points per percent of loss', () => {
     const points = (score: number): number => score * 92.95;
     expect(points(scoreOf(110, 0, 0).score)).toBeCloseTo(93.2 - 120 / 40);
     expect(points(scoreOf(310, 0, 0).score)).toBeCloseTo(93.2 - (320 - 120) / 10);
@@ -116,7 +116,7 @@ describe('the score of a path', () => {
     expect(points(scoreOf(0, 0, 0.1).score)).toBeCloseTo(92.95 - 25);
   });
 
-  it('says what took it off', () => {
+  it('reports its penalties', () => {
     const { score, components } = scoreOf(200, 10, 0.02);
     expect(1 - components.latency - components.loss).toBeCloseTo(score);
     expect(components.loss).toBeCloseTo(5 / 92.95);

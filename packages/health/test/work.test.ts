@@ -1,14 +1,14 @@
-/** Gray failures: a node that answers probes and fails its work. */
+/** Gray failures: a node that responds to probes but fails calls. */
 import { Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { Nodes } from './nodes.ts';
 
 const names = ['n1', 'n2', 'n3', 'n4', 'n5'];
 
-/** What becomes of a call at a moment: it takes so long, fails, or is never answered. */
+/** The outcome of a call at a given time: its latency, a failure, or no response. */
 type Fate = (from: string, to: string, prng: Prng) => { readonly ms: number; readonly ok: boolean } | null;
 
-/** Each node calls the others in turn, `perSecond` calls in all. */
+/** Each node calls the other nodes round-robin, `perSecond` calls in total. */
 function traffic(nodes: Nodes, seed: number, perSecond: number, fate: () => Fate): void {
   const prng = Prng.fromSeed(seed, 'calls');
   for (const from of names) {
@@ -26,7 +26,7 @@ function traffic(nodes: Nodes, seed: number, perSecond: number, fate: () => Fate
 
 const well: Fate = (_from, _to, prng) => ({ ms: 1 + 20 * prng.float(), ok: prng.float() > 0.01 });
 
-describe('a node that answers probes and fails its work', () => {
+describe('a node that responds to probes but fails requests', () => {
   const failing: Fate = (from, to, prng) =>
     to === 'n3' && prng.float() < 0.8 ? { ms: 1, ok: false } : well(from, to, prng);
   const hanging: Fate = (from, to, prng) => (to === 'n3' ? null : well(from, to, prng));
@@ -34,7 +34,7 @@ describe('a node that answers probes and fails its work', () => {
   it.each([
     ['by errors', failing],
     ['by silence', hanging],
-  ])('is found %s within 7 s by all others, and tried again after a while', (_how, gray) => {
+  ])('is marked %s within 7 s by all other nodes, and retried later', (_how, gray) => {
     for (let seed = 0; seed < 2; seed++) {
       const nodes = new Nodes(names);
       let fate = well;
@@ -58,7 +58,7 @@ describe('a node that answers probes and fails its work', () => {
     }
   });
 
-  it('is not accused by one observer alone, whose own path may be at fault', () => {
+  it('is not blamed on the report of a single observer, whose own path may be faulty', () => {
     const nodes = new Nodes(names);
     traffic(
       nodes,
@@ -75,7 +75,7 @@ describe('a node that answers probes and fails its work', () => {
 });
 
 describe('an hour of noise', () => {
-  it('accuses nobody: single errors, slow answers, and bad minutes that all nodes have', () => {
+  it('causes no false positives: single errors, slow responses, and bad minutes on all nodes', () => {
     const nodes = new Nodes(names);
     const noise: Fate = (_from, _to, prng) => {
       const isBadMinute = Math.floor(nodes.clock.nowMs() / 60_000) % 10 === 7;

@@ -10,14 +10,14 @@
 import { type Distribution, RollingHistogram } from './rolling-histogram.ts';
 
 const secondMs = 1000;
-/** Only calls that began within so many seconds are judged. */
-const secondsJudged = 5;
+/** Only calls that started within this many seconds are evaluated. */
+const windowSeconds = 5;
 const overdueMs = 2000;
 const secondsKept = 16;
 const failuresMin = 5;
 const failureRatioMin = 0.2;
-/** A failure ratio that is so many standard errors above the other peers is no chance. */
-const errorsMin = 6;
+/** A failure ratio this many standard errors above that of the other peers is statistically significant. */
+const standardErrorsMin = 6;
 /** The failure ratio that is normal even in a healthy cluster. */
 const usualRatioMin = 0.02;
 
@@ -42,7 +42,7 @@ class PeerCalls {
     succeeded: 0,
     failed: 0,
   }));
-  /** How long the calls took that succeeded. */
+  /** Latencies of successful calls. */
   readonly times = new RollingHistogram();
   lastMs = 0;
 
@@ -59,7 +59,7 @@ class PeerCalls {
     return at;
   }
 
-  /** @param ok null: the caller gave up, so the call does not count. */
+  /** @param ok null: the caller cancelled, so the call does not count. */
   end(at: number, ok: boolean | null): void {
     const second = this.seconds[at % secondsKept] as Second;
     // The call is so old that it was counted as overdue, and its counter is used for another second.
@@ -70,7 +70,7 @@ class PeerCalls {
   }
 
   outcomes(nowMs: number): Outcomes {
-    const sinceMs = nowMs - secondsJudged * secondMs;
+    const sinceMs = nowMs - windowSeconds * secondMs;
     let [judged, failed] = [0, 0];
     for (const { at, begun, succeeded, failed: ended } of this.seconds) {
       const endMs = (at + 1) * secondMs;
@@ -108,7 +108,7 @@ export class CallTracker {
     return false;
   }
 
-  /** The share of failed calls of the peers that are doubted. */
+  /** The failure ratio of each doubted peer. */
   doubted(nowMs: number): ReadonlyMap<string, number> {
     const outcomes = Array.from(this.#peers, ([peer, calls]) => [peer, calls.outcomes(nowMs)] as const);
     const all = outcomes.reduce(
@@ -122,7 +122,7 @@ export class CallTracker {
       const others = all.judged - judged;
       const usual = Math.max(usualRatioMin, others === 0 ? 0 : (all.failed - failed) / others);
       const error = Math.sqrt((usual * (1 - usual)) / judged);
-      if (ratio - usual > errorsMin * error) doubted.set(peer, ratio);
+      if (ratio - usual > standardErrorsMin * error) doubted.set(peer, ratio);
     }
     return doubted;
   }

@@ -1,9 +1,9 @@
 /**
- * Path health without I/O: probes every watched path once per interval, and records the results. The reports of other nodes, and what live
- * traffic shows of the peers, are further inputs.
+ * Path health without I/O: probes every watched path once per interval, and records the results. Reports from other nodes and
+ * verdicts from live traffic are further inputs.
  *
- * At most one probe of a path is under way. It has a number that is never used again, so that a completion is ignored when it comes late or
- * twice, or for a path that was meanwhile unwatched and watched again.
+ * At most one probe per path is in flight. Its ID is never reused, so a completion is ignored if it is late or duplicated, or if the
+ * path has since been unwatched and watched again.
  */
 import {
   type ActionOf,
@@ -52,7 +52,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
   readonly #paths = new Map<string, Path>();
   readonly #reports: PeerReports;
   #probes = 0;
-  /** Peers whose last probe has ended since the last view; null while nobody looks. */
+  /** Peers whose latest probe has ended since the last view; null while no view is taken. */
   #probed: Set<string> | null = null;
 
   constructor(config: HealthConfig, seed: number) {
@@ -90,7 +90,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     return Array.from(this.#paths.keys(), (peer) => this.quality(peer) as PathQuality);
   }
 
-  /** The paths of this node, for a report to the others. */
+  /** This node's paths, for its report to other nodes. */
   links(): readonly ReportedLink[] {
     return Array.from(this.#paths.values(), (path) =>
       path.link(this.#machines.state(path.peer) as PathState),
@@ -106,7 +106,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     return known?.node ?? nearestOther(links, peer);
   }
 
-  /** The mean over the paths of their average round trips; null while none is measured. */
+  /** The mean of the paths' average round-trip times; null while none is measured. */
   averageMs(): number | null {
     let [sum, measured] = [0, 0];
     for (const { averageMs } of this.#paths.values()) {
@@ -159,7 +159,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
         return;
       }
       case 'WORK_JUDGED':
-        return this.#workJudged(input, nowMs, out);
+        return this.#handleWorkVerdict(input, nowMs, out);
       case 'REPORTED':
         return this.#handleReport(input.from, input.links, nowMs, out);
       case 'TIMER':
@@ -270,7 +270,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     out.emit({ type: 'notify', event });
   }
 
-  #workJudged(input: Extract<HealthInput, { type: 'WORK_JUDGED' }>, nowMs: number, out: Out): void {
+  #handleWorkVerdict(input: Extract<HealthInput, { type: 'WORK_JUDGED' }>, nowMs: number, out: Out): void {
     const { peer, observers, needed, failureRatio } = input;
     const path = this.#paths.get(peer);
     if (path === undefined) return;

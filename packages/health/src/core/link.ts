@@ -1,7 +1,7 @@
 /** Whether a path can be used. */
 export type PathState = 'unknown' | 'up' | 'degraded' | 'down';
 
-/** What a node has measured of the path to a peer, as it reports it to others. */
+/** A node's measurements of its path to a peer, as reported to other nodes. */
 export interface ReportedLink {
   readonly peer: string;
   readonly state: PathState;

@@ -8,13 +8,13 @@ export type HealthInput =
   | { readonly type: 'UNWATCH'; readonly peer: string }
   /** Something suggests that the path is down. */
   | { readonly type: 'PROBE_NOW'; readonly peer: string }
-  /** `roundTripMs` is null when the prober says there was no answer. */
+  /** `roundTripMs` is null when the prober reports no response. */
   | {
       readonly type: 'PROBE_DONE';
       readonly peer: string;
       readonly probe: number;
       readonly roundTripMs: number | null;
-      /** Absent: the prober does not number datagrams. */
+      /** Absent if the prober does not count datagrams. */
       readonly datagrams?: LossRound;
     }
   /** Total of the bytes that the peer has acknowledged. */
@@ -56,12 +56,12 @@ export type HealthEffect =
       readonly type: 'sendProbe';
       readonly peer: string;
       readonly probe: number;
-      /** How many, for a prober that numbers them. */
+      /** The number of datagrams to send, for a prober that counts them. */
       readonly datagrams: number;
     }
   | { readonly type: 'answered'; readonly peer: string; readonly roundTripMs: number }
   | { readonly type: 'lost'; readonly peer: string; readonly cause: LossCause }
-  /** A completion of a probe that is over: late, a duplicate, or of a path no longer watched. */
+  /** A stale probe completion: late, duplicated, or for a path that is no longer watched. */
   | { readonly type: 'ignored' }
   /** The table is full. */
   | { readonly type: 'refused'; readonly peer: string }

@@ -1,4 +1,4 @@
-/** Which nodes see which peers fail their work. A report expires after some seconds unless it is repeated. */
+/** Tracks which nodes see calls to which peers fail. A report expires after some seconds unless it is repeated. */
 const reportMemoryMs = 3000;
 
 export class Observers {
@@ -22,12 +22,12 @@ export class Observers {
     return this.#doubts.size === 0;
   }
 
-  /** Peers that others doubt. */
+  /** Peers that other nodes doubt. */
   suspects(nowMs: number): readonly string[] {
     return [...this.#doubts.keys()].filter((peer) => this.count(peer, nowMs) > 0);
   }
 
-  /** How many others doubt a peer. */
+  /** How many other nodes doubt a peer. */
   count(peer: string, nowMs: number): number {
     const by = this.#doubts.get(peer);
     if (by === undefined) return 0;

@@ -1,9 +1,10 @@
 /**
- * The share of datagrams that a path loses in one direction, from numbered datagrams that are answered.
+ * Estimates a path's one-way packet loss from numbered datagrams and their acks.
  *
- * Each must arrive, and so must its answer: with loss p in both directions a share of (1 - p)² is answered. One round of some dozen
- * datagrams is too small: at 10 % loss even a hundred leave an error of 3 points. So rounds are summed up while the path stays the same.
- * When the last minute differs from the rounds before by more than chance explains, the path has changed, and the older rounds are dropped.
+ * Both the datagram and its ack must arrive: with loss p in each direction, a fraction (1 - p)² is acked. One round of a few dozen
+ * datagrams is too small a sample: at 10 % loss, even a hundred leave an error of 3 percentage points. So rounds accumulate while
+ * the path is stable. When the last minute differs significantly from the earlier rounds, the path has changed, and the older rounds
+ * are dropped.
  */
 import type { CheckpointOf } from '@cluster/core';
 
@@ -17,8 +18,8 @@ export interface LossRound {
 const roundsKept = 240;
 /** A minute. */
 const recentRounds = 4;
-/** Standard errors; chance alone goes beyond once in 16,000 rounds. */
-const errorsMax = 4;
+/** In standard errors; exceeded by chance once in 16,000 rounds. */
+const standardErrorsMax = 4;
 
 const total = (rounds: readonly LossRound[]): LossRound => ({
   sent: rounds.reduce((sum, { sent }) => sum + sent, 0),
@@ -29,12 +30,12 @@ const hasChanged = (before: LossRound, recent: LossRound): boolean => {
   if (before.sent === 0 || recent.sent === 0) return false;
   const all = (before.answered + recent.answered) / (before.sent + recent.sent);
   const error = Math.sqrt(all * (1 - all) * (1 / before.sent + 1 / recent.sent));
-  return Math.abs(before.answered / before.sent - recent.answered / recent.sent) > errorsMax * error;
+  return Math.abs(before.answered / before.sent - recent.answered / recent.sent) > standardErrorsMax * error;
 };
 
 const noLoss = () => ({
   rounds: [] as LossRound[],
-  // Of the round under way.
+  // In the current round.
   sent: 0,
   answered: 0,
   beganMs: null as number | null,
@@ -44,7 +45,7 @@ const noLoss = () => ({
 export class PacketLoss {
   #state = noLoss();
 
-  /** 0 … 1; null while no round is over. */
+  /** 0 … 1; null until the first round has ended. */
   get ratio(): number | null {
     return this.#state.ratio;
   }
@@ -71,7 +72,7 @@ export class PacketLoss {
     state.ratio = all.sent === 0 ? null : 1 - Math.sqrt(all.answered / all.sent);
   }
 
-  /** Forgets everything after an outage, which is no loss of single datagrams. */
+  /** Resets the estimate after an outage, which does not count as packet loss. */
   clear(): void {
     this.#state = noLoss();
   }

@@ -1,13 +1,13 @@
 /**
- * The state of a path, judged after each probe. One machine per peer, context-free: counts and figures arrive in the events.
+ * The state of a path, evaluated after each probe. One machine per peer, context-free: counts and statistics arrive in the events.
  *
- * Down and back are decided by probes in a row (fall, rise), as health checkers do: one lost packet is no outage, and one
- * answer is no recovery. Degraded is decided by smoothed figures, with a gap between the threshold to leave and to return.
+ * Consecutive probes decide when a path goes down and recovers (fall, rise), as in other health checkers: one lost packet is not an
+ * outage, and one response is not a recovery. Smoothed statistics decide whether it is degraded, with hysteresis.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
-/** The smoothed figures beside their thresholds. */
+/** The smoothed statistics and their thresholds. */
 export interface PathFigures {
   readonly latencyMs: number;
   readonly latencyMaxMs: number;
@@ -20,12 +20,12 @@ export interface PathFigures {
 export type PathEvent =
   | ({
       readonly type: 'PROBE_ANSWERED';
-      /** In a row. */ readonly answered: number;
+      /** Consecutive. */ readonly answered: number;
       readonly rise: number;
     } & PathFigures)
   | ({
       readonly type: 'PROBE_LOST';
-      /** In a row. */ readonly lost: number;
+      /** Consecutive. */ readonly lost: number;
       readonly fall: number;
     } & PathFigures);
 

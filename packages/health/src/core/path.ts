@@ -1,4 +1,4 @@
-/** The state of one path: the window of its last probes, figures smoothed over them, its loss and its bandwidth. */
+/** The state of one path: the window of its latest probes, smoothed statistics, packet loss and bandwidth. */
 import type { CheckpointOf } from '@cluster/core';
 import type { HealthConfig } from '../config.ts';
 import { acknowledge, noBandwidth } from './bandwidth.ts';
@@ -12,7 +12,7 @@ import { scoreOf, type ScoreComponents } from './score.ts';
 /** Whether a peer serves calls, as observed by several nodes. */
 export type WorkState = 'working' | 'doubted' | 'failing';
 
-/** The quality of a path, over its last 100 probes. Figures are null while nothing was measured. */
+/** The quality of a path over its last 100 probes. Statistics are null until something is measured. */
 export interface PathQuality {
   readonly peer: string;
   readonly state: PathState;
@@ -49,7 +49,7 @@ export interface PathQuality {
   readonly relaySavesMs: number | null;
   /** 0 useless … 1 perfect, by the E-model. */
   readonly score: number | null;
-  /** What latency, loss, bandwidth and failed calls take off a score of 1; each alone may exceed 1. */
+  /** The penalties for latency, loss, bandwidth and failed calls, subtracted from a score of 1; each alone may exceed 1. */
   readonly components: ScoreComponents | null;
 }
 
@@ -59,7 +59,7 @@ const jitterAlpha = 1 / 16;
 /** 1 kB/s. The heartbeats of quiesced Raft groups stay below it. */
 const idleMbps = 0.008;
 
-/** The states of the machines of a path. */
+/** The states of a path's machines. */
 export interface PathStates {
   readonly path: PathState;
   readonly work: WorkState;
@@ -79,7 +79,7 @@ export class Path {
   readonly loss = new PacketLoss();
   route: RouteFigures = newRoute();
   #bandwidth = noBandwidth;
-  #figures = {
+  #stats = {
     lastMs: null as number | null,
     smoothedMs: null as number | null,
     jitterMs: 0,
@@ -94,14 +94,14 @@ export class Path {
   }
 
   get answeredInRow(): number {
-    return this.#figures.answeredInRow;
+    return this.#stats.answeredInRow;
   }
 
   get lostInRow(): number {
-    return this.#figures.lostInRow;
+    return this.#stats.lostInRow;
   }
 
-  /** Whether the path is known to carry next to nothing, and to lose nothing. */
+  /** Whether the path is known to have almost no traffic, and no loss. */
   get isIdle(): boolean {
     return (
       (this.#bandwidth.mbps ?? Infinity) < idleMbps && this.loss.ratio === 0 && this.window.lossRatio === 0
@@ -109,7 +109,7 @@ export class Path {
   }
 
   addAnswer(roundTripMs: number, { smoothing }: HealthConfig): void {
-    const figures = this.#figures;
+    const figures = this.#stats;
     if (figures.lastMs !== null)
       figures.jitterMs += jitterAlpha * (Math.abs(roundTripMs - figures.lastMs) - figures.jitterMs);
     figures.lastMs = roundTripMs;
@@ -125,7 +125,7 @@ export class Path {
   }
 
   addLoss({ smoothing }: HealthConfig): void {
-    const figures = this.#figures;
+    const figures = this.#stats;
     figures.smoothedLoss += smoothing * (1 - figures.smoothedLoss);
     figures.lostInRow++;
     figures.answeredInRow = 0;
@@ -143,15 +143,15 @@ export class Path {
 
   /** The path, for a report to other nodes. */
   link(state: PathState): ReportedLink {
-    return { peer: this.peer, state, roundTripMs: this.#figures.smoothedMs, packetLoss: this.loss.ratio };
+    return { peer: this.peer, state, roundTripMs: this.#stats.smoothedMs, packetLoss: this.loss.ratio };
   }
 
   figures(config: HealthConfig): PathFigures {
     return {
-      latencyMs: this.#figures.smoothedMs ?? 0,
+      latencyMs: this.#stats.smoothedMs ?? 0,
       latencyMaxMs: config.degradedLatencyMs,
       // Lost probes show a breaking path earlier than single lost datagrams.
-      lossRatio: Math.max(this.#figures.smoothedLoss, this.loss.ratio ?? 0),
+      lossRatio: Math.max(this.#stats.smoothedLoss, this.loss.ratio ?? 0),
       lossMax: config.degradedLossRatio,
       recoverRatio: config.recoverRatio,
     };
@@ -159,7 +159,7 @@ export class Path {
 
   quality({ path: state, work, route }: PathStates): PathQuality {
     const { window, averageMs, failureRatio } = this;
-    const { lastMs, smoothedMs, jitterMs } = this.#figures;
+    const { lastMs, smoothedMs, jitterMs } = this.#stats;
     const { mbps, capacityMbps } = this.#bandwidth;
     const { lossRatio } = window;
     const isRelayed = route === 'relayed';
@@ -202,7 +202,7 @@ export class Path {
       loss: this.loss.checkpoint(),
       bandwidth: this.#bandwidth,
       route: { ...this.route },
-      figures: { ...this.#figures },
+      figures: { ...this.#stats },
     };
   }
 
@@ -215,6 +215,6 @@ export class Path {
     this.route = { ...saved.route };
     this.window.restore(saved.outcomes);
     this.averageMs = this.window.averageMs;
-    this.#figures = { ...saved.figures };
+    this.#stats = { ...saved.figures };
   }
 }

@@ -1,9 +1,9 @@
 /**
- * Times of the last minute, whatever their number: a histogram whose buckets grow by a sixteenth of a doubling, so that a percentile is
- * within 2.2 % of the truth. The minute is kept in slices; the oldest is cleared when a new one begins.
+ * Durations of the last minute, however many: a histogram with sixteen buckets per doubling, so that a percentile is accurate to 2.2
+ * %. The minute is divided into slices; the oldest is cleared when a new one begins.
  */
 
-/** Figures over the span. */
+/** Statistics over the time window. */
 export interface Distribution {
   readonly count: number;
   readonly averageMs: number;
@@ -14,7 +14,7 @@ export interface Distribution {
 
 const leastMs = 0.01;
 const bucketsPerDoubling = 16;
-/** Up to some three minutes: what takes longer counts in the last bucket. */
+/** Covers about three minutes; longer durations count in the last bucket. */
 const buckets = 24 * bucketsPerDoubling;
 const slicesKept = 6;
 
@@ -37,7 +37,7 @@ const bucketOf = (ms: number): number =>
 /** The middle of a bucket. */
 const valueOf = (bucket: number): number => leastMs * 2 ** ((bucket + 0.5) / bucketsPerDoubling);
 
-/** The distribution of the values of the last while. */
+/** The distribution of values in a sliding time window. */
 export class RollingHistogram {
   readonly #sliceMs: number;
   readonly #slices = Array.from({ length: slicesKept }, () => new Slice());
@@ -48,7 +48,7 @@ export class RollingHistogram {
     this.#sliceMs = spanMs / slicesKept;
   }
 
-  /** Ignores a value that is no time. */
+  /** Ignores a value that is not a valid duration. */
   add(ms: number, nowMs: number): void {
     if (!(ms >= 0 && ms < Infinity)) return;
     if (nowMs >= (this.#current + 1) * this.#sliceMs) this.#advanceTo(nowMs);
@@ -71,7 +71,7 @@ export class RollingHistogram {
     return { count, averageMs: sumMs / count, p50Ms, p99Ms, maxMs };
   }
 
-  /** @param shares rising. */
+  /** @param shares in ascending order. */
   #percentiles(shares: readonly number[], count: number): readonly number[] {
     const values: number[] = [];
     let below = 0;
@@ -85,7 +85,7 @@ export class RollingHistogram {
 
   #advanceTo(nowMs: number): void {
     const slice = Math.floor(nowMs / this.#sliceMs);
-    // A clock that goes back begins no new slice.
+    // A clock that goes backwards starts no new slice.
     for (let skipped = 0; this.#current < slice && skipped < slicesKept; skipped++) {
       this.#current = Math.max(this.#current + 1, slice - slicesKept + 1);
       this.#slices[this.#current % slicesKept]?.clear();

@@ -4,7 +4,7 @@ import type { RouteEvent } from './route.machine.ts';
 import type { ReportedLink } from './link.ts';
 import { costMs, type Relay, type RouteFigures } from './routes.ts';
 
-/** @param route is updated with the new figures. */
+/** @param route is updated with the new statistics. */
 export function evaluateRoute(
   route: RouteFigures,
   direct: ReportedLink,
@@ -13,7 +13,7 @@ export function evaluateRoute(
 ): RouteEvent {
   const isDead = direct.state === 'down';
   const directMs = costMs(direct);
-  // Nothing is known of a path before its first answer.
+  // Nothing is known about a path before its first response.
   const savesMs = best === null || directMs === Infinity ? 0 : directMs - best.costMs;
   const isBetter = savesMs >= relayGainMs && savesMs >= relayGainRatio * directMs;
   // A relay in use stays while it saves half of what is needed to choose it.

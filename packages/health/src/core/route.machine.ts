@@ -1,4 +1,7 @@
-/** Whether a path goes straight to its peer, or over a relay. The costs are computed in `routes.ts`, and the event contains the result. */
+/**
+ * Whether a path goes directly to its peer, or through a relay. The costs are computed in `routes.ts`, and the event contains the
+ * result.
+ */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
@@ -10,7 +13,7 @@ export interface RouteEvent {
   readonly hasRelay: boolean;
   /** The best relay is not the one in use. */
   readonly isOther: boolean;
-  /** For long enough, the relay has been so much better that it is worth it, or so little better that it is pointless. */
+  /** For long enough, the relay's gain has been large enough to use it, or small enough to drop it. */
   readonly isWorthIt: boolean;
   readonly isPointless: boolean;
 }

@@ -20,14 +20,14 @@ const retransmissionMs = 200;
 const isUsable = ({ state, roundTripMs }: ReportedLink): boolean =>
   (state === 'up' || state === 'degraded') && roundTripMs !== null;
 
-/** Average duration of a round trip, retransmissions included; infinite on a path that is down. */
+/** Expected round-trip time, retransmissions included; infinite on a path that is down. */
 export function costMs(link: ReportedLink): number {
   if (!isUsable(link)) return Infinity;
   const answered = (1 - (link.packetLoss ?? 0)) ** 2;
   return (link.roundTripMs ?? 0) + retransmissionMs * (1 - answered);
 }
 
-/** Whether a relay might be worth it, by what this node knows itself: some other node is so much nearer than the peer. */
+/** Whether local measurements suggest that a relay might help: another node is sufficiently nearer than the peer. */
 export function mayGain(
   link: ReportedLink,
   own: readonly ReportedLink[],
@@ -56,10 +56,10 @@ export const newRoute = () => ({
   /** The relay in use, or else the best known one. */
   relay: null as string | null,
   savesMs: 0,
-  /** How many judgements in a row found so. */
+  /** The number of consecutive evaluations with that result. */
   betterInRow: 0,
   pointlessInRow: 0,
-  /** The direct path was down. When it works again, a pointless relay is dropped at once. */
+  /** The direct path was down. When it recovers, a relay without benefit is dropped immediately. */
   wasDead: false,
 });
 

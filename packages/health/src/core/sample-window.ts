@@ -1,10 +1,10 @@
 /**
- * The last n probes of a path: a ring of outcomes, and the answered ones also in order, so that any order statistic is a
- * look-up. Insertion moves at most n numbers, which for n = 100 costs less than a heap would.
+ * The last n probes of a path: a ring buffer of outcomes, plus a sorted array of the successful ones, so that any order statistic is
+ * a lookup. Insertion moves at most n numbers, which for n = 100 costs less than a heap would.
  *
- * Percentiles are exact order statistics by nearest rank: the p99 of n samples is the ceil(0.99 n)-th smallest, always a value
- * that was measured. What that says of the path is another matter: with 100 samples it lies anywhere between the path's true
- * 94.5th and 99.8th percentile (95 % of the time).
+ * Percentiles are exact order statistics by nearest rank: the p99 of n samples is the ceil(0.99 n)-th smallest, always a measured
+ * value. It is only an estimate for the path: with 100 samples it lies between the path's true 94.5th and 99.8th percentile (95 % of
+ * the time).
  */
 import { assert } from '@cluster/core';
 
@@ -28,7 +28,7 @@ export class SampleWindow {
     return this.#ring.length;
   }
 
-  /** Probes in the window that were answered. */
+  /** Successful probes in the window. */
   get answered(): number {
     return this.#sorted.length;
   }

@@ -1,37 +1,37 @@
 /**
- * How good a path is, from 0 to 1, by the E-model (ITU-T G.107) in the simplification network monitors use: latency costs
- * little up to 160 ms and steeply more beyond, jitter counts double, each per cent of loss costs 2.5 of 93.2 points.
+ * Path quality from 0 to 1, by the E-model (ITU-T G.107) in the simplified form that network monitors use: latency costs little up
+ * to 160 ms and steeply more beyond, jitter counts double, and each percent of loss costs 2.5 of 93.2 points.
  *
- * Deviation: R is divided by what a path without delay, jitter or loss reaches, so that such a path scores 1 and not 0.93,
- * and is never below 0 (the usual formula goes negative). Round trips stand in for one-way delay, which is on the safe side. What the model
- * of a telephone does not know comes off besides: failed calls, and a capacity that is known to be low.
+ * Deviation: R is divided by its value for a path without delay, jitter or loss, so that such a path scores 1 and not 0.93, and is
+ * clamped at 0 (the usual formula goes negative). Round-trip times stand in for one-way delay, which is conservative. Two penalties
+ * that the telephony model lacks are added: failed calls, and a capacity that is known to be low.
  */
 const bestR = 93.2;
-/** Added to the latency: what coding and queueing cost at the ends. */
+/** Added to the latency: encoding and queueing delay at the endpoints. */
 const processingMs = 10;
 const pointsPerLossPercent = 2.5;
-/** Below this capacity the score falls, by up to a half for a path that carries next to nothing. */
-const thinMbps = 10;
+/** Below this capacity the score falls, by up to a half as the capacity approaches zero. */
+const lowCapacityMbps = 10;
 
-/** What a score is made of: 1 less each of these, never below 0. */
+/** The penalties of a score, which is 1 minus their sum, and never below 0. */
 export interface ScoreComponents {
-  /** What latency and jitter take off. */
+  /** The penalty for latency and jitter. */
   readonly latency: number;
-  /** What loss takes off. */
+  /** The penalty for loss. */
   readonly loss: number;
-  /** What bandwidth takes off, where it has been measured. */
+  /** The penalty for low bandwidth, if it has been measured. */
   readonly bandwidth: number;
-  /** What failed calls take off: their share. */
+  /** The penalty for failed calls: their ratio. */
   readonly failures: number;
 }
 
-/** How good a path is, in one number, and what it is made of. */
+/** Path quality as one number, with its components. */
 export interface Score {
   readonly score: number;
   readonly components: ScoreComponents;
 }
 
-/** Further figures besides latency and loss. */
+/** Further inputs besides latency and loss. */
 export interface ScoreExtras {
   readonly capacityMbps?: number | null;
   /** 0 … 1 */
@@ -54,7 +54,7 @@ export function scoreOf(
   const components = {
     latency: delay / perfect,
     loss: (pointsPerLossPercent * 100 * lossRatio) / perfect,
-    bandwidth: capacityMbps === null ? 0 : Math.max(0, 1 - capacityMbps / thinMbps) / 2,
+    bandwidth: capacityMbps === null ? 0 : Math.max(0, 1 - capacityMbps / lowCapacityMbps) / 2,
     failures: failureRatio,
   };
   const { latency, loss, bandwidth, failures } = components;

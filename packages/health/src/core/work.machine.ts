@@ -1,6 +1,6 @@
 /**
- * Whether a node does its work, judged by the calls that it is sent: a node may answer every ping and fail them all (a gray failure; Huang et
- * al., 2017). A single observer may be wrong, so several have to see it.
+ * Whether a node serves requests, judged by the calls sent to it: a node may respond to every ping and fail every call (a gray
+ * failure; Huang et al., 2017). A single observer may be wrong, so several have to agree.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
@@ -53,7 +53,7 @@ export const workMachine = setup({
         'A gray failure, confirmed by enough observers. The peer is retried after `workRetryMs`, because only calls can show recovery.',
       entry: 'reportFailing',
       after: { retry: { target: 'working', actions: 'reportWorking' } },
-      // WORK_JUDGED: it has its time.
+      // WORK_JUDGED: ignored until the retry time has passed.
     },
   },
 });

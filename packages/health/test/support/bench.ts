@@ -29,7 +29,7 @@ export interface Workbench {
   readonly metrics: MetricsRegistry;
   readonly events: HealthEvent[];
   readonly sent: readonly Sent[];
-  /** Goes on to the next probe of the only path and lets it end: a round trip, 'error', or 'silence' until the timeout. */
+  /** Advances to the next probe of the only path and completes it: with a round-trip time, 'error', or 'silence' until the timeout. */
   readonly probe: (end: number | ProbeAnswer | 'error' | 'silence') => void;
   readonly quality: () => PathHealth;
 }
