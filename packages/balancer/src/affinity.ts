@@ -81,10 +81,10 @@ export class AffinityTable {
     }
     this.#low = (low ^ (low >>> 15)) >>> 0;
     this.#high = (high ^ (high >>> 16)) >>> 0;
-    return this.#placeOf(this.#low, this.#high);
+    return this.#slotOf(this.#low, this.#high);
   }
 
-  #placeOf(wantedLow: number, wantedHigh: number): number {
+  #slotOf(wantedLow: number, wantedHigh: number): number {
     const { low, high, node } = this.#columns;
     const mask = node.length - 1;
     let place = (wantedLow ^ wantedHigh) & mask;
@@ -133,7 +133,7 @@ export class AffinityTable {
       if (!isLive(place)) continue;
       const [low, high] = [before.low[place] as number, before.high[place] as number];
       const [node, usedS] = [before.node[place] as number, before.usedS[place] as number];
-      this.#put(this.#placeOf(low, high), low, high, node, usedS);
+      this.#put(this.#slotOf(low, high), low, high, node, usedS);
     }
   }
 }

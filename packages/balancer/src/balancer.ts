@@ -99,7 +99,7 @@ function checkText(name: string, value: string | undefined): void {
     throw argumentError('BALANCER_ARGUMENT_INVALID', `pick({${name}}) must be a string`, value);
 }
 
-/** Without what is absent, and with lists of its own: a recorded input must not change with those of the caller. */
+/** Without absent fields, and with copied lists: a recorded input must not change when the caller's lists do. */
 function recorded(restrictions: Restrictions): Restrictions {
   const input: Record<string, unknown> = {};
   for (const name in restrictions) {
@@ -129,10 +129,10 @@ function unlessOverloaded<T>(prepare: () => T): T | null {
   }
 }
 
-/** Decides about second requests, for tools that send requests without promises. */
+/** Decides about hedged requests, for tools that send requests without promises. */
 export let hedgingOf: (balancer: Balancer) => Hedging;
 
-/** What the operator is told about input that cannot be used. A late outcome is not logged, because its expiry was. */
+/** Warnings about input that cannot be used. A late outcome is not logged, because its expiry was. */
 const ignoredWarnings = {
   report: 'ignoring load report with invalid values',
   session: 'session table is full (affinity.sessionsMax): new sessions are hashed, but not pinned',
@@ -161,7 +161,7 @@ export class Balancer {
   readonly #tracer: Tracer | undefined;
   readonly #events: EventHub<BalancerEvent, EventsOverflow>;
   readonly #unpublished: BalancerEvent[] = [];
-  /** Filled anew by every pick that goes to the core directly. */
+  /** Refilled by every pick that goes to the core directly. */
   readonly #restrictions: { -readonly [K in keyof Restrictions]: Restrictions[K] } = {};
   readonly #affinity: AffinityTable;
   readonly #hotspots: Hotspots;
@@ -475,7 +475,7 @@ export class Balancer {
     return nowMs;
   }
 
-  /** Writes to `#restrictions` what the request, the hot keys and the sessions leave to choose from. @returns the time. */
+  /** Writes the restrictions from the request, the hot keys and the sessions to `#restrictions`. @returns the time. */
   #restrict(request: PickRequest): number {
     const { key, candidates, exclude, sessionId, statement } = request;
     checkNames('candidates', candidates);
@@ -606,7 +606,7 @@ export class Balancer {
   readonly #close: Close = (outcome, route, uses) => {
     if (this.#bug !== null) return;
     const { latencyMs } = outcome;
-    // Parsed from an answer, an absent report may be null.
+    // In a parsed response, an absent report may be null.
     const load = outcome.load ?? undefined;
     // Every value but true and false means that the outcome is unknown.
     const ok = outcome.ok === true || (outcome.ok === false ? false : null);

@@ -1,7 +1,7 @@
 /**
- * The queries that a node gets, as the node reports them to the routers. Each of many routers sees only a part of them: a node or a key can
- * be hot although no single router sends much. The strategies do not use these reports: all routers get the same ones, and would avoid the
- * node all at once.
+ * The queries that a node gets, as the node reports them to the routers. Each of many routers sees only a part of them: a node or a
+ * key can be hot although no single router sends much. The strategies do not use these reports: all routers get the same ones, and
+ * would all avoid the node at the same time.
  */
 import { HeavyHitters, busiest, type HotKey } from './heavy-hitters.ts';
 import { QueryWindow } from './query-window.ts';
@@ -17,7 +17,7 @@ export interface Demand {
   readonly keys: readonly HotKey[];
 }
 
-/** Counts the queries that this process has answered, from all routers. */
+/** Counts the queries that this process has served, from all routers. */
 export class DemandMeter {
   readonly #window = new QueryWindow();
   readonly #keys = new HeavyHitters();

@@ -1,19 +1,20 @@
 /**
- * Hedged requests (Dean and Barroso, The Tail at Scale, 2013): when an answer is late, a second node is asked the same. The first answer
- * counts, and the other request is aborted.
+ * Hedged requests (Dean and Barroso, The Tail at Scale, 2013): when a response is late, the same request is sent to a second node.
+ * The first response wins, and the other request is aborted.
  *
- * An answer is late when it takes four times the 95th percentile. Asking again at the 95th percentile itself adds few requests but much
- * work: slow answers are mostly those to large questions, which are then executed twice. Simulated at 90% load, the slowest per cent took
- * twice as long with it. A request that hangs takes many times longer than either limit.
+ * A response is late when it takes four times the 95th percentile. Hedging at the 95th percentile itself adds few requests but much
+ * work: slow responses are mostly those to large requests, which are then executed twice. Simulated at 90% load, the slowest per
+ * cent took twice as long with it. A request that hangs takes many times longer than either limit.
  *
- * It is different at a node that has often been late recently. There, a request without an answer at the 95th percentile probably hangs.
+ * It is different at a node that has often been late recently. There, a request without a response at the 95th percentile probably
+ * hangs.
  */
 import { type Clock, ClusterError, ControllerPool, onAbort, type TimerHandle } from '@cluster/core';
 import { LatencyHistogram } from './latency-histogram.ts';
 
 /** When a request is hedged, and how many may be. */
 export interface HedgingOptions {
-  /** Second requests for each first one, at most. */
+  /** The maximum number of hedged requests per original request. */
   readonly ratio: number;
   readonly quantile: number;
   readonly times: number;
@@ -36,28 +37,28 @@ export interface HedgeOptions {
   readonly reuseSignals?: boolean | undefined;
 }
 
-/** Second requests that may be made at once after a quiet time. */
+/** The burst of hedged requests that is allowed after a quiet period. */
 const budgetMax = 20;
-/** With a smaller factor on the percentile, large requests alone would make many answers late, and their nodes suspect. */
+/** With a smaller factor on the percentile, large requests alone would make many responses late, and their nodes suspect. */
 const lateTimesMin = 2;
 
 /** Knows which nodes were often late. */
 export interface Lateness {
-  /** Whether more answers of the node were late recently than large requests explain. */
+  /** Whether more of the node's recent responses were late than large requests explain. */
   hangsOften(nodeId: string): boolean;
   observe(nodeId: string, tookMs: number, isLate: boolean): void;
 }
 
-/** Says when an answer is late, and whether another node may be asked. */
+/** Decides when a response is late, and whether the request may be hedged. */
 export class Hedging {
   /** @internal */
   readonly controllers = new ControllerPool();
   readonly #options: HedgingOptions;
   readonly #latencies = new LatencyHistogram();
   readonly #lateness: Lateness | undefined;
-  /** Nothing at first, so that the share of second requests is never exceeded, counted from the start. */
+  /** Empty at first, so that the ratio of hedged requests is never exceeded, counted from the start. */
   #budget = 0;
-  /** An answer that takes so long counts against its node. */
+  /** A response that takes this long counts against its node. */
   #lateMs = Infinity;
 
   constructor(options: HedgingOptions, lateness?: Lateness) {
@@ -65,30 +66,30 @@ export class Hedging {
     this.#lateness = lateness;
   }
 
-  /** A first request is made. */
+  /** An original request is sent. */
   deposit(): void {
     this.#budget = Math.min(budgetMax, this.#budget + this.#options.ratio);
   }
 
-  /** Records the latency of an answer. Requests that were given up are not recorded, or hanging nodes would raise the limit. */
+  /** Records the latency of a response. Cancelled requests are not recorded, or hanging nodes would raise the limit. */
   observe(latencyMs: number): void {
     this.#latencies.add(latencyMs);
   }
 
-  /** Records how long a node took to answer a first request. */
+  /** Records how long a node took to respond to an original request. */
   answered(nodeId: string | undefined, tookMs: number): void {
     if (nodeId !== undefined) this.#lateness?.observe(nodeId, tookMs, tookMs >= this.#lateMs);
   }
 
-  /** Records that a first request was given up, because the second node has answered before. */
+  /** Records that an original request was cancelled, because the second node responded first. */
   givenUp(nodeId: string | undefined, afterMs: number): void {
     if (nodeId === undefined) return;
-    // At a node that often hangs, requests are given up before they are late.
+    // At a node that often hangs, requests are cancelled before they are late.
     if (afterMs >= this.#lateMs || this.#lateness?.hangsOften(nodeId) === true)
       this.#lateness?.observe(nodeId, afterMs, true);
   }
 
-  /** How long to wait for an answer of this node before another one is asked; null = do not. */
+  /** How long to wait for this node's response before hedging; null = do not hedge. */
   delayMs(nodeId?: string): number | null {
     const { ratio, quantile, times, delayMinMs } = this.#options;
     if (ratio === 0) return null;
@@ -103,16 +104,16 @@ export class Hedging {
     return this.#budget >= 1;
   }
 
-  /** A second request is made. */
+  /** A hedged request is sent. */
   withdraw(): void {
     this.#budget--;
   }
 }
 
 /**
- * @param nodeId the node that `ask` asks, where it is known.
- * @param askAnother called when the first answer is late; null = there is no other node to ask. It runs in a timer, and must not throw.
- * @returns the first answer. An error that is the caller's fault counts as an answer: every node would return it.
+ * @param nodeId the node that `ask` sends to, if it is known.
+ * @param askAnother called when the first response is late; null = there is no other node. It runs in a timer, and must not throw.
+ * @returns the first response. An error that is the caller's fault counts as a response: every node would return it.
  */
 export function hedge<T>(
   hedging: Hedging,
@@ -163,7 +164,7 @@ export function hedge<T>(
     hedging.deposit();
     const delayMs = hedging.delayMs(nodeId);
     void start(ask);
-    // A request that throws at once has ended already.
+    // A request that throws synchronously has ended already.
     if (open.size === 0) return;
     const hedgeIfStuck = (afterMs: number): void => {
       if (stuckMs === undefined) return;

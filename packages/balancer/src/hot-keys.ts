@@ -1,6 +1,6 @@
 /**
- * What is done about a hot key: its queries go to more replicas, equal questions that arrive together are asked once, and queries above a
- * configured limit are refused. Each measure can be switched off, and is reported once for as long as the key is hot.
+ * Hot key mitigations: its queries are spread over more replicas, identical concurrent requests are coalesced, and queries above a
+ * configured rate limit are rejected. Each mitigation can be disabled, and is reported once for as long as the key is hot.
  */
 import { callUser, type Logger } from '@cluster/core';
 import type { BalancerConfig } from './config.ts';
@@ -22,8 +22,8 @@ const threw = Symbol('threw');
 export class HotKeys {
   readonly #config: BalancerConfig['hotspots'];
   readonly #ports: HotKeysPorts;
-  /** Pending answers, by key and question. */
-  readonly #pendingAnswers = new Map<string, Promise<unknown>>();
+  /** Pending responses, by key and request. */
+  readonly #pendingResponses = new Map<string, Promise<unknown>>();
 
   constructor(config: BalancerConfig['hotspots'], ports: HotKeysPorts) {
     this.#config = config;
@@ -52,21 +52,21 @@ export class HotKeys {
     return [...replicas, ...spare];
   }
 
-  /** Asks the question, or shares the pending answer to an equal question about a hot key. */
+  /** Sends the request, or shares the pending response to an identical request for a hot key. */
   coalesce<T>(key: string, question: string, ask: () => Promise<T>): Promise<T> {
     const { hotspots } = this.#ports;
     const state = hotspots.hotKey(key);
     if (!this.#config.coalesce || state === undefined) return ask();
     const id = JSON.stringify([key, question]);
-    const pending = this.#pendingAnswers.get(id) as Promise<T> | undefined;
+    const pending = this.#pendingResponses.get(id) as Promise<T> | undefined;
     if (pending !== undefined) {
       hotspots.countKey(key);
       this.#relieved(key, state, 'coalescing');
       return pending;
     }
     const answer = ask();
-    const forget = (): void => void this.#pendingAnswers.delete(id);
-    this.#pendingAnswers.set(id, answer);
+    const forget = (): void => void this.#pendingResponses.delete(id);
+    this.#pendingResponses.set(id, answer);
     answer.then(forget, forget);
     return answer;
   }

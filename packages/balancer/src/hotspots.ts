@@ -1,11 +1,11 @@
 /**
  * Finds nodes that get too many queries, and the keys that cause it.
  *
- * A node is hot when it gets more queries than the threshold, by this router's count or by the node's own report over all routers. It must
- * also get twice as many as the median node: when all nodes are equally busy, there is nowhere to move load to.
+ * A node is hot when it gets more queries than the threshold, by this router's count or by the node's own report over all routers.
+ * It must also get twice as many as the median node: when all nodes are equally busy, there is nowhere to move load to.
  *
- * A key is hot when it causes a large share of a hot node's queries. It stays hot while it is queried that often, even when its queries
- * have been spread and no node is hot any more: otherwise they would return to one node at once.
+ * A key is hot when it causes a large share of a hot node's queries. It stays hot while it is queried that often, even when its
+ * queries have been spread and no node is hot any more: otherwise they would return to one node immediately.
  */
 import { HeavyHitters, busiest, type HotKey } from './heavy-hitters.ts';
 import { type Demand, ReportedDemand } from './demand.ts';
@@ -38,7 +38,7 @@ export interface HotspotOptions {
   readonly timesMedian: number;
 }
 
-/** The measures for a key while it is hot. */
+/** The mitigations for a key while it is hot. */
 export interface HotKeyState {
   /** Number of queries for the key in this second. */
   granted: number;
@@ -57,7 +57,7 @@ export class Hotspots {
   readonly #nodes = new Map<string, Node>();
   readonly #keys = new HeavyHitters();
   readonly #reported = new ReportedDemand();
-  /** In queries a second, of the keys asked for most. */
+  /** The most requested keys, in queries per second. */
   #keyRates: ReadonlyMap<string, number> = new Map();
   readonly #hotKeys = new Map<string, HotKeyState>();
   #second = -1;
@@ -93,8 +93,8 @@ export class Hotspots {
     this.#reported.forgetBefore(nowMs - reportMemoryMs);
     this.#keys.endSecond(passed);
     this.#rateKeys();
-    const events = this.#judgeNodes();
-    this.#judgeKeys();
+    const events = this.#classifyNodes();
+    this.#classifyKeys();
     return events;
   }
 
@@ -112,7 +112,7 @@ export class Hotspots {
     return this.#nodes.has(nodeId) && this.#reported.set(nodeId, demand, nowMs);
   }
 
-  /** The keys asked for most, the hottest first. */
+  /** The most requested keys, hottest first. */
   keys(count: number): readonly HotKey[] {
     const keys = Array.from(this.#keyRates, ([key, queriesPerSecond]) => ({ key, queriesPerSecond }));
     return busiest(keys, count);
@@ -123,14 +123,14 @@ export class Hotspots {
     return this.#hotKeys.size === 0 ? undefined : this.#hotKeys.get(key);
   }
 
-  /** Combines the reports of the nodes with the count of this router, which is higher only when it has just begun to ask for a key. */
+  /** Combines the reports of the nodes with this router's count, which is higher only when it has just begun to request a key. */
   #rateKeys(): void {
     const rates = new Map(this.#keys.rates);
     for (const [key, rate] of this.#reported.keyRates()) rates.set(key, Math.max(rate, rates.get(key) ?? 0));
     this.#keyRates = rates;
   }
 
-  #judgeNodes(): readonly HotspotEvent[] {
+  #classifyNodes(): readonly HotspotEvent[] {
     const { queriesPerSecond, timesMedian } = this.#options;
     const rates = this.#ratesOfNodes();
     const sorted = [...rates.values()].sort((a, b) => a - b);
@@ -169,7 +169,7 @@ export class Hotspots {
     return haveAllReported && total.size > 0 ? total : sent;
   }
 
-  #judgeKeys(): void {
+  #classifyKeys(): void {
     const bound = keyShare * this.#options.queriesPerSecond;
     for (const [key, state] of this.#hotKeys) {
       state.granted = 0;

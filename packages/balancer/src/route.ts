@@ -14,7 +14,7 @@ export interface Outcome {
   readonly load?: LoadReport | undefined;
 }
 
-/** Ends the route that a place had at its n-th use. */
+/** Ends the route that a slot had at its n-th use. */
 export type Close = (outcome: Outcome, place: number, uses: number) => void;
 
 /** Exempts a route from expiry. @returns the time since its pick; undefined if it is closed. */
@@ -27,7 +27,7 @@ export class Route {
   readonly nodeId: string;
   /** `probe`: the request tests an endpoint after an ejection; `panic`: no candidate is healthy. */
   readonly reason: RouteReason;
-  // Two small integers: one number would be too large to be stored without an object of its own.
+  // Two small integers: one combined number would be too large to be stored unboxed.
   readonly #place: number;
   readonly #uses: number;
   #close: Close | null;
@@ -35,7 +35,7 @@ export class Route {
   /** The latency of a stream. */
   #firstByteMs: number | undefined;
 
-  /** @param close all routes of a balancer share it, so it gets the place and the use of the one that ends. */
+  /** @param close all routes of a balancer share it, so it gets the slot and use count of the route that ends. */
   constructor(
     nodeId: string,
     reason: RouteReason,

@@ -26,7 +26,7 @@ describe('a session', () => {
     expect(bench.metrics.value('rebalance_operations')).toBe(0);
   });
 
-  it('has the same node at every router, and a fair share of them each', () => {
+  it('maps to the same node at every router, and sessions are spread evenly', () => {
     const names = Array.from({ length: 10 }, (_, i) => `n${i}`);
     const [one, other] = [workbench(names), workbench(names.toReversed(), {}, { seed: 8 })];
     const sessions = Array.from({ length: 2000 }, (_, i) => `s${i}`);
@@ -39,7 +39,7 @@ describe('a session', () => {
     }
   });
 
-  it('stays while its node drains, and moves when that is gone, which is counted', () => {
+  it('stays while its node drains, and moves when the node is removed, which is counted', () => {
     const bench = workbench(['a', 'b']);
     const [home = '', other = ''] = at(bench, 's') === 'a' ? ['a', 'b'] : ['b', 'a'];
     bench.balancer.drain(home);
@@ -51,7 +51,7 @@ describe('a session', () => {
     expect(bench.events.at(-1)).toEqual({ type: 'SessionMoved', nodeId: home, sessionId: 's', to: other });
   });
 
-  it('moves when its node is ejected, and stays where affinity is strict', () => {
+  it('moves when its node is ejected, unless affinity is strict', () => {
     const stays = [false, true].map((strict) => {
       const bench = workbench(['a', 'b', 'c'], { affinity: { strict } });
       const home = at(bench, 's') as string;
@@ -61,7 +61,7 @@ describe('a session', () => {
     expect(stays).toEqual([false, true]);
   });
 
-  it('goes nowhere else where affinity is strict, until its node is gone', () => {
+  it('never moves under strict affinity until its node is removed', () => {
     const bench = workbench(['a', 'b'], { affinity: { strict: true } });
     const home = at(bench, 's') as string;
     expect(bench.balancer.pick({ sessionId: 's', exclude: [home] })).toBeNull();
@@ -70,7 +70,7 @@ describe('a session', () => {
     expect(at(bench, 's')).toBe(other);
   });
 
-  it('is not moved by one query that is repeated elsewhere', () => {
+  it('is not moved by one query that is retried elsewhere', () => {
     const bench = workbench(['a', 'b', 'c']);
     const home = at(bench, 's') as string;
     expect(bench.balancer.pick({ sessionId: 's', exclude: [home] })?.nodeId).not.toBe(home);
@@ -78,8 +78,8 @@ describe('a session', () => {
   });
 });
 
-describe('the table of sessions', () => {
-  it('holds so many and no more, and makes room when some have been idle', () => {
+describe('the session table', () => {
+  it('is bounded, and evicts idle sessions to make room', () => {
     const table = new AffinityTable(hourMs, 5000);
     const sessions = Array.from({ length: 5000 }, (_, i) => `s${i}`);
     const assigned = sessions.map((session, i) => table.assign(session, `n${i % 7}`, 0));
@@ -93,7 +93,7 @@ describe('the table of sessions', () => {
     expect(table.nodeOf('s1', hourMs + 2000)).toBeUndefined();
   });
 
-  it('takes at most 30 bytes a session where there are many', () => {
+  it('uses at most 30 bytes per session when it is large', () => {
     const table = new AffinityTable(hourMs, 1_000_000);
     for (let i = 0; i < 140_000; i++) table.assign(`s${i}`, 'n', 0);
     expect(table.size).toBe(140_000);

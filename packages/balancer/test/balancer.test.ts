@@ -7,7 +7,7 @@ import { workbench } from './support/bench.ts';
 import { VirtualClock } from '@cluster/sim';
 
 describe('a route', () => {
-  it('holds a request in flight until it is done, once', () => {
+  it('counts a request as in flight until it is done, and closes only once', () => {
     const { balancer, metrics, pick } = workbench(['a']);
     const route = pick('a');
     expect(balancer.endpoints()[0]?.inFlight).toBe(1);
@@ -18,7 +18,7 @@ describe('a route', () => {
     expect(metrics.value('endpoint_in_flight', { node: 'a' })).toBe(0);
   });
 
-  it('closes without an opinion at the end of its scope', () => {
+  it('closes with a neutral outcome at the end of its scope', () => {
     const { balancer } = workbench(['a']);
     const use = () => {
       using route = balancer.pick();
@@ -29,7 +29,7 @@ describe('a route', () => {
     expect(balancer.endpoints()[0]).toMatchObject({ inFlight: 0, latencyMs: null, errorStreak: 0 });
   });
 
-  it('expires by itself, is counted, and is then too late to report', () => {
+  it('expires automatically, is counted, and ignores a late outcome', () => {
     const { balancer, clock, metrics } = workbench(['a', 'b']);
     const first = balancer.pick();
     clock.advance(20_000);
@@ -44,7 +44,7 @@ describe('a route', () => {
     expect(metrics.value('route_expired', { cause: 'time' })).toBe(2);
   });
 
-  it('is closed early when the table is full, the oldest first', () => {
+  it('is closed early when the table is full, oldest first', () => {
     const { balancer, metrics, pick } = workbench(['a', 'b'], { routesMax: 10 });
     pick('a');
     for (let i = 0; i < 10; i++) pick('b');
@@ -52,7 +52,7 @@ describe('a route', () => {
     expect(metrics.value('route_expired', { cause: 'overflow' })).toBe(1);
   });
 
-  it('to an endpoint that was removed says nothing about one that comes back by its name', () => {
+  it('to a removed endpoint does not affect a new endpoint with the same name', () => {
     const { balancer, pick } = workbench(['a', 'b']);
     const old = Array.from({ length: 5 }, () => pick('a'));
     balancer.setEndpoints([{ nodeId: 'b' }]);
@@ -67,10 +67,10 @@ describe('a route', () => {
   });
 });
 
-describe('numbers that are none', () => {
+describe('invalid input', () => {
   const latencies = [Number.NaN, Infinity, -Infinity, -5, 1e300];
 
-  it.each(latencies)('a latency of %d is as if it had not been given', (latencyMs) => {
+  it.each(latencies)('a latency of %d is ignored', (latencyMs) => {
     const { balancer, clock, pick } = workbench(['a', 'b']);
     const route = pick('a');
     clock.advance(7);
@@ -78,14 +78,14 @@ describe('numbers that are none', () => {
     expect(balancer.endpoints()[0]?.latencyMs).toBeCloseTo(7);
   });
 
-  it('a route closes without an opinion when its outcome is missing or says nothing', () => {
+  it('a route closes with a neutral outcome when its outcome is missing or meaningless', () => {
     const { balancer, pick } = workbench(['a']);
     for (const outcome of [undefined, null, {}, { ok: 'yes' }])
       (pick('a').done as (outcome: unknown) => void).call(pick('a'), outcome);
     expect(balancer.endpoints()[0]).toMatchObject({ errorStreak: 0, latencyMs: null });
   });
 
-  it('time that runs back stands still', () => {
+  it('time that runs backwards is clamped', () => {
     let nowMs = 1000;
     const clock = { nowMs: () => nowMs, setTimer: () => ({ cancel: () => undefined }) };
     const balancer = new Balancer({}, { clock, seed: 1 });
@@ -99,7 +99,7 @@ describe('numbers that are none', () => {
     }
   });
 
-  it('a replica map that throws, or gives no list, knows nothing', () => {
+  it('a replica map that throws or returns no array counts as having no replicas', () => {
     const replicasOf = (key: string) => {
       if (key === 'bad') throw new Error('not mine');
       return 'a' as never;
@@ -110,7 +110,7 @@ describe('numbers that are none', () => {
     expect(metrics.value('balancer_ignored', { what: 'replicas' })).toBe(2);
   });
 
-  it('restrictions that are no lists are refused, and nothing has happened', () => {
+  it('restrictions that are not arrays are rejected without side effects', () => {
     const { balancer } = workbench(['a']);
     for (const name of ['candidates', 'exclude', 'preferred'])
       expect(() => balancer.pick({ [name]: 'a' })).toThrow(/BALANCER_ARGUMENT_INVALID|must be an array/);
@@ -137,7 +137,7 @@ describe('data locality', () => {
   });
 });
 
-describe('data locality where every node can answer', () => {
+describe('data locality when every node can serve a query', () => {
   const replicas = { replicasOf: (key: string) => ({ k: ['a'], gone: ['x'] })[key] };
   const preferred = { key: 'k', prefersReplicas: true };
 
@@ -160,7 +160,7 @@ describe('data locality where every node can answer', () => {
     return { here: here / 4000, longestMs };
   }
 
-  it('the node with the data gets all that it can carry, and others the rest', () => {
+  it('the node with the data gets load up to its capacity, and the rest spills over', () => {
     expect(serve(2.9)).toMatchObject({ here: 1 });
     // Twice and four times as much as it can carry.
     for (const everyMs of [1.25, 0.9]) {
@@ -171,7 +171,7 @@ describe('data locality where every node can answer', () => {
     }
   });
 
-  it('of the nodes with the data those go first that the caller prefers, else these', () => {
+  it('preferred nodes with the data come first, then the other preferred nodes', () => {
     const { balancer } = workbench(['a', 'b', 'c'], {}, { replicas: { replicasOf: () => ['a', 'b'] } });
     const to = (preferred: readonly string[]): string | undefined => {
       using route = balancer.pick({ key: 'k', prefersReplicas: true, preferred });
@@ -180,7 +180,7 @@ describe('data locality where every node can answer', () => {
     for (let i = 0; i < 5; i++) expect([to(['b', 'c']), to(['c'])]).toEqual(['b', 'c']);
   });
 
-  it('the data comes before the distance, and counts as a hit only where it is', () => {
+  it('data locality outranks distance, and only a node with the data counts as a hit', () => {
     const { balancer } = workbench([], { datacenter: 'here' }, { replicas });
     balancer.setEndpoints([
       { nodeId: 'a', datacenter: 'there' },
@@ -194,7 +194,7 @@ describe('data locality where every node can answer', () => {
   });
 
   it.each(strategyNames)(
-    '%s sends queries elsewhere when the node with the data fails, or is none',
+    '%s sends queries elsewhere when the node with the data fails or is not an endpoint',
     (strategy) => {
       const { balancer, fail } = workbench(['a', 'b', 'c'], { strategy }, { replicas });
       for (let i = 0; i < 5; i++) expect(balancer.pick(preferred)?.nodeId).toBe('a');
@@ -206,7 +206,7 @@ describe('data locality where every node can answer', () => {
 });
 
 describe('a balancer', () => {
-  it('counts what stays near its data and what crosses over, in its totals and in the metrics', () => {
+  it('counts data-local and remote routes, in its totals and in the metrics', () => {
     const replicas = { replicasOf: (key: string) => (key === 'far' ? ['b'] : undefined) };
     const { balancer, metrics } = workbench([], { datacenter: 'd1' }, { replicas });
     balancer.setEndpoints([
@@ -222,7 +222,7 @@ describe('a balancer', () => {
       expect(metrics.value(name)).toBe(counted[name]);
   });
 
-  it('counts what it routes by strategy', () => {
+  it('counts routes by strategy', () => {
     const { balancer, metrics } = workbench(['a']);
     balancer.pick();
     balancer.setStrategy('round-robin');
@@ -233,7 +233,7 @@ describe('a balancer', () => {
     expect(metrics.value('queries_routed', { strategy: 'round-robin' })).toBe(2);
   });
 
-  it('refuses endpoints it cannot route to, and keeps those it has', () => {
+  it('rejects invalid endpoints, and keeps its current ones', () => {
     const { balancer } = workbench(['a'], { endpointsMax: 2 });
     const refused = (endpoints: { nodeId: string; weight?: number }[]) => {
       try {
@@ -251,14 +251,14 @@ describe('a balancer', () => {
     expect(balancer.pick()?.nodeId).toBe('a');
   });
 
-  it('names every wrong key of its configuration', () => {
+  it('names every invalid configuration key', () => {
     expect(() => parseBalancerConfig({ latencyAlpha: 2, ejection: { baseMs: 9000, maxMs: 5000 } })).toThrow(
       /latencyAlpha: .*ejection\.maxMs: must be at least baseMs/s,
     );
     expect(() => parseBalancerConfig({ colour: 'red' } as never)).toThrow(/colour/);
   });
 
-  it('lets a listener pick, and survives one that throws', () => {
+  it('lets a listener call pick, and survives a listener that throws', () => {
     const { balancer, fail, clock } = workbench(['a', 'b', 'c']);
     const picked: (string | undefined)[] = [];
     balancer.onEvent(() => {
@@ -274,7 +274,7 @@ describe('a balancer', () => {
     expect(picked[1]).toBe('a');
   });
 
-  it('gives no routes after it was stopped, and leaves no timer', () => {
+  it('returns no routes after it is stopped, and leaves no timer', () => {
     const { balancer, clock, metrics } = workbench(['a', 'b']);
     const route = balancer.pick();
     void balancer.stop();
@@ -284,7 +284,7 @@ describe('a balancer', () => {
     expect(metrics.value('route_expired', { cause: 'time' })).toBe(0);
   });
 
-  it('bounds the nodes that its metrics name', () => {
+  it('limits the number of node labels in its metrics', () => {
     const { balancer, metrics } = workbench([], { endpointsMax: 3 });
     for (let i = 0; i < 50; i++) {
       balancer.setEndpoints([{ nodeId: `n${i}` }]);
@@ -342,7 +342,7 @@ describe('a recorded balancer', () => {
         balancer.setEndpoints(ids.map((nodeId) => ({ nodeId })));
         const hedging = hedgingOf(balancer);
         for (let i = 0; i < 20; i++) hedging.observe(1);
-        // From now on it is known which answers are late.
+        // From now on there are enough samples to classify responses as late.
         expect(hedging.delayMs()).toBeLessThan(1000);
         const routes: Route[] = [];
         const trespassers: string[] = [];

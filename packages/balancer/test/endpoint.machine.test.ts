@@ -3,8 +3,8 @@ import { workbench } from './support/bench.ts';
 
 const nodes = ['a', 'b', 'c', 'd'];
 
-describe('an endpoint that fails', () => {
-  it('stays in use until the fifth error in a row', () => {
+describe('a failing endpoint', () => {
+  it('stays in use until the fifth consecutive error', () => {
     const { fail, state } = workbench(nodes);
     fail('a', 4);
     expect(state('a')).toBe('healthy');
@@ -12,7 +12,7 @@ describe('an endpoint that fails', () => {
     expect(state('a')).toBe('ejected');
   });
 
-  it('starts counting anew after a success', () => {
+  it('resets its error count after a success', () => {
     const { fail, succeed, state } = workbench(nodes);
     fail('a', 4);
     succeed('a');
@@ -20,7 +20,7 @@ describe('an endpoint that fails', () => {
     expect(state('a')).toBe('healthy');
   });
 
-  it('gets no queries while ejected, and says so', () => {
+  it('gets no queries while ejected, and reports the ejection', () => {
     const { balancer, fail, events, metrics } = workbench(nodes, { strategy: 'round-robin' });
     fail('a', 5);
     for (let i = 0; i < 40; i++) {
@@ -34,7 +34,7 @@ describe('an endpoint that fails', () => {
     expect(metrics.value('ejections')).toBe(1);
   });
 
-  it('is ejected for 5 s, then for 5 s more each time in a row, never for more than 30 s', () => {
+  it('is ejected for 5 s, plus 5 s for each consecutive ejection, up to 30 s', () => {
     const { fail, state, clock, events } = workbench(nodes);
     fail('a', 5);
     for (const seconds of [5, 10, 15, 20, 25, 30, 30]) {
@@ -48,7 +48,7 @@ describe('an endpoint that fails', () => {
     expect(events.filter(({ type }) => type === 'Ejected')).toHaveLength(8);
   });
 
-  it('has an ejection forgiven for each half minute in good health', () => {
+  it('has one ejection forgiven for every 30 s that it is healthy', () => {
     const { fail, succeed, clock, events } = workbench(nodes);
     const last = () => events.findLast(({ type }) => type === 'Ejected');
     fail('a', 5);
@@ -67,7 +67,7 @@ describe('an endpoint that fails', () => {
   });
 });
 
-describe('an endpoint on trial', () => {
+describe('an endpoint that is being probed', () => {
   const onTrial = () => {
     const bench = workbench(nodes);
     bench.fail('a', 5);
@@ -91,7 +91,7 @@ describe('an endpoint on trial', () => {
     expect(balancer.endpoints()[0]).toMatchObject({ errorStreak: 0, latencyMs: expect.closeTo(3) });
   });
 
-  it('is not judged by queries that were routed before its ejection', () => {
+  it('ignores the outcomes of queries routed before its ejection', () => {
     const bench = workbench(nodes);
     const old = Array.from({ length: 12 }, () => bench.pick('a'));
     for (const route of old.splice(0, 5)) route.done({ ok: false });
@@ -106,7 +106,7 @@ describe('an endpoint on trial', () => {
     expect(bench.events.filter(({ type }) => type === 'Ejected')).toHaveLength(1);
   });
 
-  it('gets another probe when nobody says how the first went', () => {
+  it('gets another probe when the first reports no outcome', () => {
     const { balancer, state, clock } = onTrial();
     balancer.pick()?.[Symbol.dispose]();
     expect(state('a')).toBe('probing');
@@ -124,7 +124,7 @@ describe('the pool', () => {
     expect(metrics.value('ejections_refused')).toBe(2);
   });
 
-  it('counts those on trial among the ejected', () => {
+  it('counts endpoints that are being probed as ejected', () => {
     const { fail, state, clock } = workbench(nodes);
     fail('a', 5);
     fail('b', 5);
@@ -134,7 +134,7 @@ describe('the pool', () => {
     expect(state('c')).toBe('healthy');
   });
 
-  it('always keeps one endpoint, and always may give up one', () => {
+  it('always keeps one endpoint, and may always eject one', () => {
     const pair = workbench(['a', 'b'], { ejection: { ejectedRatioMax: 0 } });
     pair.fail('a', 5);
     pair.fail('b', 5);
@@ -145,7 +145,7 @@ describe('the pool', () => {
     expect([wide.state('a'), wide.state('b')]).toEqual(['ejected', 'healthy']);
   });
 
-  it('does without nobody while the rest could not carry the load', () => {
+  it('ejects no endpoint while the rest could not carry the load', () => {
     const { balancer, fail, state, clock, events } = workbench(nodes);
     const report = (utilization: number) => {
       for (const node of nodes) for (let i = 0; i < 30; i++) balancer.report(node, { utilization });
@@ -159,13 +159,13 @@ describe('the pool', () => {
     fail('a', 1);
     expect(state('a')).toBe('ejected');
     clock.advance(5000);
-    // Out already, so that its failed probe leaves the others no worse.
+    // Already ejected, so that its failed probe adds no load to the rest.
     report(0.99);
     fail('a', 1);
     expect(state('a')).toBe('ejected');
   });
 
-  it('does without one that carries nothing, however busy the others are', () => {
+  it('ejects an endpoint that carries no load, however busy the rest are', () => {
     const idle = workbench(nodes);
     for (const node of nodes) idle.balancer.report(node, { utilization: node === 'a' ? 0.01 : 1 });
     idle.fail('a', 5);
@@ -177,7 +177,7 @@ describe('the pool', () => {
     expect(silent.state('a')).toBe('ejected');
   });
 
-  it('does not take old reports of the others for their load of now', () => {
+  it('does not treat stale load reports of other endpoints as current', () => {
     const { balancer, fail, state, clock } = workbench(nodes);
     for (const node of nodes) balancer.report(node, { utilization: 1 });
     clock.advance(10_001);
@@ -186,7 +186,7 @@ describe('the pool', () => {
     expect(state('a')).toBe('ejected');
   });
 
-  it('routes to the ejected when nobody else may take the query', () => {
+  it('routes to ejected endpoints when no other is eligible', () => {
     const { balancer, fail, state } = workbench(nodes);
     fail('a', 5);
     fail('b', 5);
@@ -201,7 +201,7 @@ describe('the pool', () => {
 });
 
 describe('a drained endpoint', () => {
-  it('gets nothing new, and is not even a last resort', () => {
+  it('gets no new queries, even as a last resort', () => {
     const { balancer, state, events, metrics } = workbench(['a', 'b'], { strategy: 'round-robin' });
     balancer.drain('a');
     expect(state('a')).toBe('draining');
@@ -211,7 +211,7 @@ describe('a drained endpoint', () => {
     expect(events).toEqual([{ type: 'Draining', nodeId: 'a' }]);
   });
 
-  it('may be one that is ejected or on trial', () => {
+  it('may also be ejected or being probed', () => {
     const { balancer, fail, state, clock } = workbench(nodes);
     fail('a', 5);
     fail('b', 5);
@@ -263,7 +263,7 @@ describe('a drained endpoint', () => {
     expect(state(home)).toBe('probing');
   });
 
-  it('does not use up the limit on ejections', () => {
+  it('does not count towards the ejection limit', () => {
     const { balancer, pick, fail, state } = workbench(['a', 'b', 'c']);
     const last = Array.from({ length: 5 }, () => pick('a'));
     balancer.drain('a');
@@ -280,7 +280,7 @@ describe('a drained endpoint', () => {
     expect(state('a')).toBe('draining');
   });
 
-  it('has to show one success when it is resumed', () => {
+  it('needs one successful probe when it is resumed', () => {
     const { balancer, state } = workbench(nodes);
     balancer.drain('a');
     balancer.resume('a');
@@ -291,7 +291,7 @@ describe('a drained endpoint', () => {
     expect(state('a')).toBe('healthy');
   });
 
-  it('leaves a healthy one alone when that is resumed', () => {
+  it('resuming a healthy endpoint has no effect', () => {
     const { balancer, state, events } = workbench(nodes);
     balancer.resume('a');
     balancer.drain('nobody');

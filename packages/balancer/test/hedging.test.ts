@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { BalancerConfigInput } from '../src/index.ts';
 import { workbench } from './support/bench.ts';
 
-/** Asks nodes that answer after so long, and have been told when nobody waits any more. */
+/** Simulated nodes that respond after a given time, and record when their request is aborted. */
 function nodes(hedging: BalancerConfigInput['hedging'] = {}) {
   const { balancer, clock, metrics } = workbench(['a', 'b'], { hedging });
   const aborted: string[] = [];
@@ -22,7 +22,7 @@ function nodes(hedging: BalancerConfigInput['hedging'] = {}) {
     }
     return promise;
   };
-  /** So many answers, of 1 to 20 ms. */
+  /** This many responses, of 1 to 20 ms. */
   const learn = async (count: number) => {
     const all = Array.from({ length: count }, (_, i) => balancer.hedge(after('a', 1 + (i % 20)), () => null));
     await settle(Promise.all(all), 30);
@@ -34,7 +34,7 @@ const failure = (fault: 'caller' | 'environment') =>
   new ClusterError({ code: 'TEST_FAILED', fault, message: fault, advice: '', retry: 'safe' });
 
 describe('a hedged request', () => {
-  it('is made when the answer takes four times as long as 95% of the answers, and the first answer counts', async () => {
+  it('is sent after four times the p95 latency, and the first response wins', async () => {
     const { balancer, metrics, aborted, after, settle, learn, clock } = nodes();
     await learn(200);
     const startMs = clock.nowMs();
@@ -54,7 +54,7 @@ describe('a hedged request', () => {
     ['heavy statement', 4 * 19],
     [undefined, 19],
   ])(
-    'comes sooner at a node that is often late, unless that is due to a heavy statement (%s)',
+    'is sent sooner for a node that is often late, unless a heavy statement is the cause (%s)',
     async (statement, leastMs) => {
       const { balancer, after, settle, learn, clock } = nodes();
       for (let i = 0; i < 200; i++) {
@@ -80,7 +80,7 @@ describe('a hedged request', () => {
     },
   );
 
-  it('is not made while too little is known, nor where it is switched off', async () => {
+  it('is not sent with too few samples, or if hedging is disabled', async () => {
     for (const [ratio, count] of [
       [0.02, 10],
       [0, 200],
@@ -94,7 +94,7 @@ describe('a hedged request', () => {
     }
   });
 
-  it('costs no more than its budget, when everything becomes slow', async () => {
+  it('stays within its budget when all nodes become slow', async () => {
     const { balancer, metrics, after, settle, learn } = nodes();
     await learn(500);
     const all = Array.from({ length: 500 }, () => balancer.hedge(after('a', 150), () => after('b', 150)));
@@ -103,7 +103,7 @@ describe('a hedged request', () => {
     expect(metrics.value('hedged_requests')).toBeGreaterThan(0.01 * 1000);
   });
 
-  it('makes up for a first one that fails later; and what is the caller’s own fault is an answer', async () => {
+  it('covers for a first attempt that fails later, but a caller error counts as a response', async () => {
     const { balancer, after, settle, learn } = nodes();
     await learn(200);
     const [late, own] = [failure('environment'), failure('caller')];
@@ -115,7 +115,7 @@ describe('a hedged request', () => {
     await expect(settle(lost, 140)).rejects.toBe(late);
   });
 
-  it('is not made once the first one has thrown', async () => {
+  it('is not sent once the first attempt has thrown', async () => {
     const { balancer, metrics, after, settle, learn } = nodes();
     await learn(200);
     const thrown = balancer.hedge(
@@ -129,7 +129,7 @@ describe('a hedged request', () => {
   });
 });
 
-describe('a node whose answers are often late', () => {
+describe('a node that often responds late', () => {
   /** Ends 60 requests at each node. Every fifth at `a` takes 400 ms. */
   const setUp = async () => {
     const bench = nodes();
@@ -145,7 +145,7 @@ describe('a node whose answers are often late', () => {
     return bench;
   };
 
-  it('is doubted sooner, and another node is not', async () => {
+  it('is hedged sooner than other nodes', async () => {
     const { balancer, clock, after, settle } = await setUp();
     const askedAfterMs = async (nodeId: string) => {
       const startMs = clock.nowMs();
@@ -161,7 +161,7 @@ describe('a node whose answers are often late', () => {
     expect(await askedAfterMs('b')).toBeGreaterThanOrEqual(4 * 19);
   });
 
-  it('gets queries only while the other is busy, until that was long ago', async () => {
+  it('gets queries only while the other node is busy, until its lateness has decayed', async () => {
     const { balancer, clock } = await setUp();
     const picked = () => Array.from({ length: 4 }, () => balancer.pick()?.nodeId);
     expect(picked()).toEqual(['b', 'b', 'b', 'b']);
@@ -170,7 +170,7 @@ describe('a node whose answers are often late', () => {
   });
 });
 
-it('a request that was given up makes its node slower, and never faster', () => {
+it('a cancelled request can raise its node’s latency estimate, but never lowers it', () => {
   const { balancer, pick } = workbench(['a', 'b']);
   const latencyMs = () => balancer.endpoints()[0]?.latencyMs;
   pick('a').done({ ok: true, latencyMs: 10 });

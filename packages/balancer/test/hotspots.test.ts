@@ -8,7 +8,7 @@ const replicas = {
   spareReplicasOf: () => ['d'],
 };
 
-/** Four nodes that get 100 queries a second in turn, and besides so many for a key that only one of them holds. */
+/** Four nodes that get 100 queries per second round-robin, plus a given rate for a key that only one of them holds. */
 function load(hotspots: BalancerConfigInput['hotspots'] = {}) {
   const bench = workbench(['a', 'b', 'c', 'd'], { hotspots, strategy: 'round-robin' }, { replicas });
   const seen = { a: 0, b: 0, c: 0, d: 0, refused: 0 };
@@ -34,7 +34,7 @@ function load(hotspots: BalancerConfigInput['hotspots'] = {}) {
 }
 
 describe('a hot spot', () => {
-  it('is found within seconds of a burst, with the key that makes it, and is over when that ends', () => {
+  it('is detected within seconds of a burst, with its key, and clears when the burst ends', () => {
     const { run, events, metrics, balancer } = load();
     expect(run(30, 100)).toEqual([]);
     expect(run(4, 2000)).toEqual(['HotspotDetected', 'HotKeyRelieved']);
@@ -46,14 +46,14 @@ describe('a hot spot', () => {
     expect(balancer.hotKeys()).toEqual([]);
   });
 
-  it('is over when its node is gone', () => {
+  it('clears when its node is removed', () => {
     const { run, events, balancer } = load();
     run(5, 2000);
     balancer.setEndpoints(['b', 'c', 'd'].map((nodeId) => ({ nodeId })));
     expect(events.at(-1)).toEqual({ type: 'HotspotCleared', nodeId: 'a' });
   });
 
-  it('is none where all nodes are as busy', () => {
+  it('is not reported if all nodes are equally busy', () => {
     const bench = workbench(['a', 'b', 'c'], { strategy: 'round-robin' });
     for (let i = 0; i < 20_000; i++) {
       bench.clock.advance(0.2);
@@ -64,7 +64,7 @@ describe('a hot spot', () => {
 });
 
 describe('a hot key', () => {
-  it('is read at the spare replicas too for as long as it is hot, unless that is switched off', () => {
+  it('is also read from the spare replicas while it is hot, unless that is disabled', () => {
     const shares = [true, false].map((spread) => {
       const { run, seen, events } = load({ spread });
       run(20, 2000);
@@ -75,7 +75,7 @@ describe('a hot key', () => {
     expect(shares[1]).toBe(0);
   });
 
-  it('gets so many queries a second and no more, where that is configured', () => {
+  it('is rate-limited if a limit is configured', () => {
     const { run, seen, events } = load({ keyQueriesMax: 1500, spread: false });
     run(5, 2000);
     seen.a = seen.refused = 0;
@@ -84,7 +84,7 @@ describe('a hot key', () => {
     expect(events.at(-1)).toEqual({ type: 'HotKeyRelieved', key: 'hot', by: 'refusal' });
   });
 
-  it('has equal questions that arrive together asked once', async () => {
+  it('has identical concurrent requests coalesced', async () => {
     const { run, events, balancer } = load();
     let asked = 0;
     const questions = (text: string) =>
@@ -95,13 +95,13 @@ describe('a hot key', () => {
       [4, 4, 4],
       [5, 5, 5],
     ]);
-    // One after another they are asked anew.
+    // Sequential requests are not coalesced.
     expect(await questions('x')).toEqual([6, 6, 6]);
     expect(events.at(-1)).toEqual({ type: 'HotKeyRelieved', key: 'hot', by: 'coalescing' });
   });
 });
 
-it('the same question about two hot keys has two answers', async () => {
+it('the same request for two hot keys is not coalesced', async () => {
   const { balancer, clock } = workbench(['a', 'b']);
   for (let i = 0; i < 10_000; i++) {
     clock.advance(0.5);
@@ -112,7 +112,7 @@ it('the same question about two hot keys has two answers', async () => {
   expect(await Promise.all([ask('x'), ask('y')])).toEqual(['x', 'y']);
 });
 
-it('many keys cost little, and none of them is taken for hot', () => {
+it('many keys cost little, and none is mistaken for a hot key', () => {
   const bench = workbench(['a', 'b'], { strategy: 'round-robin', hotspots: { timesMedian: 1 } });
   for (let i = 0; i < 40_000; i++) {
     bench.clock.advance(0.1);
@@ -123,13 +123,13 @@ it('many keys cost little, and none of them is taken for hot', () => {
   expect(bench.balancer.hotKeys()[0]?.queriesPerSecond ?? 0).toBeLessThan(500);
 });
 
-describe('what the nodes tell of their demand', () => {
+describe('a node’s demand report', () => {
   const demand = (queriesPerSecond: number, ofKey = 0) => ({
     queriesPerSecond,
     keys: ofKey === 0 ? [] : [{ key: 'hot', queriesPerSecond: ofKey }],
   });
 
-  /** This router sends ten queries a second; the nodes tell of all routers. */
+  /** This router sends ten queries per second; the nodes report the demand from all routers. */
   const run = (
     { balancer, clock }: ReturnType<typeof workbench>,
     seconds: number,
@@ -143,7 +143,7 @@ describe('what the nodes tell of their demand', () => {
     }
   };
 
-  it('shows a hot spot that comes from many routers, its key, and when it is over', () => {
+  it('reveals a hot spot caused by many routers, its key, and its end', () => {
     const bench = workbench(['a', 'b', 'c', 'd', 'gateway'], {}, { replicas });
     const others = ['b', 'c', 'd'].map((nodeId) => [nodeId, demand(100)] as const);
     run(bench, 3, [['a', demand(900, 800)], ...others]);
@@ -158,16 +158,16 @@ describe('what the nodes tell of their demand', () => {
       },
       { type: 'HotKeyRelieved', key: 'hot', by: 'spread' },
     ]);
-    // Nothing is told any more.
+    // No more reports arrive.
     run(bench, 8, []);
     expect(bench.events.at(-1)).toEqual({ type: 'HotspotCleared', nodeId: 'a' });
     expect(bench.balancer.isHotKey('hot')).toBe(false);
   });
 
-  it('is no hot spot where all that serve queries are as busy, whoever else there is', () => {
+  it('reveals no hot spot if all serving nodes are equally busy, regardless of other nodes', () => {
     const bench = workbench(['a', 'b', 'c', 'g1', 'g2', 'g3', 'g4']);
     const holders = ['a', 'b', 'c'];
-    // Until all have told, one of them would seem to stand out.
+    // Until all have reported, one of them would seem to stand out.
     run(bench, 3, [['a', demand(5000)]], holders);
     run(
       bench,
@@ -178,7 +178,7 @@ describe('what the nodes tell of their demand', () => {
     expect(bench.events).toEqual([]);
   });
 
-  it('leads no router away from a node: the routes stay as they were', () => {
+  it('does not change routing', () => {
     const routes = [0, 5000].map((queriesPerSecond) => {
       const bench = workbench(['a', 'b', 'c']);
       const to: (string | undefined)[] = [];
@@ -194,7 +194,7 @@ describe('what the nodes tell of their demand', () => {
     expect(routes[1]).toEqual(routes[0]);
   });
 
-  it('is ignored, and counted, when it makes no sense', () => {
+  it('is ignored and counted if it is invalid', () => {
     const { balancer, metrics } = workbench(['a']);
     for (const said of [
       demand(Number.NaN),
@@ -207,7 +207,7 @@ describe('what the nodes tell of their demand', () => {
     expect(metrics.value('balancer_ignored', { what: 'report' })).toBe(5);
   });
 
-  it('is what a node has counted of its answers', () => {
+  it('reflects the queries that the node has served', () => {
     const { balancer, clock } = workbench(['a']);
     expect(balancer.demand()).toEqual({ queriesPerSecond: 0, keys: [] });
     for (let i = 0; i < 2000; i++) {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Learning, untraced } from '../src/core/learning.ts';
 
 describe('the A/B test of learned costs', () => {
-  /** Answers, as many of each side. `gainMs`: how much less the learned costs promise. */
+  /** Responses, equally many for each arm. `gainMs`: the saving that the learned costs predict. */
   const answer = (
     learning: Learning,
     count: number,
@@ -16,7 +16,7 @@ describe('the A/B test of learned costs', () => {
     }
   };
 
-  it('begins when they promise a gain, and lets them choose when their answers are faster', () => {
+  it('starts when they predict a gain, and enables them when their responses are faster', () => {
     const [useless, wrong, learning] = [new Learning(), new Learning(), new Learning()];
     answer(useless, 5000, 5, { gainMs: 0 });
     answer(wrong, 5000, 5, { expectedMs: 100 });
@@ -27,7 +27,7 @@ describe('the A/B test of learned costs', () => {
     expect(learning.mode).toBe('active');
   });
 
-  it('ends when their answers are slower, also later, and pauses then', () => {
+  it('ends and pauses when their responses are slower, even later on', () => {
     const learning = new Learning();
     answer(learning, 700, 5);
     answer(learning, 400, 15);
@@ -56,7 +56,7 @@ describe('the A/B test of learned costs', () => {
     expect(learning.mode).toBe('paused');
   });
 
-  it('judges each shadow phase by its own responses', () => {
+  it('evaluates each shadow phase by its own responses', () => {
     const learning = new Learning();
     answer(learning, 500, 5, { expectedMs: 1000 });
     answer(learning, 499, 5);

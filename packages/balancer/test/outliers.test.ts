@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import type { BalancerConfigInput, Outcome } from '../src/index.ts';
 import { distribution, workbench } from './support/bench.ts';
 
-/** Twelve seconds of queries to four nodes in turn; `outcome` says how the n-th one of a node ends. */
+/** Twelve seconds of round-robin queries to four nodes; `outcome` gives the outcome of a node's n-th query. */
 function run(outcome: (nodeId: string, n: number) => Outcome, config: BalancerConfigInput = {}) {
   const bench = workbench(['a', 'b', 'c', 'd'], { strategy: 'round-robin', ...config });
   const counts: Record<string, number> = {};
   for (let i = 0; i < 1200; i++) {
     bench.clock.advance(10);
     const route = bench.balancer.pick();
-    // One is always under way, as in a pool that is in use.
+    // One request is always in flight, as in a pool that is in use.
     const nodeId = route?.nodeId ?? '';
     counts[nodeId] = (counts[nodeId] ?? 0) + 1;
     bench.clock.setTimer(5, () => route?.done(outcome(nodeId, counts[nodeId] as number)));
@@ -21,7 +21,7 @@ const good: Outcome = { ok: true, latencyMs: 10 };
 const bad: Outcome = { ok: false, latencyMs: 1 };
 
 describe('an endpoint', () => {
-  it('that fails every third query is ejected, though no five errors come in a row', () => {
+  it('that fails every third query is ejected, even without five consecutive errors', () => {
     const events = run((nodeId, n) => (nodeId === 'b' && n % 3 === 0 ? bad : good));
     expect(events).toEqual([
       { type: 'Ejected', nodeId: 'b', cause: 'errorShare', ejection: 1, ejectionMs: 5000 },
@@ -33,12 +33,12 @@ describe('an endpoint', () => {
     expect(events).toMatchObject([{ nodeId: 'c', cause: 'latency' }]);
   });
 
-  it('is not, where all of them fail as often, or are as slow', () => {
+  it('is not ejected if all endpoints fail as often, or are as slow', () => {
     expect(run((_nodeId, n) => (n % 3 === 0 ? bad : good))).toEqual([]);
     expect(run((nodeId) => ({ ok: true, latencyMs: nodeId === 'a' ? 60 : 20 }))).toEqual([]);
   });
 
-  it('is not for a few queries, nor where that is switched off', () => {
+  it('is not ejected after only a few queries, or if outlier detection is disabled', () => {
     const failing = (nodeId: string, n: number) => (nodeId === 'b' && n % 3 === 0 ? bad : good);
     expect(run((nodeId, n) => failing(nodeId, n > 19 ? 1 : n), { ejection: { intervalMs: 700 } })).toEqual(
       [],
@@ -47,8 +47,8 @@ describe('an endpoint', () => {
   });
 });
 
-describe('the path to an endpoint', () => {
-  it('counts where it is bad, and not where it is good enough', () => {
+describe('the network path to an endpoint', () => {
+  it('affects routing only if it is bad', () => {
     const { balancer } = workbench(['a', 'b', 'c']);
     const even = { a: 300, b: 300, c: 300 };
     balancer.setPaths([

@@ -1,4 +1,4 @@
-/** The strategies beside one another on a simulated pool, in virtual time: ratios within one run, by fixed seeds. */
+/** Compares the strategies on a simulated pool, in virtual time: ratios within one run, with fixed seeds. */
 import { describe, expect, it } from 'vitest';
 import type { StrategyName } from '../src/index.ts';
 import { type Scenario, simulate } from './support/queueing.ts';
@@ -11,7 +11,7 @@ const share = (counts: readonly number[], server: number): number =>
 
 describe.each([1, 2])('a pool of ten, seed %i', (seed) => {
   it.each([0.7, 0.9])(
-    'of equals at load %f: the p99 of adaptive is within 1.5 times that of least-connections',
+    'with equal servers at load %f: the p99 of adaptive is within 1.5 times that of least-connections',
     (load) => {
       const ours = run('adaptive', { seed, load });
       expect(ours.p99Ms / run('least-connections', { seed, load }).p99Ms).toBeLessThan(1.5);
@@ -20,17 +20,17 @@ describe.each([1, 2])('a pool of ten, seed %i', (seed) => {
   );
 
   it.each([0.7, 0.9])(
-    'at load %f, one failing at once: it gets under 0.5 % of the queries, the others stay as fast',
+    'at load %f, with one server failing fast: it gets under 0.5 % of the queries, and the rest stay as fast',
     (load) => {
       const ours = run('adaptive', { seed, load, failing: slowServer });
       expect(share(ours.counts, slowServer)).toBeLessThan(0.005);
-      // Found out by trying, and put on trial again: it does get some.
+      // The failure is found by requests, and the server is probed again, so it does get some.
       expect(ours.errorRatio).toBeGreaterThan(0);
       expect(ours.p99Ms / run('adaptive', { seed, load }).p99Ms).toBeLessThan(1.5);
     },
   );
 
-  it('without ejection, the error penalty alone keeps most queries from it', () => {
+  it('without ejection, the error penalty alone keeps most queries from the failing server', () => {
     const never = { ejection: { consecutiveErrors: 1000 } };
     const scenario = { seed, failing: slowServer, queries: 5000 };
     const blind = run('least-connections', {
@@ -41,7 +41,7 @@ describe.each([1, 2])('a pool of ten, seed %i', (seed) => {
     expect(ours.errorRatio).toBeLessThan(blind.errorRatio / 2);
   });
 
-  it('one at a quarter of the speed: adaptive gives it less than its share, round-robin drowns it', () => {
+  it('with one server at quarter speed: adaptive gives it less than its share, round-robin overloads it', () => {
     const speedOf = (server: number): number => (server === slowServer ? 0.25 : 1);
     const ours = run('adaptive', { seed, speedOf });
     expect(ours.p99Ms).toBeLessThan(run('round-robin', { seed, speedOf }).p99Ms / 5);
@@ -49,23 +49,23 @@ describe.each([1, 2])('a pool of ten, seed %i', (seed) => {
     expect(share(ours.counts, slowServer)).toBeGreaterThan(0.002);
   });
 
-  it('nearly full, one begins to fail at once while it is busy: it is out after a few errors of each router', () => {
+  it('near capacity, a busy server starts failing fast: it is ejected after a few errors per router', () => {
     const scenario = { seed, load: 0.9, failing: slowServer, failingFrom: 5000, queries: 20_000 };
-    // What the failing server was busy with must fade first (3 s, in which its fair share is 97 queries of each router).
+    // The failing server's load report must decay first (3 s, in which its fair share is 97 queries of each router).
     const errorsByRouter = (run('adaptive', scenario).errorRatio * scenario.queries) / 10;
     expect(errorsByRouter).toBeLessThan(25);
     // No router can know before its fifth error.
     expect(errorsByRouter).toBeGreaterThanOrEqual(5);
   });
 
-  it('nearly full, of unequal servers: neither adaptive nor locality-aware lets a queue grow', () => {
+  it('near capacity, with unequal servers: neither adaptive nor locality-aware lets a queue grow', () => {
     const speedOf = (server: number): number => [0.5, 1, 1.5, 1, 2][server % 5] ?? 1;
     const best = run('least-connections', { seed, speedOf, load: 0.9 }).p99Ms;
     expect(run('adaptive', { seed, speedOf, load: 0.9 }).p99Ms / best).toBeLessThan(1.25);
     expect(run('locality-aware', { seed, speedOf, load: 0.9 }).p99Ms / best).toBeLessThan(1.25);
   });
 
-  it('in two datacenters with uneven demand: little crosses over, and nobody waits for it', () => {
+  it('in two datacenters with uneven demand: little traffic crosses over, without added queueing', () => {
     const scenario = { seed, load: 0.9, twoDatacenters: true };
     const indifferent = run('least-connections', scenario);
     const ours = run('adaptive', scenario);

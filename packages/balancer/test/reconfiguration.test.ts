@@ -77,7 +77,7 @@ describe('weighted round-robin sends no burst', () => {
   ])('after a heavy endpoint %s', (_name, change) => {
     const bench = workbench([], { strategy: 'weighted-round-robin' });
     bench.balancer.setEndpoints(weighted({ heavy: 1000, b: 1, c: 1 }));
-    // By now one light endpoint has had its turn, and the other has not.
+    // By now one light endpoint has been picked, and the other has not.
     distribution(bench.balancer, 500);
     change(bench);
     const { b = 0, c = 0 } = distribution(bench.balancer, 100);

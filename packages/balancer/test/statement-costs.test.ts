@@ -19,7 +19,7 @@ const costMs = (text: string, nodeId: string): number =>
   text === light ? 1 : nodeId === indexAt[text] ? 50 : 200;
 const idle = (): LoadReport => ({ queueDepth: 0, inFlight: 0, utilization: 0.5 });
 
-/** Asks one after another; half of them light. @returns the share of the heavy ones that went to the node with the index. */
+/** Sends queries sequentially, half of them light. @returns the share of the heavy ones that went to the node with the index. */
 function ask(
   { balancer, clock }: Pick<ReturnType<typeof workbench>, 'balancer' | 'clock'>,
   count: number,
@@ -42,8 +42,8 @@ const explained = ({ balancer }: ReturnType<typeof workbench>, statement: string
   return explanation === null ? 'nowhere' : explanationLine(explanation);
 };
 
-describe('adaptive, told the text of each statement', () => {
-  it('sends heavy ones to the node that has the index, once its trial has shown the gain', () => {
+describe('adaptive, given each SQL statement', () => {
+  it('sends heavy statements to the node that has the index, once the A/B test has shown a gain', () => {
     const bench = workbench(nodes);
     expect(ask(bench, 400)).toBeLessThan(0.6);
     expect(explained(bench)).toMatch(/ms spreading \(not decisive yet: chosen by adaptive\)$/);
@@ -55,7 +55,7 @@ describe('adaptive, told the text of each statement', () => {
     expect(Number(slow) / Number(quick)).toBeGreaterThan(2);
   });
 
-  it('does not with `learning: false`, nor while reports make no sense', () => {
+  it('does not learn with `learning: false`, or while reports are invalid', () => {
     const prng = Prng.fromSeed(5);
     const nonsense = (): LoadReport => ({
       queueDepth: prng.below(2) * prng.below(100_000),
@@ -64,7 +64,7 @@ describe('adaptive, told the text of each statement', () => {
     const [off, fooled] = [workbench(nodes, { learning: false }), workbench(nodes)];
     expect(ask(off, 5000)).toBeLessThan(0.6);
     expect(explained(off)).toMatch(/^n\d: chosen by adaptive$/);
-    // In the shadow, no choice belongs to a side of the trial.
+    // In the shadow phase, no pick is assigned to an arm of the A/B test.
     const side = vi.spyOn(Learning.prototype, 'assign');
     onTestFinished(() => side.mockRestore());
     const hasTrialBegun = (): boolean => side.mock.results.some(({ value }) => value !== 0);
@@ -95,7 +95,7 @@ describe('adaptive, told the text of each statement', () => {
     },
   );
 
-  it('says why there was no choice', () => {
+  it('reports why there was no choice', () => {
     const bench = workbench(nodes);
     expect(explained(bench, 'SELECT 1')).toMatch(/^n\d: chosen by adaptive$/);
     bench.balancer.pick({ sessionId: 's', candidates: ['n2'] })?.done({ ok: true });
@@ -124,7 +124,7 @@ describe('adaptive, told the text of each statement', () => {
   });
 });
 
-it('a statement in use is remembered, whatever the number of others', () => {
+it('a statement in use is not evicted, however many others there are', () => {
   const costs = new StatementCosts();
   const number = costs.numberOf(heavy);
   const seen = { others: 0, heavy: new Set<number>() };

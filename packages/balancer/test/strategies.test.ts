@@ -10,7 +10,7 @@ const over = (endpoints: readonly EndpointInput[], config: BalancerConfigInput) 
 const named = (...names: string[]): EndpointInput[] => names.map((nodeId) => ({ nodeId }));
 
 describe.each(strategyNames)('%s', (strategy) => {
-  it('finds nobody where there is nobody', () => {
+  it('returns no route without endpoints', () => {
     expect(over([], { strategy }).balancer.pick()).toBeNull();
   });
 
@@ -35,7 +35,7 @@ describe.each(strategyNames)('%s', (strategy) => {
     }
   });
 
-  it('starts anywhere, by its seed', () => {
+  it('starts at an endpoint that depends on its seed', () => {
     const first = (seed: number): string | undefined => {
       const { balancer } = workbench(['a', 'b', 'c', 'd'], { strategy }, { seed });
       return balancer.pick()?.nodeId;
@@ -47,7 +47,7 @@ describe.each(strategyNames)('%s', (strategy) => {
 });
 
 describe('round-robin', () => {
-  it('gives every endpoint one turn before any gets a second', () => {
+  it('picks every endpoint once before any is picked again', () => {
     const { balancer } = over(named('a', 'b', 'c'), { strategy: 'round-robin' });
     for (let round = 0; round < 10; round++) {
       expect(new Set([0, 1, 2].map(() => balancer.pick()?.nodeId)).size).toBe(3);
@@ -62,7 +62,7 @@ describe('round-robin', () => {
 });
 
 describe('weighted-round-robin', () => {
-  it('gives each its exact share in every round, and spreads the turns', () => {
+  it('gives each endpoint its exact share in every round, and interleaves the picks', () => {
     const endpoints = [
       { nodeId: 'a', weight: 5 },
       { nodeId: 'b', weight: 1 },
@@ -91,7 +91,7 @@ describe('least-connections', () => {
     expect(balancer.pick()?.nodeId).toBe('b');
   });
 
-  it('forgets a request as soon as its route is closed, in whatever way', () => {
+  it('stops counting a request as soon as its route is closed in any way', () => {
     const { balancer, clock, pick } = over(named('a', 'b'), { strategy: 'least-connections' });
     pick('b');
     expect(balancer.pick()?.nodeId).toBe('a');
@@ -108,11 +108,11 @@ describe('locality-aware', () => {
   ];
   const here: BalancerConfigInput = { strategy: 'locality-aware', datacenter: 'd1', rack: 'r1' };
 
-  it('stays in the rack while there is room', () => {
+  it('stays in the rack while it has capacity', () => {
     expect(distribution(over(places, here).balancer, 100)).toEqual({ rack: 100 });
   });
 
-  it('spills to the datacenter, then beyond, as endpoints fill up, and comes back', () => {
+  it('spills to the datacenter, then beyond, as endpoints fill up, and returns', () => {
     const { balancer, clock } = over(places, here);
     balancer.report('rack', { utilization: 0.95 });
     expect(distribution(balancer, 20)).toEqual({ near: 20 });
@@ -122,7 +122,7 @@ describe('locality-aware', () => {
     expect(distribution(balancer, 20)).toEqual({ rack: 20 });
   });
 
-  it('spills by its own requests in flight where nobody reports', () => {
+  it('spills by its own in-flight requests if there are no load reports', () => {
     const { balancer } = over(places, { ...here, spillInFlight: 2 });
     expect(Array.from({ length: 5 }, () => balancer.pick()?.nodeId)).toEqual([
       'rack',
@@ -133,14 +133,14 @@ describe('locality-aware', () => {
     ]);
   });
 
-  it('takes the shortest queue when nobody has room', () => {
+  it('picks the shortest queue when no endpoint has capacity', () => {
     const { balancer } = over(places, here);
     for (const { nodeId } of places)
       balancer.report(nodeId, { utilization: 1, queueDepth: nodeId === 'far' ? 1 : 9 });
     expect(balancer.pick()?.nodeId).toBe('far');
   });
 
-  it('leaves the rack when all of it is ejected', () => {
+  it('leaves the rack when all its endpoints are ejected', () => {
     const { balancer, fail } = over(places, here);
     fail('rack', 5);
     expect(distribution(balancer, 10)).toEqual({ near: 10 });
@@ -148,7 +148,7 @@ describe('locality-aware', () => {
 });
 
 describe('adaptive', () => {
-  it('avoids an endpoint with more of its requests in flight, a longer queue, more work or slower answers', () => {
+  it('avoids an endpoint with more in-flight requests, a longer queue, more work or higher latency', () => {
     const worse: Record<string, (b: ReturnType<typeof over>) => unknown> = {
       inFlight: ({ pick }) => pick('a'),
       queue: ({ balancer }) => balancer.report('a', { queueDepth: 10 }),
@@ -165,7 +165,7 @@ describe('adaptive', () => {
     expect(chosen).toEqual(['b', 'b', 'b', 'b']);
   });
 
-  it('leaves an input out when its weight is zero', () => {
+  it('ignores an input whose weight is zero', () => {
     const weights = { connections: 0, latency: 0, distance: 0 };
     const { balancer } = over(named('a', 'b'), { weights });
     balancer.report('a', { queueDepth: 50, utilization: 0.2 });
@@ -173,7 +173,7 @@ describe('adaptive', () => {
     expect(distribution(balancer, 20)).toEqual({ a: 20 });
   });
 
-  it('counts its own requests once for every router', () => {
+  it('multiplies its own requests by the number of routers', () => {
     const chosen = (routers: number): string | undefined => {
       const { balancer, pick } = over(named('a', 'b'), { routers });
       pick('a');
@@ -184,7 +184,7 @@ describe('adaptive', () => {
     expect([chosen(1), chosen(20)]).toEqual(['a', 'b']);
   });
 
-  it('leaves the datacenter only for a queue that is worth three times the score', () => {
+  it('leaves the datacenter only when the queue triples the score', () => {
     const chosen = (queueDepth: number): string | undefined => {
       const { balancer } = over(
         [
@@ -201,7 +201,7 @@ describe('adaptive', () => {
     expect([chosen(2), chosen(3)]).toEqual(['near', 'far']);
   });
 
-  /** What each node gets when a request comes every 100 ms, and is answered before the next. */
+  /** What each node gets when a request arrives every 100 ms, and completes before the next. */
   const idle = ({ balancer, clock }: ReturnType<typeof over>, count: number, latencyMs = usual) => {
     const counts = { a: 0, b: 0, c: 0 };
     for (let i = 0; i < count; i++) {
@@ -216,7 +216,7 @@ describe('adaptive', () => {
   };
   const usual = (nodeId: string): number => ({ a: 5, b: 5.1, c: 5.6 })[nodeId] ?? 5;
 
-  it('lets all nodes take turns while there is little to do, and gives one that is far slower less', () => {
+  it('spreads low load over all nodes, and gives less to one that is far slower', () => {
     for (const count of Object.values(idle(over(named('a', 'b', 'c'), {}), 300)))
       expect(count).toBeGreaterThan(80);
     const slower = idle(over(named('a', 'b', 'c'), {}), 300, (nodeId) => (nodeId === 'a' ? 40 : 5));
@@ -224,14 +224,14 @@ describe('adaptive', () => {
     expect(slower.a).toBeGreaterThan(1);
   });
 
-  it.each(['an error', 'a pause of ten seconds'])('does not leave a node because of %s', (what) => {
+  it.each(['an error', 'a pause of ten seconds'])('does not avoid a node because of %s', (what) => {
     const bench = over(named('a', 'b', 'c'), {});
     idle(bench, 60);
     bench.pick('a').done(what === 'an error' ? { ok: false } : { ok: true, latencyMs: 10_000 });
     expect(idle(bench, 60).a).toBeGreaterThan(2);
   });
 
-  it('finds the one that is back after all have failed for long', () => {
+  it('finds the recovered endpoint after a long outage of all endpoints', () => {
     const bench = over(named('a', 'b'), {});
     const failures = (count: number, up: string): number => {
       let failed = 0;
@@ -248,14 +248,14 @@ describe('adaptive', () => {
     expect(failures(50, out?.nodeId ?? '')).toBeLessThan(10);
   });
 
-  it('tries a node again within seconds that has failed twice from the start', () => {
+  it('retries a node within seconds if its first two requests failed', () => {
     const bench = over(named('a', 'b', 'c'), {});
     bench.fail('a', 2);
     expect(idle(bench, 20).a).toBe(0);
     expect(idle(bench, 60).a).toBeGreaterThan(5);
   });
 
-  it('takes an error for a slow answer', () => {
+  it('treats an error as a slow response', () => {
     const { balancer, pick } = over(named('a', 'b'), {});
     pick('a').done({ ok: false, latencyMs: 0.1 });
     pick('b').done({ ok: true, latencyMs: 100 });
@@ -266,7 +266,7 @@ describe('adaptive', () => {
     expect(balancer.pick()?.nodeId).toBe('b');
   });
 
-  it('measures the latency itself when the outcome does not say', () => {
+  it('measures the latency itself if the outcome has none', () => {
     const { balancer, clock, pick } = over(named('a'), {});
     const route = pick('a');
     clock.advance(40);
@@ -274,7 +274,7 @@ describe('adaptive', () => {
     expect(balancer.endpoints()[0]?.latencyMs).toBeCloseTo(40);
   });
 
-  it('tries a node again that was slow long ago', () => {
+  it('retries a node that was slow long ago', () => {
     const { balancer, clock, pick } = over(named('a', 'b'), {});
     pick('a').done({ ok: true, latencyMs: 500 });
     pick('b').done({ ok: true, latencyMs: 5 });
@@ -286,13 +286,13 @@ describe('adaptive', () => {
     expect(Array.from({ length: 10 }, () => balancer.pick()?.nodeId)).toContain('a');
   });
 
-  it('does not believe a report that is no number', () => {
+  it('ignores a report that is not a number', () => {
     const { balancer, metrics } = over(named('a', 'b'), {});
     for (const bad of [Number.NaN, -1, Infinity])
       balancer.report('a', { queueDepth: bad, utilization: bad, latencyMs: bad });
     balancer.report('a', {});
     balancer.report('nobody', { queueDepth: 1 });
-    // As JSON has what is absent, from callers without types.
+    // Untyped callers may pass null for absent values, as in JSON.
     const absent = { latencyMs: null, load: null } as unknown as { latencyMs: number };
     balancer.pick({ candidates: ['b'] })?.done({ ok: null, ...absent });
     expect(metrics.value('balancer_ignored', { what: 'report' })).toBe(5);
@@ -310,7 +310,7 @@ describe('a new endpoint', () => {
     }).length;
   };
 
-  it('is used by one router after another, so that it can warm up', () => {
+  it('is adopted by routers gradually, so that it can warm up', () => {
     expect(usedAfter(10, 2000)).toBeLessThan(5);
     expect(usedAfter(1000, 2000)).toBeGreaterThan(10);
     expect(usedAfter(1000, 2000)).toBeLessThan(30);
@@ -319,13 +319,13 @@ describe('a new endpoint', () => {
   });
 });
 
-describe('a pool of more endpoints than one router needs', () => {
+describe('subsetting of a large pool', () => {
   const many = (count: number, datacenterOf: (i: number) => string = () => 'd1'): EndpointInput[] =>
     Array.from({ length: count }, (_, i) => ({ nodeId: `n${i}`, datacenter: datacenterOf(i) }));
   const used = ({ balancer }: ReturnType<typeof over>, picks = 4000): string[] =>
     Object.keys(distribution(balancer, picks));
 
-  it('uses 50 of them, and all while there are no more', () => {
+  it('uses 50 endpoints, or all if there are no more', () => {
     expect(used(over(many(200), {}))).toHaveLength(50);
     expect(used(over(many(50), {}))).toHaveLength(50);
     expect(used(over(many(80), { subsetSize: 80 }))).toHaveLength(80);
@@ -342,7 +342,7 @@ describe('a pool of more endpoints than one router needs', () => {
     expect(used(bench)).toHaveLength(50);
   });
 
-  it('takes most of them nearby, and knows some elsewhere', () => {
+  it('picks mostly nearby endpoints, and some remote ones', () => {
     const bench = over(
       many(200, (i) => (i % 2 === 0 ? 'd1' : 'd2')),
       {
@@ -354,7 +354,7 @@ describe('a pool of more endpoints than one router needs', () => {
     expect(near).toHaveLength(38);
   });
 
-  it('uses each of them once, where few are elsewhere', () => {
+  it('picks no endpoint twice if few are remote', () => {
     const bench = over(
       many(51, (i) => (i < 40 ? 'd1' : 'd2')),
       { datacenter: 'd1', strategy: 'round-robin' },

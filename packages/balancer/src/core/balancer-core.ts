@@ -1,6 +1,6 @@
 /**
- * The balancer without I/O. Picks and outcomes are data plane: arithmetic on columns. A state machine gets an outcome only when that may
- * change an endpoint's mode: the fifth error in a row, or the end of a probe.
+ * The balancer without I/O. Picks and outcomes are data plane: arithmetic on columns. A state machine gets an outcome only when that
+ * may change an endpoint's mode: the fifth consecutive error, or the end of a probe.
  */
 import {
   type ActionOf,
@@ -41,10 +41,10 @@ type Input<T extends BalancerInput['type']> = Extract<BalancerInput, { type: T }
 /** Paths of this quality, from 0 to 1, cost nothing extra. */
 const goodPath = 0.8;
 /**
- * Factor on the latency of a request that was given up. Its answer would have taken longer, by an unknown time; without the factor, a node
+ * Factor on the latency of a cancelled request. Its response would have taken longer, by an unknown time; without the factor, a node
  * that hangs would look too good.
  */
-const givenUpTimes = 3;
+const cancelledLatencyFactor = 3;
 const stepper = new Stepper(endpointMachine);
 /** The strategy has to choose. */
 const undecided = -2;
@@ -72,7 +72,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #probing = 0;
   /** Number of endpoints that this router uses when there are more. */
   #subsetSize: number;
-  // Filled anew by every pick with restrictions.
+  // Refilled by every pick with restrictions.
   readonly #usable = new PlaceList();
   readonly #unhealthy = new PlaceList();
   /** The endpoints among which the strategy chooses. */
@@ -83,9 +83,9 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #statement = 0;
   #arm: Arm = 0;
   #expectedMs = 0;
-  /** Places of the endpoints whose figures have changed since the last view; null while nobody looks. */
+  /** Slots of the endpoints whose statistics have changed since the last view; null while there is no observer. */
   #changed: Set<number> | null = null;
-  /** The last pick that was chosen by costs, as the view tells it. */
+  /** The last pick that was chosen by costs, as the view shows it. */
   #picked: string | null = null;
 
   constructor(config: BalancerConfig, seed: number) {
@@ -110,7 +110,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return this.#strategy;
   }
 
-  /** How many routes have not ended. Released programs read it. */
+  /** The number of open routes. Released programs read it. */
   get openRoutes(): number {
     return this.#routes.size;
   }
@@ -188,7 +188,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return this.#expiryArmed && this.#comparisonArmed && this.#routes.size < this.#config.routesMax;
   }
 
-  /** Chooses an endpoint and opens a route to it. @returns the place of the route; -1 when none may take the query. */
+  /** Chooses an endpoint and opens a route to it. @returns the route's slot; -1 when no endpoint may take the query. */
   pick(restrictions: Restrictions, nowMs: number): number {
     this.#statement = this.#numberOf(restrictions.statement);
     this.#arm = this.#expectedMs = 0;
@@ -202,7 +202,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return route;
   }
 
-  /** How often the place of the route has been used. Place and use together identify a route. */
+  /** How often the route's slot has been used. Slot and use count together identify a route. */
   usesOf(route: number): number {
     return this.#routes.usesOf(route);
   }
@@ -212,7 +212,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return this.#reason;
   }
 
-  /** The place of the endpoint that an open route leads to; -1 when the route is closed. */
+  /** The slot of the endpoint that an open route leads to; -1 when the route is closed. */
   placeOf(route: number, uses: number): number {
     return this.#routes.endpointOf(route, uses);
   }
@@ -235,12 +235,12 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return this.#routes.openedAtMs(route);
   }
 
-  /** Whether a good answer on this open route changes figures only: `succeed` may then be called outside of `handle`. */
+  /** Whether a successful response on this open route only changes statistics: `succeed` may then be called outside of `handle`. */
   isOrdinary(route: number, place: number): boolean {
     return this.#table.columns.probe[place] !== route + 1;
   }
 
-  /** Closes an open route that ended well; false when its report of load was unusable. */
+  /** Closes an open route that succeeded; false when its load report was unusable. */
   succeed(
     route: number,
     place: number,
@@ -252,7 +252,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     const tookMs = isLatency(latencyMs) ? latencyMs : nowMs - this.#routes.openedAtMs(route);
     const usualMs = this.#learn(route, place, tookMs, nowMs, out, load?.queueDepth);
     this.#close(route, place);
-    this.#countAnswer(place, usualMs);
+    this.#countResponse(place, usualMs);
     const isUsable = load === undefined || observeLoad(this.#table, place, load, nowMs, this.#config, true);
     this.#table.columns.errorStreak[place] = 0;
     this.#observeLatency(place, tookMs, nowMs);
@@ -264,13 +264,13 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return this.#costs.isHeavy(statement);
   }
 
-  /** Whether more answers of the node were late recently than large requests explain. */
+  /** Whether more of the node's recent responses were late than large requests explain. */
   hangsOften(nodeId: string, nowMs: number): boolean {
     const place = this.#table.placeOf(nodeId);
     return place !== undefined && hangingShare(this.#table, place, nowMs, this.#config) > 0;
   }
 
-  /** Counts an answer of the node as late or in time. */
+  /** Counts a response of the node as late or on time. */
   observeLateness(nodeId: string, tookMs: number, isLate: boolean, nowMs: number): void {
     const place = this.#table.placeOf(nodeId);
     if (place === undefined) return;
@@ -297,7 +297,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     });
   }
 
-  /** @returns the endpoint's place; -1 for none. */
+  /** @returns the endpoint's slot; -1 for none. */
   #choose(restrictions: Restrictions, nowMs: number): number {
     const place = this.#narrow(restrictions, nowMs);
     if (place !== undecided) return place;
@@ -320,7 +320,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
         nodes: [],
       };
     const costs = rate(strategies[this.#strategy], this.#table, this.#among, this.#view);
-    // The first of equals: a drawn one would change the next picks.
+    // Ties go to the first: a random draw would change the next picks.
     const lowestNow = (): number => list[lowest(costs, count, { below: () => 1 })] as number;
     const usual = lowestNow();
     if (this.#strategy !== 'adaptive' || !this.#costs.knows(this.#statement))
@@ -341,7 +341,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return statement === undefined || this.#config.learning === false ? 0 : this.#costs.numberOf(statement);
   }
 
-  /** Finds the endpoints among which the strategy chooses. @returns the place of the endpoint where there is no choice; -1 for none. */
+  /** Finds the endpoints among which the strategy chooses. @returns the endpoint's slot if there is no choice; -1 for none. */
   #narrow(restrictions: Restrictions, nowMs: number): number {
     const { candidates, replicas, preferred, exclude, newSession } = restrictions;
     const isFree =
@@ -353,7 +353,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#reason = 'strategy';
     this.#table.preferredMark = 0;
     if (restrictions.pinned !== undefined) {
-      const pinned = this.#pinnedPlace(restrictions.pinned, restrictions);
+      const pinned = this.#pinnedSlot(restrictions.pinned, restrictions);
       const isGone = this.#table.placeOf(restrictions.pinned) === undefined;
       if (pinned !== -1 || (restrictions.isStrict === true && !isGone)) return pinned;
     }
@@ -442,8 +442,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   }
 
   /**
-   * Whether no endpoint of these answers. The last ones are not ejected, however often they fail. One that was ejected earlier may be back by
-   * then.
+   * Whether all of these endpoints are failing. The last ones are not ejected, however often they fail. One that was ejected earlier
+   * may have recovered by then.
    */
   #allFail({ list, count }: PlaceList): boolean {
     const { errorStreak } = this.#table.columns;
@@ -453,8 +453,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return true;
   }
 
-  /** The place of the session's node; -1 when it may not take the query. */
-  #pinnedPlace(nodeId: string, { candidates, exclude, replicas, isStrict }: Restrictions): number {
+  /** The slot of the session's node; -1 when it may not take the query. */
+  #pinnedSlot(nodeId: string, { candidates, exclude, replicas, isStrict }: Restrictions): number {
     const place = this.#table.placeOf(nodeId);
     if (place === undefined || exclude?.includes(nodeId) === true) return -1;
     if (candidates?.includes(nodeId) === false || replicas?.includes(nodeId) === false) return -1;
@@ -571,8 +571,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       if (load !== undefined) isUsable = observeLoad(this.#table, place, load, nowMs, this.#config, true);
       const averageMs = this.#table.columns.latencyMs[place] as number;
       if (ok === null && isLatency(latencyMs) && latencyMs > averageMs) {
-        this.#countAnswer(place, givenUpTimes * latencyMs);
-        this.#observeLatency(place, givenUpTimes * latencyMs, nowMs);
+        this.#countResponse(place, cancelledLatencyFactor * latencyMs);
+        this.#observeLatency(place, cancelledLatencyFactor * latencyMs, nowMs);
       }
     }
     out.emit({ type: 'closed', nodeId, inFlight: this.inFlightAt(place) });
@@ -585,7 +585,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #fail(place: number, tookMs: number, wasProbe: boolean, nowMs: number, out: Out): void {
     const { ejection, errorLatencyMs } = this.#config;
     const { errorStreak, errors } = this.#table.columns;
-    this.#countAnswer(place, tookMs);
+    this.#countResponse(place, tookMs);
     errors[place] = (errors[place] as number) + 1;
     const streak = (errorStreak[place] = (errorStreak[place] as number) + 1);
     this.#observeLatency(place, Math.max(tookMs, errorLatencyMs), nowMs, true);
@@ -603,7 +603,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#raise(this.#table.nameOf(place), { type: 'ERRORS_REPEATED', ...next, ...remaining }, nowMs, out);
   }
 
-  #countAnswer(place: number, tookMs: number): void {
+  #countResponse(place: number, tookMs: number): void {
     const { answers, latencySumMs } = this.#table.columns;
     answers[place] = (answers[place] as number) + 1;
     latencySumMs[place] = (latencySumMs[place] as number) + tookMs;
@@ -632,7 +632,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     const place = this.#table.placeOf(nodeId);
     if (place === undefined || !observeLoad(this.#table, place, load, nowMs, this.#config, false))
       return out.emit({ type: 'ignored', what: 'report' });
-    // This may be the first known figure of all endpoints.
+    // This may be the first known statistic of any endpoint.
     this.#table.best.atMs = -Infinity;
   }
 
@@ -779,7 +779,7 @@ interface CoreState {
   readonly table: ReturnType<EndpointTable['checkpoint']>;
   readonly machines: ReturnType<MachineTable<typeof endpointMachine, BalancerEffect>['checkpoint']>;
   readonly routes: ReturnType<OpenRoutes['checkpoint']>;
-  /** Absent in what earlier versions wrote. */
+  /** Absent in checkpoints of earlier versions. */
   readonly costs?: ReturnType<StatementCosts['checkpoint']>;
   readonly trial?: LearningCheckpoint;
 }

@@ -1,10 +1,10 @@
-/** Figures for the decision on an ejection: how long it would last, and how busy the other endpoints would be. */
+/** The inputs of an ejection decision: how long it would last, and how busy the other endpoints would be. */
 import type { BalancerConfig } from '../config.ts';
 import type { Ejection, EjectionCause, RemainingPool } from './endpoint.machine.ts';
 import { type EndpointTable, healthyMode, isDrained } from './endpoint-table.ts';
 import { faded } from './observations.ts';
 
-/** The next ejection of an endpoint. Each in a row lasts longer, and each `forgetMs` in good health cancels one. */
+/** The next ejection of an endpoint. Each consecutive one lasts longer, and each `forgetMs` of being healthy cancels one. */
 export function nextEjection(
   { columns }: EndpointTable,
   place: number,
@@ -24,11 +24,12 @@ const reportAgeMax = 10;
 const carriesNothingBelow = 0.05;
 
 /**
- * The pool without the endpoint `leaving`. The load of that endpoint, by its own reports, which fade, is spread over the remaining ones by
- * weight.
+ * The pool without the endpoint `leaving`. The load of that endpoint, by its own decaying reports, is spread over the remaining ones
+ * by weight.
  *
- * An endpoint that carries no load may leave however busy the others are: they get its failed queries in any case. To keep it would make
- * things worse: the more queries it swallows, the fewer reports come from the others, and the longer their last, busy reports count.
+ * An endpoint that carries no load may be ejected however busy the rest are: they get its failed queries in any case. Keeping it
+ * would make things worse: the more queries it swallows, the fewer reports come from the other endpoints, and the longer their last,
+ * busy reports count.
  */
 export function remainingPool(
   table: EndpointTable,

@@ -1,7 +1,6 @@
 /**
- * The figures of a router for its endpoints, in columns: a pick looks at every endpoint, and a thousand numbers side by side are read
- * in the time that fifty objects take. An endpoint keeps its place for as long as it is listed; a place that became free is
- * used again.
+ * A router's endpoint statistics, in columns: a pick scans every endpoint, and a thousand contiguous numbers are read in the time
+ * that fifty objects take. An endpoint keeps its slot (`place`) for as long as it is listed; a free slot is reused.
  */
 import type { BalancerConfig } from '../config.ts';
 import { type Endpoint, type EndpointInput, type EndpointMode, tierOf } from './endpoint.ts';
@@ -24,42 +23,45 @@ const columnNames = [
   /** A random rank within the tier. It decides which endpoints a router uses when it uses only a part of them. */
   'rank',
   'mode',
-  /** Own routes not closed yet. */
+  /** This router's open routes. */
   'inFlight',
-  /** Average of the reported queues, by how much the newest answer exceeded it, and when that came. NaN = unknown. */
+  /** Average of the reported queue depths, by how much the newest response exceeded it, and when that arrived. NaN = unknown. */
   'queue',
   'queueNews',
   'queueAtMs',
-  /** Requests there, waiting or not: the average, and by how much the newest answer exceeded it. */
+  /** Requests in flight there, queued or not: the average, and by how much the newest response exceeded it. */
   'underWay',
   'underWayNews',
   'utilization',
   'utilizationAtMs',
-  /** Number of reports. `isGossip` is 1 when the last one did not come with an answer. */
+  /** Number of reports. `isGossip` is 1 when the last one did not come with a response. */
   'reports',
   'isGossip',
-  /** Average latency, when it was updated, and whether the endpoint has answered this router. One answer counts for a bounded part of it. */
+  /**
+   * Average latency, when it was updated, and whether the endpoint has responded to this router. The effect of one response is
+   * bounded.
+   */
   'latencyMs',
-  /** The plain average of the same answers, for people. */
+  /** The plain average of the same responses, for display. */
   'plainLatencyMs',
   'latencyAtMs',
   'hasAnswered',
-  /** Share of its recent answers that came late (see `Hedging`), and when it was updated. */
+  /** Fraction of its recent responses that were late (see `Hedging`), and when it was updated. */
   'lateShare',
   'lateAtMs',
   'errorStreak',
-  /** Since the last comparison of the endpoints: answers, errors among them, and the sum of their latencies. */
+  /** Since the last comparison of the endpoints: responses, errors among them, and the sum of their latencies. */
   'answers',
   'errors',
   'latencySumMs',
   /** Factor on the cost of the endpoint because of its path; 1 = none. */
   'pathCost',
-  /** Ejections in a row, and since when it has been healthy. */
+  /** Consecutive ejections, and since when it has been healthy. */
   'ejections',
   'healthySinceMs',
   /** Until then this router sends fewer queries to a new endpoint. */
   'warmAtMs',
-  /** The place of the route that is the probe, counted from 1; 0 = none is under way. */
+  /** The slot of the probe's route, counted from 1; 0 = no probe is in flight. */
   'probe',
   /** When it was last chosen by round-robin, counted in choices. */
   'turn',
@@ -80,7 +82,7 @@ export type Columns = Record<ColumnName, Float64Array>;
 const makeColumns = (size: number): Columns =>
   Object.fromEntries(columnNames.map((name) => [name, new Float64Array(size)])) as Columns;
 
-/** The best figures that any endpoint is known to have, and when they were looked up. */
+/** The best known statistics of any endpoint, and when they were looked up. */
 export interface Best {
   queue: number;
   latencyMs: number;
@@ -98,9 +100,9 @@ export interface EndpointTableCheckpoint {
 }
 
 export class EndpointTable {
-  /** Replaced when the table grows: read it anew in every function. */
+  /** Replaced when the table grows: reread it in every function. */
   columns: Columns = makeColumns(16);
-  /** Marks in the column `preferred` those that the query being routed prefers; 0: none. */
+  /** The value in the column `preferred` that marks the endpoints which the current query prefers; 0: none. */
   preferredMark = 0;
   readonly best: Best = { queue: 0, latencyMs: 1, utilization: 0, atMs: -Infinity };
   readonly #places = new Map<string, number>();

@@ -10,7 +10,7 @@ import { setup } from 'xstate';
 /** Consecutive errors, an outlier by error rate, an outlier by latency, or a failed probe. */
 export type EjectionCause = 'errors' | 'errorShare' | 'latency' | 'probe';
 
-/** The n-th ejection in a row, how long it lasts and why. */
+/** The n-th consecutive ejection, how long it lasts and why. */
 export interface Ejection {
   readonly cause: EjectionCause;
   readonly ejection: number;

@@ -1,4 +1,4 @@
-/** An endpoint as its owner describes it, the load that it reports, and a copy of its figures. */
+/** An endpoint as its owner describes it, the load that it reports, and a copy of its statistics. */
 import type { BalancerConfig } from '../config.ts';
 
 /** An endpoint to route requests to. */
@@ -28,29 +28,29 @@ export type EndpointMode = 'healthy' | 'ejected' | 'probing' | 'draining';
 /** 0 the same rack (or not known), 1 the same datacenter, 2 another datacenter. */
 export type Tier = 0 | 1 | 2;
 
-/** An averaged figure; `atMs` is when it was last updated. NaN = unknown. */
+/** A moving average; `atMs` is when it was last updated. NaN = unknown. */
 export interface Estimate {
   value: number;
   atMs: number;
 }
 
-/** A copy of the figures of one endpoint. */
+/** A copy of the statistics of one endpoint. */
 export interface Endpoint {
   readonly nodeId: string;
   weight: number;
   tier: Tier;
   mode: EndpointMode;
-  /** Own routes not closed yet. */
+  /** This router's open routes. */
   inFlight: number;
   readonly queue: Estimate;
   readonly utilization: Estimate;
   /** Its value is the natural logarithm of the averaged milliseconds. */
   readonly logLatency: Estimate;
   errorStreak: number;
-  /** Ejections in a row, and since when it has been healthy. */
+  /** Consecutive ejections, and since when it has been healthy. */
   ejections: number;
   healthySinceMs: number;
-  /** The place of the route that is the probe, counted from 1; 0 = none is under way. */
+  /** The slot of the probe's route, counted from 1; 0 = no probe is in flight. */
   probe: number;
   /** When it was last chosen by round-robin, counted in choices. */
   turn: number;
@@ -60,7 +60,7 @@ export interface Endpoint {
   seenBy: number;
 }
 
-/** An unknown location counts as near: a cluster without names of locations is in one place. */
+/** An unknown location counts as near: a cluster without location names is in one place. */
 export function tierOf(
   { datacenter, rack }: Pick<EndpointInput, 'datacenter' | 'rack'>,
   own: Pick<BalancerConfig, 'datacenter' | 'rack'>,

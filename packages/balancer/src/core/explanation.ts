@@ -1,4 +1,4 @@
-/** Why a query goes where it goes, as data and as a line. */
+/** Explains a routing decision, as data and as a line of text. */
 import type { StrategyName } from '../config.ts';
 
 /** Why an endpoint was picked: by the strategy, as a probe after an ejection, or in panic mode because none is healthy. */
@@ -6,7 +6,7 @@ export type RouteReason = 'strategy' | 'probe' | 'panic';
 
 /** What a node would cost for a statement, in parts. Only their sum matters. */
 export interface CostTerms {
-  /** For how long the query would wait there, compared with usual times: below 0 while the node has less to do. */
+  /** How long the query would wait there, relative to the usual wait: below 0 while the node is less busy than usual. */
   readonly waitMs: number;
   readonly runMs: number;
   /** Keeps the requests of all routers spread over the nodes, and at near ones. */

@@ -4,13 +4,13 @@ import type { EndpointInput, LoadReport } from './endpoint.ts';
 import type { EjectionCause } from './endpoint.machine.ts';
 import type { Explanation, RouteReason } from './explanation.ts';
 
-/** What a query leaves to choose from. */
+/** The restrictions on the endpoints for a query. */
 export interface Restrictions {
   readonly candidates?: readonly string[] | undefined;
   readonly exclude?: readonly string[] | undefined;
   /** Nodes that the replica map returned for the key; absent = any node. */
   readonly replicas?: readonly string[] | undefined;
-  /** Preferred nodes. The others can answer too, but less well. */
+  /** Preferred nodes. Other nodes can serve the query too, but less well. */
   readonly preferred?: readonly string[] | undefined;
   /** The node of the query's session: it gets the query unless it is out of use; while it drains, too. */
   readonly pinned?: string | undefined;
@@ -18,7 +18,7 @@ export interface Restrictions {
   readonly isStrict?: boolean | undefined;
   /** The query's session. It is hashed to an endpoint unless `pinned` can take the query. */
   readonly newSession?: string | undefined;
-  /** Its text: adaptive learns what it costs at each node. */
+  /** Its SQL statement: adaptive learns what it costs at each node. */
   readonly statement?: string | undefined;
 }
 
@@ -32,7 +32,7 @@ export type BalancerInput =
   | { readonly type: 'SET_PATHS'; readonly qualities: readonly (readonly [string, number | null])[] }
   | { readonly type: 'SET_STRATEGY'; readonly strategy: StrategyName }
   | ({ readonly type: 'PICK' } & QueryToRoute)
-  /** Says what a pick would choose. */
+  /** Reports what a pick would choose. */
   | ({ readonly type: 'EXPLAIN' } & QueryToRoute)
   | {
       readonly type: 'OUTCOME';
@@ -45,7 +45,7 @@ export type BalancerInput =
     }
   /** The response has begun, and the route stays open for as long as it lasts. */
   | { readonly type: 'STREAMING'; readonly route: number }
-  /** A request that may be sent to a second node has ended, or was given up. `isLate`: it took far longer than others. */
+  /** A request that may be hedged has ended, or was cancelled. `isLate`: it took far longer than other requests. */
   | {
       readonly type: 'LATENESS';
       readonly nodeId: string;

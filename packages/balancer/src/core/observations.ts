@@ -1,4 +1,4 @@
-/** Averages reports and latencies into the columns of the table. Values that are no sensible numbers are ignored. */
+/** Averages reports and latencies into the columns of the table. Values that are not plausible numbers are ignored. */
 import type { BalancerConfig } from '../config.ts';
 import type { LoadReport } from './endpoint.ts';
 import type { EndpointTable } from './endpoint-table.ts';
@@ -12,8 +12,8 @@ const latencyMaxMs = 3_600_000;
 const latencyMinMs = 0.01;
 
 /**
- * The most that one slow answer or one error counts for, as a multiple of the average. A single one says little about an endpoint; several in
- * a row multiply.
+ * The most that one slow response or one error counts for, as a multiple of the average. A single one says little about an endpoint;
+ * consecutive ones multiply.
  */
 const slowTimesMax = 10;
 const errorTimesMax = 5;
@@ -22,9 +22,9 @@ const errorTimesMax = 5;
 const outdatedAge = 0.25;
 const recoveredTimes = 2;
 
-/** Share of the newest answer in the share of late answers. */
+/** The weight of the newest response in the fraction of late responses. */
 const lateAlpha = 0.02;
-/** Large requests make fewer answers late than this. With more, an answer that takes long probably hangs. */
+/** Large requests make a smaller fraction of responses late than this. Above it, a slow request probably hangs. */
 const usualLateShare = 0.05;
 
 export const isLatency = (latencyMs: number | undefined): latencyMs is number =>
@@ -37,8 +37,8 @@ const averaged = (before: number, sample: number, share: number): number =>
   Number.isNaN(before) ? sample : before + share * (sample - before);
 
 /**
- * Adds a report to the averages. @returns false when none of its figures was usable.
- * @param isAnswer the report came with an answer, so that its length of the queue is current.
+ * Adds a report to the averages. @returns false when none of its values was usable.
+ * @param isAnswer the report came with a response, so that its queue depth is current.
  */
 export function observeLoad(
   { columns }: EndpointTable,
@@ -80,8 +80,8 @@ export function observeLoad(
 }
 
 /**
- * Counts an answer as late or in time.
- * @param isLate it took far longer than the answers of all nodes.
+ * Counts a response as late or on time.
+ * @param isLate it took far longer than the responses of all nodes.
  */
 export function observeLateness(
   table: EndpointTable,
@@ -107,7 +107,7 @@ export function observeLateness(
   lateAtMs[place] = nowMs;
 }
 
-/** The share of late answers of an endpoint that often hangs; 0 for any other. */
+/** The fraction of late responses of an endpoint that often hangs; 0 for any other. */
 export function hangingShare(
   { columns }: EndpointTable,
   place: number,
@@ -133,13 +133,13 @@ export function observeLatency(
   const before = columns.latencyMs[place] as number;
   const mostMs = (isError ? errorTimesMax : slowTimesMax) * before;
   const age = (nowMs - (columns.latencyAtMs[place] as number)) / latencyMemoryMs;
-  // A slow endpoint is retried only when its average has faded. If the average came back in full, it would take
-  // minutes of such retries to notice a recovery.
+  // A slow endpoint is retried only when its average has decayed. If the average came back in full, it would take minutes of such
+  // retries to notice a recovery.
   if (!isError && age >= outdatedAge && sample * recoveredTimes < before)
     columns.latencyMs[place] = sample * (before / sample) ** Math.exp(-age);
   else if (!Number.isNaN(before))
     columns.latencyMs[place] = averaged(before, Math.min(sample, mostMs), latencyAlpha);
-  // Errors say nothing of how fast an endpoint answers.
+  // Errors say nothing about how fast an endpoint responds.
   else if (!isError) {
     columns.latencyMs[place] = sample;
     // This may be the first known latency of all endpoints.

@@ -4,17 +4,18 @@
  */
 
 /**
- * A route is identified by its place and by how often that place has been used, so that a late report cannot hit the next route in the same
- * place. The holder of a route has the two as small integers, which need no memory of their own; traces have them as one number, the id.
+ * A route is identified by its slot (`place`) and by how often that slot has been used, so that a late report cannot hit the next
+ * route in the same slot. A route handle has the two as small integers, which need no heap allocation; traces have them as one
+ * number, the id.
  */
-const placeSpan = 0x10_0000;
-/** After so many uses the count begins again: no report comes that late. */
+const slotSpan = 0x10_0000;
+/** After this many uses the count wraps around: no report comes that late. */
 const usesMax = 0x3fff_ffff;
 const none = -1;
 
-export const placeIn = (id: number): number => id % placeSpan;
-export const usesIn = (id: number): number => Math.floor(id / placeSpan);
-export const routeId = (place: number, uses: number): number => uses * placeSpan + place;
+export const placeIn = (id: number): number => id % slotSpan;
+export const usesIn = (id: number): number => Math.floor(id / slotSpan);
+export const routeId = (place: number, uses: number): number => uses * slotSpan + place;
 
 type Columns = Readonly<ReturnType<typeof makeColumns>>;
 
@@ -22,21 +23,21 @@ const makeColumns = (size: number) => ({
   endpoint: new Int32Array(size).fill(none),
   openedAtMs: new Float64Array(size),
   uses: new Int32Array(size),
-  /** The next older and younger route; of a free place, `younger` is the next free one. */
+  /** The next older and younger route; for a free slot, `younger` is the next free one. */
   older: new Int32Array(size),
   younger: new Int32Array(size),
-  /** The number of its statement, 0 = none, who chose the endpoint, and how long the answer should take. */
+  /** The number of its statement (0 = none), the policy that chose the endpoint, and the expected latency. */
   statement: new Int32Array(size),
   side: new Int32Array(size),
   expectedMs: new Float64Array(size),
-  /** The use of this place that was last marked as a stream. */
+  /** The use of this slot that was last marked as a stream. */
   streamedUse: new Int32Array(size),
 });
 
 export class OpenRoutes {
   #columns = makeColumns(64);
   #size = 0;
-  /** Number of places that were ever used. */
+  /** Number of slots that were ever used. */
   #used = 0;
   #free = none;
   #oldest = none;
@@ -46,9 +47,9 @@ export class OpenRoutes {
     return this.#size;
   }
 
-  /** @returns its place. */
+  /** @returns its slot. */
   open(endpoint: number, nowMs: number, statement: number, side: number, expectedMs: number): number {
-    const place = this.#takePlace();
+    const place = this.#takeSlot();
     const { uses } = this.#columns;
     this.#columns.statement[place] = statement;
     this.#columns.side[place] = side;
@@ -61,12 +62,12 @@ export class OpenRoutes {
     return place;
   }
 
-  /** How often this place has been used. */
+  /** How often this slot has been used. */
   usesOf(place: number): number {
     return this.#columns.uses[place] as number;
   }
 
-  /** The endpoint of an open route; -1 when it was closed before, or never was. */
+  /** The endpoint of an open route; -1 if it is closed or never existed. */
   endpointOf(place: number, uses: number): number {
     if (this.#columns.uses[place] !== uses) return none;
     return this.#columns.endpoint[place] as number;
@@ -114,7 +115,7 @@ export class OpenRoutes {
     this.#size--;
   }
 
-  /** The place of the oldest; -1 = none is open. */
+  /** The slot of the oldest route; -1 = none is open. */
   oldest(): number {
     return this.#oldest;
   }
@@ -164,7 +165,7 @@ export class OpenRoutes {
     else older[after] = before;
   }
 
-  #takePlace(): number {
+  #takeSlot(): number {
     if (this.#free !== none) {
       const place = this.#free;
       this.#free = this.#columns.younger[place] as number;
@@ -185,10 +186,10 @@ export class OpenRoutes {
   }
 }
 
-/** A column is missing in what an earlier version wrote. */
+/** Checkpoints of an earlier version lack a column. */
 export interface OpenRoutesCheckpoint extends Partial<Record<keyof Columns, readonly number[]>> {
   readonly size: number;
-  /** First free place, oldest, youngest. */
+  /** First free slot, oldest, youngest. */
   readonly ends: readonly [free: number, oldest: number, youngest: number];
   readonly uses: readonly number[];
 }

@@ -1,16 +1,17 @@
 /**
- * Finds endpoints that fail, or are slow, far more often than the others. Errors in a row show a node that is down. A node that fails every
- * third query, or hangs on every fifth, shows only by comparison (Envoy's outlier detection by success rate).
+ * Outlier detection: finds endpoints that fail, or are slow, far more often than the rest. Consecutive errors reveal a node that is
+ * down. A node that fails every third query, or hangs on every fifth, shows only by comparison (Envoy's outlier detection by success
+ * rate).
  *
- * Endpoints are compared with the median: in a small pool, one bad endpoint would move the mean. Latencies are compared within the same
- * distance: another datacenter is not slow but far.
+ * Endpoints are compared with the median: in a small pool, one bad endpoint would move the mean. Latencies are compared within the
+ * same distance: another datacenter is not slow but far.
  */
 import type { BalancerConfig } from '../config.ts';
 import type { EjectionCause } from './endpoint.machine.ts';
 import { type EndpointTable, healthyMode } from './endpoint-table.ts';
 
-/** An endpoint with fewer answers in an interval is not judged. */
-const answersMin = 20;
+/** An endpoint with fewer responses in an interval is not evaluated. */
+const responsesMin = 20;
 const endpointsMin = 3;
 /** Smaller differences do not matter to callers. */
 const slowerByMinMs = 20;
@@ -27,13 +28,13 @@ export interface Outlier {
   readonly cause: EjectionCause;
 }
 
-/** Judges the answers since the last call, and forgets them. */
+/** Evaluates the responses since the last call, and resets their counts. */
 export function takeOutliers(table: EndpointTable, { ejection }: BalancerConfig): readonly Outlier[] {
   const { answers, errors, latencySumMs, mode, tier } = table.columns;
   const judged: Figures[] = [];
   for (const place of table.places()) {
     const count = answers[place] as number;
-    if (count >= answersMin && mode[place] === healthyMode)
+    if (count >= responsesMin && mode[place] === healthyMode)
       judged.push({
         place,
         tier: tier[place] as number,

@@ -1,19 +1,19 @@
 /**
- * What statements cost, learned from the answers that this router gets: each by its text, at all nodes and at each of them.
+ * Statement costs, learned from the responses that this router gets: per SQL statement, across all nodes and for each node.
  *
- * `adaptive` treats all queries alike. So it sends a heavy one to a node that lacks the index for it, and light ones behind heavy ones. With the
- * text of a statement, the cost of a node is a time:
+ * `adaptive` treats all queries alike. So it sends a heavy one to a node that lacks the index for it, and queues light ones behind
+ * heavy ones. Given the statement, the cost of a node is a time:
  *
  *     cost = spreading + run + wait
  *
  * - `spreading` is adaptive's own cost, as a multiple of the mean time of all statements.
- * - `run` is the mean time of the text, times how much longer this node takes for it than others. Single runs differ a lot, so few answers
- *   count little. With a test of significance instead, the gain from indexes was half as large.
- * - `wait`: how many requests waited at the node, and how much busier than usual it was at its last answer. The heavier the statements, the longer
- *   that stays true.
+ * - `run` is the mean time of the statement, times how much longer this node takes for it than other nodes. Single runs vary a lot,
+ *   so a few samples count little. With a significance test instead, the gain from indexes was half as large.
+ * - `wait`: how many requests were queued at the node, and how much busier than usual it was at its last response. The heavier the
+ *   statements, the longer that stays true.
  *
- * Rejected: the work that this router itself has sent to a node. It is a tenth of what ten routers send, and made no difference. `bench balancer`
- * has the scenarios.
+ * Rejected: the work that this router itself has sent to a node. It is a tenth of what ten routers send, and made no difference.
+ * `bench balancer` has the scenarios.
  */
 import type { CheckpointOf } from '@cluster/core';
 import type { EndpointTable } from './endpoint-table.ts';
@@ -21,40 +21,40 @@ import type { CostTerms } from './explanation.ts';
 import { faded } from './observations.ts';
 import type { PickView, PlaceList } from './strategy.ts';
 
-/** Statements that are remembered, and the longest text of one. Others cost what the average one costs. */
+/** The number of remembered statements, and their maximum length. Other statements cost what the average one costs. */
 const statementsMax = 1000;
 const textLengthMax = 4000;
 
-/** Share of the newest answer in the mean of its text, and in that of all. The first answers count evenly. */
+/** The weight of the newest response in the mean of its statement, and in that of all. The first responses are weighted equally. */
 const textAlpha = 0.05;
 const allAlpha = 0.005;
-/** Answers of a text at a node that count; the others are forgotten. */
-const answersMax = 20;
-/** With so many answers, a difference between nodes counts half. */
-const answersHalf = 8;
-/** After so long without an answer, twice as many are needed: a node that lacked an index may have one now. */
+/** The number of responses that count per statement and node; the rest are forgotten. */
+const responsesMax = 20;
+/** With this many responses, a difference between nodes counts half. */
+const responsesHalf = 8;
+/** After this long without a response, twice as many are needed: a node that lacked an index may have one now. */
 const memoryMs = 60_000;
 const heavyTimes = 4;
-/** Answers before a text is judged, and before any is. */
-const answersMin = 3;
-const allAnswersMin = 100;
+/** Responses needed before a statement is evaluated, and before any statement is. */
+const responsesMin = 3;
+const allResponsesMin = 100;
 /**
- * What each request costs that waits at a node, or is under way there beyond the usual number: a multiple of the mean time, and of that of the
- * statement, since heavy ones also delay those that come after them.
+ * The cost of each request that is queued at a node, or in flight there beyond the usual number: a multiple of the mean time, and of
+ * the statement's own, since heavy ones also delay those that come after them.
  */
 const waitShare = { mean: 2, own: 0.1 };
-/** How long a report stays news, as a multiple of the time for which a statement found at a node still runs. */
-const newsShare = 0.5;
+/** How long a report stays fresh, as a multiple of the remaining run time of a statement found at a node. */
+const freshShare = 0.5;
 
 interface Statement {
   readonly text: string;
-  /** Since others were last forgotten. */
+  /** Since the last eviction sweep. */
   isUsed: boolean;
   answers: number;
   meanMs: number;
   /** Mean of the logarithm. */
   logMs: number;
-  /** The same by the place of the node. */
+  /** The same by node slot. */
   readonly nodeAnswers: number[];
   readonly nodeLogMs: number[];
   readonly nodeAtMs: number[];
@@ -71,7 +71,7 @@ export class StatementCosts {
   #terms = makeTerms(16);
   #statements: Statement[] = [];
   readonly #numbers = new Map<string, number>();
-  /** The next one to be forgotten, unless it was used. */
+  /** The clock hand: the next statement to be evicted, unless it was used. */
   #hand = 0;
   #all = { answers: 0, meanMs: 0, squareMs: 0 };
 
@@ -83,7 +83,7 @@ export class StatementCosts {
       return known;
     }
     if (text.length > textLengthMax) return 0;
-    const at = this.#statements.length < statementsMax ? this.#statements.length : this.#forgetOne();
+    const at = this.#statements.length < statementsMax ? this.#statements.length : this.#evictOne();
     this.#statements[at] = {
       text,
       isUsed: false,
@@ -100,11 +100,11 @@ export class StatementCosts {
 
   /** Whether enough is known to weigh a statement. */
   knows(number: number): boolean {
-    if (number === 0 || this.#all.answers < allAnswersMin) return false;
-    return (this.#statements[number - 1] as Statement).answers >= answersMin;
+    if (number === 0 || this.#all.answers < allResponsesMin) return false;
+    return (this.#statements[number - 1] as Statement).answers >= responsesMin;
   }
 
-  /** Whether the statement takes so much longer than the average one that its answers say little of their node. */
+  /** Whether the statement takes so much longer than the average one that its latency says little about the node. */
   isHeavy(text: string): boolean {
     const number = this.#numbers.get(text) ?? 0;
     return this.knows(number) && this.weightOf(number) > heavyTimes;
@@ -119,7 +119,7 @@ export class StatementCosts {
     return (this.#statements[number - 1] as Statement).meanMs;
   }
 
-  /** How long the answer of a candidate should take, by the costs of the last pick. Far too much where reports make no sense. */
+  /** The expected latency of a candidate, by the costs of the last pick. Far too high if reports are invalid. */
   expectedMs(candidate: number): number {
     return (this.#terms.runMs[candidate] as number) + Math.abs(this.#terms.waitMs[candidate] as number);
   }
@@ -146,7 +146,7 @@ export class StatementCosts {
     if (queueDepth !== 0) return;
     while (nodeAnswers.length <= place)
       for (const column of [nodeAnswers, nodeLogMs, nodeAtMs]) column.push(0);
-    const answers = Math.min(answersMax, (nodeAnswers[place] as number) + 1);
+    const answers = Math.min(responsesMax, (nodeAnswers[place] as number) + 1);
     nodeAnswers[place] = answers;
     nodeLogMs[place] = (nodeLogMs[place] as number) + (log - (nodeLogMs[place] as number)) / answers;
     nodeAtMs[place] = nowMs;
@@ -169,14 +169,14 @@ export class StatementCosts {
     const { spreadingMs, runMs, waitMs } = this.#terms;
     let leastFactor = Infinity;
     for (let i = 0; i < count; i++) leastFactor = Math.min(leastFactor, factor[list[i] as number] as number);
-    const newsMs = (newsShare * squareMs) / meanMs;
+    const newsMs = (freshShare * squareMs) / meanMs;
     const requestMs = waitShare.mean * meanMs + waitShare.own * statement.meanMs;
     for (let i = 0; i < count; i++) {
       const place = list[i] as number;
       const answers = nodeAnswers[place] ?? 0;
       let times = 1;
       if (answers > 0) {
-        const half = answersHalf * (1 + (nowMs - (nodeAtMs[place] as number)) / memoryMs);
+        const half = responsesHalf * (1 + (nowMs - (nodeAtMs[place] as number)) / memoryMs);
         times = Math.exp((((nodeLogMs[place] as number) - statement.logMs) * answers) / (answers + half));
       }
       const reportedMs = queueAtMs[place] as number;
@@ -199,14 +199,14 @@ export class StatementCosts {
     };
   }
 
-  /** Forgets a node, whose place another one may get. */
+  /** Forgets a node, whose slot may be reused. */
   forgetNode(place: number): void {
     for (const { nodeAnswers, nodeLogMs } of this.#statements)
       if (place < nodeAnswers.length) nodeAnswers[place] = nodeLogMs[place] = 0;
   }
 
-  /** Forgets a statement that was not used since the last round. @returns its place. */
-  #forgetOne(): number {
+  /** Evicts a statement that was not used since the last sweep. @returns its slot. */
+  #evictOne(): number {
     for (;;) {
       const at = this.#hand;
       this.#hand = (at + 1) % statementsMax;

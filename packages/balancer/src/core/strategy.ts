@@ -8,7 +8,7 @@ export interface PickView {
   readonly nowMs: number;
   /** Routers that share the endpoints, this one included. */
   readonly routers: number;
-  /** Requests of this router that are not answered yet, at all endpoints. Default 0. */
+  /** This router's requests in flight, at all endpoints. Default 0. */
   readonly inFlight?: number;
   /** A uniform integer in [0, bound), from the seeded generator. */
   below(bound: number): number;
@@ -16,7 +16,7 @@ export interface PickView {
   nextTurn(): number;
 }
 
-/** A list of endpoints, by their places in the table: the first `count` items of `list`. Reused from pick to pick. */
+/** A list of endpoints, by their slots in the table: the first `count` items of `list`. Reused from pick to pick. */
 export class PlaceList {
   list = new Int32Array(16);
   count = 0;

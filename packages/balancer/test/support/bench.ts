@@ -57,7 +57,7 @@ export function workbench(
   };
 }
 
-/** How many of `count` picks each node gets when every query ends at once. */
+/** How many of `count` picks each node gets when every query ends immediately. */
 export function distribution(balancer: Balancer, count: number, request = {}): Record<string, number> {
   const counts: Record<string, number> = {};
   for (let i = 0; i < count; i++) {

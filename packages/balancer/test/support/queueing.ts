@@ -1,6 +1,6 @@
 /**
- * A pool of servers in virtual time: each has four workers and a queue, routers send to it open-loop (Poisson), service times
- * are lognormal with a mean of 10 ms. Every answer carries the server's load. One seed gives one run.
+ * A pool of servers in virtual time: each has four workers and a queue, routers send to it open-loop (Poisson), service times are
+ * lognormal with a mean of 10 ms. Every response carries the server's load. One seed gives one run.
  */
 import { Prng } from '@cluster/core';
 import { Balancer, type BalancerConfigInput, type Route } from '../../src/index.ts';
@@ -15,7 +15,7 @@ export interface Scenario {
   readonly config: BalancerConfigInput;
   /** Speed of a server by index; default 1. */
   readonly speedOf?: (server: number) => number;
-  /** A server that answers every query with an error at once. */
+  /** A server that fails every query immediately. */
   readonly failing?: number;
   /** From which query on it fails; default from the first. */
   readonly failingFrom?: number;

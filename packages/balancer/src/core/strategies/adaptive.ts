@@ -1,30 +1,30 @@
 /**
- * Adaptive: weigh queue, latency, utilisation and distance by 30/30/20/20, and take the lowest. Distance is that to the data first, then that of the
- * network.
+ * Adaptive: weights queue depth, latency, utilisation and distance by 30/30/20/20, and picks the lowest cost. Distance is data
+ * locality first, then network distance.
  *
- * The formula usually given for this is a weighted sum of gossiped metrics, smallest wins. It is wrong twice. Gossip is old:
- * between two rounds every router sends everything to the node that looked best a moment ago, and the queue that builds there
- * is seen when it is too late; simulated at 70 % load, that costs a p99 of seconds where two random choices have 52 ms. And
- * a sum of milliseconds, counts and ratios is ruled by whichever has the largest unit, so each needs a normalisation, which
- * a single outlier spoils. Here:
+ * The formula usually given for this is a weighted sum of gossiped metrics, smallest wins. It has two flaws. Gossip is stale:
+ * between two rounds every router sends everything to the node that looked best a moment ago, and the queue that builds there is
+ * seen too late; simulated at 70 % load, that costs a p99 of seconds where two random choices have 52 ms. And a sum of milliseconds,
+ * counts and ratios is dominated by whichever has the largest unit, so each needs a normalisation, which a single outlier spoils.
+ * Here:
  *
  * - The weights are exponents: cost = queue^(0.3 k) × latency^0.3 × busyness^0.2 × distance^0.2, a weighted geometric mean. Only
- *   ratios count, so there is nothing to normalise. k = 3 makes a long queue repel more than in proportion, as C3 has it.
- * - The queue is what this router has in flight there, times the number of routers (others do likewise, as C3 assumes), and a part of
- *   what the endpoint reports with its answers.
- * - A report is news for some milliseconds. After that the average of the reports is the better guess, and the estimate drifts back
+ *   ratios count, so there is nothing to normalise. k = 3 penalises a long queue more than proportionally, as in C3.
+ * - The queue is what this router has in flight there, times the number of routers (other routers do likewise, as C3 assumes), and a
+ *   part of what the endpoint reports with its responses.
+ * - A report is fresh for some milliseconds. After that the average of the reports is the better guess, and the estimate decays back
  *   to it. So the routers do not all send to the node that was idle a moment ago.
- * - Gossip counts only for an endpoint that has not answered this router yet. All routers get the same, and even well averaged it
- *   would lead them all to one node: 50 nodes had three times the p99 with it.
- * - Busyness is 1 / (3 - utilisation): it decides between nodes that are otherwise alike. Taken as it is, utilisation draws queries to nodes that
- *   are idle because they are slow.
- * - An error counts as a slow answer, so that failing fast does not attract traffic before the endpoint is ejected. One answer, however slow,
- *   at most doubles the average.
- * - An unknown or outdated figure counts as the best known one: a node that was slow long ago is tried again.
- * - While there is little to do, endpoints take turns. Otherwise the one with the shortest latency would get all queries, if only by a hair,
- *   and the others would get too few to be judged.
+ * - Gossip counts only for an endpoint that has not responded to this router yet. All routers get the same gossip, and even well
+ *   averaged it would herd them all to one node: 50 nodes had three times the p99 with it.
+ * - Busyness is 1 / (3 - utilisation): it decides between nodes that are otherwise alike. Raw utilisation draws queries to nodes
+ *   that are idle because they are slow.
+ * - An error counts as a slow response, so that failing fast does not attract traffic before the endpoint is ejected. One response,
+ *   however slow, at most doubles the average.
+ * - An unknown or stale statistic counts as the best known one: a node that was slow long ago is retried.
+ * - At low load, picks rotate among the endpoints. Otherwise the one with the lowest latency would get all queries, however small
+ *   its advantage, and the rest would get too few to be measured.
  *
- * `bench balancer` has it beside its rivals. The literal sum on fresh inputs also works, with more to tune;
+ * `bench balancer` compares it with the alternatives. The literal sum on fresh inputs also works, with more to tune;
  * power-of-two-choices alone fails when one partition is hot.
  */
 import type { BalancerConfig } from '../../config.ts';
@@ -33,29 +33,30 @@ import { faded, hangingShare } from '../observations.ts';
 import type { PickView, Strategy } from '../strategy.ts';
 
 /**
- * The share of a reported queue that counts. The queue includes this router's own requests, which are counted already: the more routers
- * there are, the larger is the part of others. The share stays below one half, because an endpoint serves several requests at once.
+ * The fraction of a reported queue that counts. The queue includes this router's own requests, which are counted already: the more
+ * routers there are, the larger is the other routers' part. The fraction stays below one half, because an endpoint serves several
+ * requests concurrently.
  */
 const queueShareOf = (routers: number): number => Math.max(0.05, (0.5 * routers) / (routers + 25) - 0.1);
 /**
- * A report is current for about this time, because the queue of a busy node changes within a few service times. After `newsMaxMs` only the
- * average counts.
+ * A report is fresh for about this time, because the queue of a busy node changes within a few service times. After `freshMaxMs`
+ * only the average counts.
  */
-const newsMs = 20;
-const newsMaxMs = 20 * newsMs;
+const freshMs = 20;
+const freshMaxMs = 20 * freshMs;
 const busynessAt = (utilization: number): number => 1 / (3 - utilization);
 /** Factor on the cost of an endpoint that has just been added. */
 const coldCost = 4;
 // At this weight the configured distance costs are the factors in the score.
 const distanceWeightDefault = 0.2;
 /**
- * A node whose answers often hang counts as if so many further requests waited there, times the share of its answers that hang. A factor on
- * the cost instead would also keep queries from it when the other nodes are overloaded.
+ * A node whose requests often hang counts as if this many further requests were queued there, times the fraction of its requests
+ * that hang. A factor on the cost instead would also keep queries from it when the other nodes are overloaded.
  */
 const hangingRequests = 50;
 /** How much longer the queue of the endpoint that was chosen last seems, while nothing is in flight. Over the next picks this passes. */
 const turnCost = 0.4;
-/** Figures that fade over seconds are computed again after this time. */
+/** Statistics that decay over seconds are recomputed after this time. */
 const refreshMs = 100;
 
 /**
@@ -70,9 +71,12 @@ const otherDataRequests = 8;
 const queueExponentOf = ({ weights, queueExponent }: BalancerConfig): number =>
   weights.connections * queueExponent;
 
-/** Computes the part of an endpoint's cost that stays the same from pick to pick. Call it when a figure of the endpoint has changed. */
+/**
+ * Computes the part of an endpoint's cost that stays the same from pick to pick. Call it when a statistic of the endpoint has
+ * changed.
+ */
 export function derive(table: EndpointTable, place: number, { config, nowMs, routers }: PickView): void {
-  // Called with every answer, so it must not create functions.
+  // Called for every response, so it must not create closures.
   const { columns, best } = table;
   const { weights, loadMemoryMs, latencyMemoryMs } = config;
   const isGossip = columns.isGossip[place] === 1;
@@ -93,7 +97,7 @@ export function derive(table: EndpointTable, place: number, { config, nowMs, rou
   const averageLog = Number.isNaN(knownMs)
     ? bestLog + Math.LN2 * (columns.errorStreak[place] as number)
     : Math.log(knownMs);
-  // The logarithm fades, so that an endpoint is tried again after seconds, however slow it was.
+  // The logarithm decays, so that an endpoint is retried after seconds, however slow it was.
   const latencyLog = faded(averageLog, latencyAtMs, bestLog, latencyMemoryMs, nowMs);
   const tier = columns.tier[place] as number;
   const nearness = tier === 2 ? config.otherDatacenterCost : tier === 1 ? config.otherRackCost : 1;
@@ -108,7 +112,7 @@ export function derive(table: EndpointTable, place: number, { config, nowMs, rou
   columns.factor[place] = holdBack * Math.exp(logCost / (queueExponentOf(config) || 1));
 }
 
-/** Finds the best known figures, which replace unknown ones, and computes the costs of all endpoints anew. */
+/** Finds the best known statistics, which replace unknown ones, and recomputes the costs of all endpoints. */
 function deriveAll(table: EndpointTable, view: PickView): void {
   const { columns, best } = table;
   let [queue, latencyMs, utilization] = [Infinity, Infinity, Infinity];
@@ -144,8 +148,8 @@ export const adaptive: Strategy = {
       const ownTurn = turn[place] as number;
       if (turnsCount > 0 && ownTurn > 0) length += turnsCount / (count + lastTurn - ownTurn);
       const ageMs = nowMs - (queueAtMs[place] as number);
-      if (ageMs < newsMaxMs) {
-        const freshness = newsMs / (newsMs + ageMs);
+      if (ageMs < freshMaxMs) {
+        const freshness = freshMs / (freshMs + ageMs);
         length += queueShare * (queueNews[place] as number) * freshness * freshness;
       }
       costs[i] = queueCounts ? length * (factor[place] as number) : (factor[place] as number);
