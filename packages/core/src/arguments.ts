@@ -1,6 +1,6 @@
 /**
- * Arguments of public calls are checked before anything happens. A wrong one is a typed error that names the argument, its value and
- * what it may be.
+ * Arguments of public calls are validated before any side effect. An invalid one is a typed error that names the argument, its value
+ * and the allowed values.
  */
 import * as z from 'zod';
 import { ClusterError } from './errors.ts';
@@ -10,10 +10,10 @@ import { closestName } from './suggestion.ts';
 const advice = 'Correct the named argument; nothing has changed.';
 
 /**
- * Makes the error of a frequent call, which checks its arguments without a schema.
+ * Creates the error of a hot-path call, which validates its arguments without a schema.
  * @param code the package's, e.g. `SWIM_ARGUMENT_INVALID`.
  * @param problem begins with the argument's name: `sendEvent(name) must be a string`.
- * @param instead what to do about it, where that can be said.
+ * @param instead advice, if there is any.
  */
 export function argumentError(
   code: string,
@@ -27,9 +27,9 @@ export function argumentError(
 }
 
 /**
- * Makes a package's check of arguments.
+ * Creates a package's argument validator.
  * @param code the package's, e.g. `SWIM_ARGUMENT_INVALID`.
- * @returns gives back the value as the schema leaves it, or throws; `name` is the call with its argument, `sendEvent(name)`.
+ * @returns a function that returns the parsed value, or throws; `name` is the call with its argument, `sendEvent(name)`.
  */
 export const argumentCheck =
   (code: string) =>

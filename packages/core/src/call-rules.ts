@@ -1,13 +1,13 @@
 /**
- * Rules for the arguments of frequent calls. A schema would take microseconds for each argument. A rule only tests the
- * value, and the text of an error is built only when the value is wrong.
+ * Validation rules for the arguments of hot-path calls. A schema would take microseconds for each argument. A rule only tests the
+ * value, and the error message is built only when the value is invalid.
  */
 import { argumentError, isSignal } from './arguments.ts';
 import type { ClusterError } from './errors.ts';
 import { either, unknownName } from './input-problems.ts';
 import { closestName } from './suggestion.ts';
 
-/** What an argument may be, and how to say so. */
+/** The valid values of an argument, and their description. */
 export interface ValueRule {
   readonly accepts: (value: unknown) => boolean;
   /** What the value may be, as the words after "must be". */
@@ -76,12 +76,12 @@ export interface CallRuleTables {
   readonly options: Readonly<Record<string, OptionRules>>;
 }
 
-/** Checks the arguments of a package's calls before anything happens. */
+/** Validates the arguments of a package's calls before any side effect. */
 export class CallChecks<T extends CallRuleTables> {
   readonly #code: string;
   readonly #arguments: OptionRules;
   readonly #options: Readonly<Record<string, OptionRules>>;
-  /** The options of all calls. Programs pass one object to several calls, so an option of another call is no mistake. */
+  /** The options of all calls. Programs pass one object to several calls, so an option of another call is not an error. */
   readonly #optionNames: ReadonlySet<string>;
 
   /** @param code the package's, e.g. `SWIM_ARGUMENT_INVALID`. */
@@ -93,7 +93,7 @@ export class CallChecks<T extends CallRuleTables> {
   }
 
   /**
-   * The first mistake, or null.
+   * The first validation error, or null.
    * @param call the name of the call, as in the table of options.
    * @param values the arguments by their names.
    */
@@ -107,10 +107,10 @@ export class CallChecks<T extends CallRuleTables> {
       const value: unknown = values[name];
       if (rule !== undefined && !rule.accepts(value)) return this.#refuse(`${call}(${name})`, value, rule);
     }
-    return options === undefined ? null : this.#optionMistake(call, options);
+    return options === undefined ? null : this.#optionError(call, options);
   }
 
-  /** @throws ClusterError of the package's code for the first mistake. */
+  /** @throws ClusterError with the package's code for the first invalid argument. */
   check(
     call: string,
     values: Readonly<Partial<Record<keyof T['arguments'], unknown>>>,
@@ -120,8 +120,8 @@ export class CallChecks<T extends CallRuleTables> {
     if (mistake !== null) throw mistake;
   }
 
-  /** An unknown name that looks like a mistyped option is a mistake; any other unknown name is ignored. */
-  #optionMistake(call: string, options: object): ClusterError | null {
+  /** An unknown name that looks like a misspelled option is an error; any other unknown name is ignored. */
+  #optionError(call: string, options: object): ClusterError | null {
     // Values that were given in place of the options would be ignored.
     const isList = Array.isArray(options) && options.length > 0;
     if (typeof options !== 'object' || options === null || isList)

@@ -45,7 +45,7 @@ const verbs = {
  * @returns a sentence that names the missing permission and its setting; null if the operation is allowed.
  */
 export function missingRight(clients: Clients | undefined, name: string, wish: ClientWish): string | null {
-  // Before there were rules, only nodes could follow the changes.
+  // Before there were rules, only nodes could read the change feed.
   if (clients === undefined)
     return wish.to === 'changes'
       ? `The client ${name} may not ${verbs.changes}: \`clients\` does not grant that permission.`
@@ -57,7 +57,7 @@ export function missingRight(clients: Clients | undefined, name: string, wish: C
   return `The client ${name} may not ${what}: ${why}.`;
 }
 
-/** The database that a client uses where it names none: `main`, or else the first that it may use. */
+/** A client's default database: `main`, or else the first that it may use. */
 export function usualDatabase(clients: Clients | undefined, name: string): string {
   const { databases = [] } = clients?.[Object.hasOwn(clients, name) ? name : '*'] ?? {};
   return databases.includes('main') ? 'main' : (databases[0] ?? 'main');

@@ -1,15 +1,15 @@
 /**
- * Checks whether the monotonic clock has counted all the time that has passed. On most systems it stands still while
- * the machine is suspended, and a virtual machine may be stopped without noticing. Then only the time of day goes on,
- * and the two clocks differ; they also differ when the time of day is set back. The only consequence is that a leader lease
- * or node lease is not used until it has been confirmed again.
+ * Checks whether the monotonic clock has counted all the time that has passed. On most systems it stops while the machine is
+ * suspended, and a virtual machine may be paused without noticing. Then only the wall clock advances, and the two clocks diverge;
+ * they also diverge when the wall clock is set back. The only consequence is that a leader lease or node lease is not used until it
+ * has been confirmed again.
  */
 import type { Clock, WallClock } from './ports.ts';
 
-/** Share of the span. Smaller differences are tolerated; a lease leaves room for two of them. */
+/** A fraction of the span. Smaller differences are tolerated; a lease has a margin of twice this. */
 const tolerance = 0.05;
 
-/** Compares the monotonic clock with the time of day. */
+/** Compares the monotonic clock with the wall clock. */
 export class ClockWatch {
   readonly #clock: Clock;
   readonly #wallClock: WallClock;

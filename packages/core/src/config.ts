@@ -13,8 +13,8 @@ export interface ConfigMeta {
 }
 
 /**
- * Frees schemas that nobody needs. Methods like `min` and `describe` return a copy of a schema that refers to the one before
- * it, and each takes some kilobytes of V8's heap.
+ * Frees unused schemas. Methods like `min` and `describe` return a copy of a schema that refers to the one before it, and each takes
+ * some kilobytes of V8's heap.
  */
 function dropPrevious(schema: z.ZodType): void {
   const texts = schema.meta();
@@ -34,8 +34,8 @@ function dropPrevious(schema: z.ZodType): void {
 export function parseConfig<S extends z.ZodType>(schema: S, input: unknown, code: string): z.output<S> {
   dropPrevious(schema);
   const checked = checkInput(schema, input, '', true);
-  // zod adds one key after the other. V8 turns such an object into a table when it has many, and each access takes several
-  // times as long. The copy is an ordinary object, which matters where messages are sent.
+  // zod adds the keys one by one. V8 switches such an object to dictionary mode when it has many, and each access takes several
+  // times as long. The copy has fast properties, which matters on the send path.
   if (checked.ok) return { ...(checked.value as object) } as z.output<S>;
   throw new ClusterError({
     code,

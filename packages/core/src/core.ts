@@ -14,7 +14,7 @@ export interface TimerInput {
   readonly timer: string;
 }
 
-/** Arming a timer that is already armed replaces it; cancelling one that is not is no error. */
+/** Arming a timer that is already armed replaces it; cancelling one that is not armed is not an error. */
 export type TimerEffect =
   | { readonly type: 'setTimer'; readonly timer: string; readonly delayMs: number }
   | { readonly type: 'cancelTimer'; readonly timer: string };
@@ -38,8 +38,8 @@ export interface ProtocolCore<I extends Typed, E extends Typed> {
   /** The whole state, such that `restore` in a fresh core of the same configuration behaves identically from here on. */
   checkpoint(): Uint8Array;
   /**
-   * About how many bytes a checkpoint takes at least. A core says it whose state may become large: making a large checkpoint
-   * takes so long that it is better not begun.
+   * The approximate minimum size of a checkpoint, in bytes. A core whose state may become large reports it, because a large
+   * checkpoint takes so long that it is better skipped.
    */
   readonly checkpointBytes?: number;
   restore(bytes: Uint8Array): void;

@@ -27,7 +27,10 @@ export class Deadline<Code extends string> {
   #signal: AbortSignal | (() => AbortSignal) | undefined;
   readonly #details: ErrorDetails;
 
-  /** @param signal a function is for a signal that is costly to make. It is called when the call first has to wait, and until then nothing has aborted. */
+  /**
+   * @param signal pass a function for a signal that is costly to create. It is called when the call first has to wait; until then
+   * the call counts as not aborted.
+   */
   constructor(
     fail: ErrorMaker<Code>,
     clock: Clock,

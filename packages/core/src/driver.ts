@@ -102,8 +102,8 @@ export class Driver<I extends Typed, E extends Typed> {
   }
 
   /**
-   * Continues from a checkpoint of the trace: restores the core and arms the timers it waited for. The clock has to continue
-   * the recorded time; a timer that is overdue by it fires at once.
+   * Continues from a checkpoint of the trace: restores the core and arms the timers it waited for. The clock has to continue the
+   * recorded time; an overdue timer fires immediately.
    */
   resume({ state, timers }: Pick<TraceCheckpoint, 'state' | 'timers'>): void {
     this.#cancelTimers();

@@ -1,7 +1,7 @@
 /** Many deadlines with one timer, because a timer for each of many short calls would cost more than the calls. */
 import type { Clock, TimerHandle } from './ports.ts';
 
-/** What waits for its time. */
+/** An item with a deadline. */
 export interface Due {
   readonly dueMs: number;
   /** Index in the list of waiting items. -1: the item does not wait. */
@@ -11,7 +11,7 @@ export interface Due {
 /** The minimum time between two searches grows with the number of items, so that searching takes less than a hundredth of the time. */
 const searchPauseMsPerItem = 0.001;
 /** How many due items are handled together. Handling them may take a while, so other work runs before the next ones. */
-const itemsAtOnce = 256;
+const itemsPerBatch = 256;
 
 /** Calls `onDue` with each item whose time has come, unless it was deleted before. */
 export class DueTimes<T extends Due> {
@@ -74,7 +74,7 @@ export class DueTimes<T extends Due> {
     const due: T[] = [];
     let nextMs = Infinity;
     for (const item of this.#items) {
-      if (item.dueMs <= nowMs && due.length < itemsAtOnce) due.push(item);
+      if (item.dueMs <= nowMs && due.length < itemsPerBatch) due.push(item);
       else if (item.dueMs < nextMs) nextMs = item.dueMs;
     }
     if (nextMs < Infinity) this.#arm(Math.max(nextMs, nowMs + this.#items.length * searchPauseMsPerItem));

@@ -40,7 +40,7 @@ export class ClusterError<Code extends string = string> extends Error {
 
   constructor(options: ClusterErrorOptions<Code>) {
     super(options.message, options.cause === undefined ? undefined : { cause: options.cause });
-    // As the calls of Node and of browsers name it when a signal ends them.
+    // The name that Node and browsers use for the error of an aborted call.
     this.name = options.code.endsWith('_ABORTED') ? 'AbortError' : 'ClusterError';
     this.code = options.code;
     this.fault = options.fault;

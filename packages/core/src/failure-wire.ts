@@ -13,7 +13,10 @@ export const failureSchema = z.strictObject({
   stateChanged: z.boolean(),
 });
 
-/** An error in a message. A database may quote a whole statement: texts that are too long are cut, or the answer itself would be refused. */
+/**
+ * An error in a message. A database may quote a whole statement, so long strings are truncated; otherwise the response itself would
+ * be rejected.
+ */
 export const failureOf = (error: ClusterError): z.output<typeof failureSchema> => ({
   code: error.code,
   fault: error.fault,

@@ -4,7 +4,7 @@ import { closestName } from './suggestion.ts';
 
 const shownCharactersMax = 60;
 
-/** A value in a few characters. */
+/** A short representation of a value. */
 export function showValue(value: unknown): string {
   if (typeof value === 'function') return 'a function';
   if (typeof value === 'bigint') return `${value}n`;
@@ -114,7 +114,7 @@ function unfoldUnions(issue: Issue): readonly Issue[] {
 const isSecret = (path: readonly PropertyKey[]): boolean =>
   path.some((name) => /key|secret|password|token/i.test(String(name)));
 
-/** ` (it is 7)`; empty where the message says that already. */
+/** ` (it is 7)`; empty if the message already includes the value. */
 function showInput({ code, path }: Issue, input: unknown): string {
   if (code === 'unrecognized_keys' || code === 'invalid_key' || isSecret(path)) return '';
   let value = input;
@@ -139,9 +139,9 @@ export type CheckedInput<T> =
   | { readonly ok: false; readonly problems: string; readonly cause: Error };
 
 /**
- * Checks a value with a schema, and gives back either the parsed value or all problems.
- * @param name of the value as a whole; empty: paths begin within it.
- * @param isUsedOnce leaves out the code that zod generates for a schema, which pays only if it runs often.
+ * Validates a value with a schema, and returns either the parsed value or all problems.
+ * @param name the name of the whole value; if empty, paths begin within it.
+ * @param isUsedOnce skips zod's code generation for the schema, which pays off only if it runs often.
  */
 export function checkInput<S extends z.ZodType>(
   schema: S,

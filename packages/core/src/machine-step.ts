@@ -42,7 +42,7 @@ export function report<M extends AnyStateMachine>(
   const { observer } = out;
   if (observer === null) return;
   const after = step.snapshot as AnyMachineSnapshot;
-  // A live node records every step, so what says nothing is not made anew. The stepper does not reuse a list that has something in it.
+  // A live node records every step, so empty values are shared instead of allocated. The stepper does not reuse a non-empty list.
   const record = {
     machine: machine.id,
     instance,

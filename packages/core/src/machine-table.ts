@@ -70,7 +70,7 @@ export class MachineTable<M extends AnyStateMachine, E extends Typed> {
 
   /**
    * @param id unique within its core, e.g. `member`; timers are named `<id>:<entity>/…`.
-   * @param codes of an owner that keeps them: it makes room for an entity before it is added here.
+   * @param codes for an owner that stores the state codes itself: it allocates an entity's slot before the entity is added here.
    */
   constructor(
     id: string,
@@ -139,9 +139,9 @@ export class MachineTable<M extends AnyStateMachine, E extends Typed> {
   /**
    * The states of its entities for the view of a core in a trace, such as `path n2: up`.
    *
-   * @param changed the machine steps of the input just handled: only their entities are in the answer, and those that are gone are null.
-   * Null: all entities are.
-   * @param view gets them.
+   * @param changed the machine steps of the input just handled: only their entities are included, and removed ones are null. Null:
+   * all entities are included.
+   * @param view receives them.
    */
   view(changed: readonly MachineStep[] | null, view = emptyView()): Record<string, unknown> {
     const { id } = this.#stepper.machine;

@@ -29,7 +29,7 @@ export class TimerTable {
       if (pending.owner === owner) this.cancel(pending.timer, out);
   }
 
-  /** Removes a fired timer; undefined for one that is another's, or was cancelled meanwhile. */
+  /** Removes a fired timer; undefined if it belongs to another owner, or was cancelled meanwhile. */
   take(timer: string): PendingTimer | undefined {
     const pending = this.#pending.get(timer);
     this.#pending.delete(timer);

@@ -167,7 +167,7 @@ function baseUnitOf(name: string): { readonly name: string; readonly factor: num
   return { name, factor: 1 };
 }
 
-/** Without the digits that only the multiplication has made. */
+/** Without the rounding noise of the multiplication. */
 const scaledText = (value: number, factor: number): string =>
   numberText(factor === 1 ? value : Number((value * factor).toPrecision(12)));
 

@@ -19,7 +19,7 @@ const tags: Readonly<Record<string, (inner: unknown) => unknown>> = {
   $plain: (inner) => decodeFields(inner as object),
 };
 
-/** The value as JSON has it; the same value where it needs no tag. A live node encodes checkpoints, so nothing is copied in vain. */
+/** The JSON form of the value; the same value if it needs no tag. A live node encodes checkpoints, so nothing is copied needlessly. */
 function encode(value: unknown): unknown {
   if (typeof value === 'string') return value;
   if (typeof value === 'bigint') return { $bigint: value.toString() };
@@ -52,7 +52,7 @@ function encodeItems(items: readonly unknown[]): readonly unknown[] {
 
 function encodeFields(value: object): object {
   const prototype: unknown = Object.getPrototypeOf(value);
-  // JSON would ask an object of a class for its `toJSON`.
+  // JSON would call `toJSON` on a class instance.
   const isPlain = prototype === Object.prototype || prototype === null;
   let copy: Record<string, unknown> | null = isPlain ? null : { ...value };
   for (const key of Object.keys(value)) {
@@ -81,7 +81,7 @@ const errorFields = ({
   retry,
 });
 
-/** Puts the values in place of their tags, in the value itself: a trace has hundreds of thousands of lines. */
+/** Replaces the tags with their values, in place: a trace has hundreds of thousands of lines. */
 function decode(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return decodeFields(value);

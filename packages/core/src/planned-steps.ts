@@ -85,7 +85,7 @@ export interface StepSink {
   cancelTimer(id: string): void;
 }
 
-/** Thrown in the middle of a step that has no plan after all: then xstate takes it. */
+/** Thrown in the middle of a step that turns out to have no plan: then xstate takes it. */
 const unplannable = new Error('not a planned step');
 const refuse = (): never => {
   throw unplannable;
@@ -304,7 +304,7 @@ function leafOf(nodes: readonly Node[]): Node {
   return nodes[0] as Node;
 }
 
-/** The states around a state, from the inside out. */
+/** The ancestors of a state, innermost first. */
 function ancestors(of: Node): Node[] {
   const found: Node[] = [];
   for (let node = of.parent; node !== undefined; node = node.parent) found.push(node);

@@ -1,6 +1,6 @@
 /**
- * The errors of the disk and network ports. Every implementation (real, in memory, simulated) uses these codes, so that
- * whoever handles `DISK_FULL` in a test handles it in production.
+ * The errors of the disk and network ports. Every implementation (real, in memory, simulated) uses these codes, so that code which
+ * handles `DISK_FULL` in a test also handles it in production.
  */
 import { ClusterError, type Fault, type Retry } from './errors.ts';
 

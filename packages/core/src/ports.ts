@@ -23,7 +23,7 @@ export interface Clock {
   setTimer(delayMs: number, fire: () => void): TimerHandle;
 }
 
-/** Time of day in milliseconds since the Unix epoch, for display and certificates. Protocols must not depend on it. */
+/** Wall-clock time in milliseconds since the Unix epoch, for display and certificates. Protocols must not depend on it. */
 export interface WallClock {
   nowMs(): number;
 }

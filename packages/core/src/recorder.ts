@@ -23,7 +23,7 @@ const packedInput = { type: 'PACKED' };
 export class RingRecorder implements TraceSink {
   readonly #capacity: number;
   readonly #bytesMax: number;
-  /** The record with number n is at n modulo the capacity, and so are its bytes and what is packed of it. */
+  /** Record number n is at n modulo the capacity, and so are its size and its packed form. */
   readonly #ring: (TraceEvent | undefined)[] = [];
   readonly #bytesOf: number[] = [];
   readonly #packed: (PackedStep | null)[] = [];
@@ -86,7 +86,8 @@ export class RingRecorder implements TraceSink {
   recordPacked(step: TraceStep, pack: PackStep): void {
     const packed = pack(step.input as never, step.effects as never, this.#keep);
     if (packed === null) return this.record(step);
-    // Emptied, not replaced: V8 makes steps in its old space, as most stay in the ring. Even a dead one would keep all its objects alive.
+    // Emptied, not replaced: V8 allocates steps in the old generation, as most stay in the ring. Even a dead one would keep all its
+    // objects alive.
     (step.effects as unknown[]).length = 0;
     this.#add(Object.assign(step, { input: packedInput }), packed, packed.bytes);
   }
@@ -145,7 +146,10 @@ const unpacked = (record: TraceEvent, packed: PackedStep | null | undefined): Tr
 
 const pageBytes = 1024 * 1024;
 
-/** The memory of packed steps. It is used again, because a buffer for each step would grow old in the ring, and cause full collections. */
+/**
+ * The memory of packed steps. It is reused, because a buffer for each step would be promoted to the old generation while in the
+ * ring, and cause major GCs.
+ */
 class Pages {
   /** The oldest first, each with the number of the last record that has bytes in it. */
   readonly #used: { readonly bytes: Uint8Array; length: number; last: number; isPinned?: true }[] = [];

@@ -1,6 +1,6 @@
 /**
- * What the packages above the protocols have in common in their errors. Their codes all begin with `MANAGER_`, because programs compare them,
- * and once these packages were one.
+ * The errors shared by the packages above the protocols. Their codes all begin with `MANAGER_`, because programs compare them, and
+ * these packages used to be one.
  */
 import { ClusterError, describeError, type Fault, type Retry } from './errors.ts';
 

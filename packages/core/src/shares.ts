@@ -1,6 +1,6 @@
 /**
- * Divides something limited among callers, without a setting for each: a caller may hold as much as is free (the dynamic thresholds of Choudhury and
- * Hahne, 1998). So one alone gets half, two get a third each, and something is left for the next one.
+ * Divides a limited resource among callers, without a setting for each: a caller may hold as much as is free (the dynamic thresholds
+ * of Choudhury and Hahne, 1998). So one alone gets half, two get a third each, and something is left for the next one.
  */
 export class Shares {
   readonly #max: number;
@@ -19,19 +19,19 @@ export class Shares {
     return this.#held.get(caller) ?? 0;
   }
 
-  /** Whether the caller may hold so much more. One that holds nothing gets what is free. */
+  /** Whether the caller may hold this much more. A caller that holds nothing gets what is free. */
   fits(caller: string, amount = 1): boolean {
     const free = this.#max - this.#total - amount;
     const held = this.of(caller);
     return free >= (held === 0 ? 0 : held + amount);
   }
 
-  /** Whether so much is free, whoever takes it. */
+  /** Whether this much is free, for any caller. */
   hasRoom(amount: number): boolean {
     return this.#total + amount <= this.#max;
   }
 
-  /** Takes it, whether or not it fits. A negative amount is given back. */
+  /** Takes the amount, whether or not it fits. A negative amount is released. */
   add(caller: string, amount = 1): void {
     const held = this.of(caller) + amount;
     if (held > 0) this.#held.set(caller, held);
@@ -39,7 +39,7 @@ export class Shares {
     this.#total += amount;
   }
 
-  /** Gives back what was taken. */
+  /** Releases what was taken. */
   remove(caller: string, amount = 1): void {
     this.add(caller, -amount);
   }

@@ -1,13 +1,13 @@
-/** A statement is heavy when it takes so many times as long as the average one. */
+/** A statement is heavy when it takes this many times as long as the average one. */
 const heavyTimes = 4;
-/** Share of the newest time in the mean of a statement, and in that of all. The first ones count evenly. */
+/** The weight of the newest sample in the moving average of a statement, and in that of all. The first samples are weighted equally. */
 const ownAlpha = 0.1;
 const allAlpha = 0.01;
 const statementsMax = 1000;
 
-/** Tells heavy statements from light ones by what they took before. */
+/** Classifies statements as heavy or light by their past execution times. */
 export class StatementTimes {
-  /** Mean times, the one used longest ago first. */
+  /** Mean times, least recently used first. */
   readonly #ownMs = new Map<string, { count: number; meanMs: number }>();
   readonly #all = { count: 0, meanMs: 0 };
 

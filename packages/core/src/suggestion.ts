@@ -8,7 +8,7 @@ const plain = (name: string): string => name.toLowerCase().replaceAll(/[^a-z0-9]
  */
 export function closestName(typed: string, candidates: readonly string[]): string | undefined {
   const wanted = plain(typed);
-  // A longer text is no mistyped name, and comparing it would take long.
+  // A longer string is not a mistyped name, and comparing it would take long.
   if (wanted === '' || typed.length > 64) return undefined;
   const editsMax = Math.min(2, Math.floor(wanted.length / 4));
   const near = candidates

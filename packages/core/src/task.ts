@@ -9,7 +9,7 @@ type Wait = (done: Done<unknown>) => void;
 /** Sequential work over callbacks, written as a generator. */
 export type Task<T> = Generator<Wait, T, unknown>;
 
-/** Has a task wait for a call; gives back what it resolved to, or throws its error. */
+/** Makes a task wait for a call; returns its result, or throws its error. */
 export function* wait<T>(start: (done: Done<T>) => void): Task<T> {
   return (yield start) as T;
 }
@@ -18,8 +18,7 @@ export function* wait<T>(start: (done: Done<T>) => void): Task<T> {
 export function runTask<T>(task: Task<T>, done: Done<T>): void {
   const resume = (outcome: Outcome<unknown>): void => {
     let current: Outcome<unknown> | undefined = outcome;
-    // A call may complete before it returns. The loop then goes on with its result, so that a long task cannot overflow
-    // the stack.
+    // A call may complete synchronously. The loop then continues with its result, so that a long task cannot overflow the stack.
     while (current !== undefined) {
       let step: IteratorResult<Wait, T>;
       try {

@@ -193,14 +193,17 @@ export interface TraceSink {
   recordPacked?(step: TraceStep, pack: PackStep): void;
 }
 
-/** The input and the effects of a step, in a form that costs little to keep. */
+/** The input and the effects of a step, in a form that is cheap to retain. */
 export interface PackedStep {
   /** About how much memory it holds. */
   readonly bytes: number;
   unpack(): Pick<TraceStep, 'input' | 'effects'>;
 }
 
-/** Packs a step of a core. Null: it is best kept as it is. `keep` copies bytes into memory that is used again after the step has left the ring. */
+/**
+ * Packs a step of a core. Null: it is best kept as it is. `keep` copies bytes into memory that is reused after the step has left the
+ * ring.
+ */
 export type PackStep<I = never, E = never> = (
   input: I,
   effects: readonly E[],
@@ -360,7 +363,7 @@ const fates = new Set<unknown>([
 /**
  * A fast check for a valid step, message or fate. The schema also reports what is wrong, but is slower than parsing the line.
  */
-function isSound(value: unknown): boolean {
+function isValidRecord(value: unknown): boolean {
   if (!isObject(value) || !isCount(value['seq']) || !Number.isFinite(value['t'])) return false;
   if (typeof value['node'] !== 'string' || typeof value['core'] !== 'string') return false;
   const isCaused = value['cause'] === null || isCount(value['cause']);
@@ -447,7 +450,7 @@ export function decodeTraceStart(text: string): {
 /** Reads a line after the header. @param line its number, for the error. @throws ClusterError `TRACE_UNREADABLE` naming the line. */
 export function decodeTraceRecord(text: string, line: number): TraceEvent {
   const value = parse(text, line);
-  return (isSound(value) ? value : read(record, value, line)) as TraceEvent;
+  return (isValidRecord(value) ? value : read(record, value, line)) as TraceEvent;
 }
 
 /**

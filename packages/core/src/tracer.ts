@@ -23,8 +23,8 @@ export interface TracerOptions {
   /** The minimum number of steps between two checkpoints of a core. Default 256. */
   readonly checkpointEvery?: number;
   /**
-   * Cores whose checkpoint takes more bytes than this are not checkpointed: on a live node the work would stall it. Their steps
-   * are still recorded. A core that does not tell the size beforehand is checkpointed once too often. Default: no limit.
+   * Cores whose checkpoint takes more bytes than this are not checkpointed: on a live node the work would stall it. Their steps are
+   * still recorded. A core that does not report the size beforehand is checkpointed once too often. Default: no limit.
    */
   readonly checkpointBytesMax?: number;
   /** The time that all nodes share, where their own clocks differ from it: simulated time, or the wall clock. Default: none. */
@@ -121,7 +121,7 @@ export class Tracer {
     this.#unrecorded.set(node, [...(this.#unrecorded.get(node) ?? []), definition]);
   }
 
-  /** Records a step. `at`, `message` and `view` are added only where they say something. */
+  /** Records a step. `at`, `message` and `view` are added only where they carry information. */
   step(
     record: Omit<TraceStep, 'at' | 'message' | 'view'>,
     { message, view }: { readonly message: number | null; readonly view: TraceView | null },

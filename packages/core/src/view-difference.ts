@@ -28,7 +28,7 @@ export class ViewDifference {
       changed.push(name);
     }
     if (changed.length === 0) return null;
-    // Usually all that a core tells has changed.
+    // Usually every value that a core reports has changed.
     if (changed.length === count) return view;
     const values = emptyView();
     for (const name of changed) values[name] = view[name];
@@ -37,8 +37,8 @@ export class ViewDifference {
 }
 
 /**
- * An object for values under any names, such as those of members. It has no prototype: V8 makes a table of such an object at once, instead of a
- * hidden class for each name.
+ * An object for values under arbitrary names, such as those of members. It has no prototype: V8 puts such an object in dictionary
+ * mode immediately, instead of creating a hidden class for each name.
  */
 export const emptyView = (): Record<string, unknown> => Object.create(null) as Record<string, unknown>;
 
@@ -47,10 +47,10 @@ export class OwnValues {
   #last: TraceView = {};
 
   /**
-   * Adds those that have changed since the last call.
+   * Adds the values that have changed since the last call.
    *
-   * @param view null: there is no object yet, and one is made if it is needed.
-   * @param all whether the others are wanted, too.
+   * @param view null: there is no object yet, and one is created if needed.
+   * @param all whether to add the unchanged values, too.
    */
   addTo(
     view: Record<string, unknown> | null,

@@ -5,7 +5,7 @@ import { onAbort, withFirstAbort } from '@cluster/core';
 const listeners = (signal: AbortSignal): number => getEventListeners(signal, 'abort').length;
 
 describe('waiting for an AbortSignal', () => {
-  it('takes one listener for all who wait, and none when nobody does', () => {
+  it('adds one listener for all waiters, and none without waiters', () => {
     const { signal } = new AbortController();
     const stops = Array.from({ length: 100 }, () => onAbort(signal, () => undefined));
     expect(listeners(signal)).toBe(1);
@@ -15,7 +15,7 @@ describe('waiting for an AbortSignal', () => {
     expect(listeners(signal)).toBe(1);
   });
 
-  it('calls everybody once who still waits', () => {
+  it('calls each remaining waiter once', () => {
     const controller = new AbortController();
     const called: string[] = [];
     onAbort(controller.signal, () => {
@@ -32,13 +32,13 @@ describe('waiting for an AbortSignal', () => {
     expect(called).toEqual(['first', 'second', 'late']);
   });
 
-  it('is nothing without a signal', () => {
+  it('is a no-op without a signal', () => {
     expect(onAbort(undefined, () => expect.unreachable())()).toBeUndefined();
   });
 });
 
 describe('the first of several signals', () => {
-  it('ends the work, with its reason', async () => {
+  it('aborts the work with its reason', async () => {
     const [one, two] = [new AbortController(), new AbortController()];
     const reason = withFirstAbort([one.signal, undefined, two.signal], async (signal) => {
       expect(signal.aborted).toBe(false);
@@ -55,7 +55,7 @@ describe('the first of several signals', () => {
     expect(await withFirstAbort([undefined, signal], async (given) => given)).toBe(signal);
   });
 
-  it('leaves nothing in them when the work is over, whether it succeeds or fails', async () => {
+  it('leaves no listeners when the work ends, whether it succeeds or fails', async () => {
     const { signal } = new AbortController();
     const both = [signal, new AbortController().signal];
     await withFirstAbort(both, async () => expect(listeners(signal)).toBe(1));

@@ -24,7 +24,7 @@ const check = argumentCheck('X_ARGUMENT_INVALID');
 const strategies = z.enum(['round-robin', 'least-connections', 'adaptive']);
 
 describe('an argument', () => {
-  it('that is wrong is named, with what it was and what it may be', () => {
+  it('that is invalid is named, with its value and the allowed values', () => {
     const wrong = (schema: z.ZodType, value: unknown): string =>
       messageOf(() => check(schema, value, 'f(x)'));
     const list = 'f(x): must be "round-robin", "least-connections" or "adaptive"';
@@ -44,12 +44,12 @@ describe('an argument', () => {
     );
   });
 
-  it('that is right is given back as its schema leaves it', () => {
+  it('that is valid is returned as parsed by its schema', () => {
     expect(check(z.object({ a: z.int().default(1) }), {}, 'f(x)')).toEqual({ a: 1 });
     expect(check(strategies, 'adaptive', 'f(x)')).toBe('adaptive');
   });
 
-  it('of several forms is judged by the one it was meant as', () => {
+  it('with a union type is validated against the intended variant', () => {
     const address = z.union([
       z.string().refine((text) => text.includes(':'), 'write host:port'),
       z.strictObject({ host: z.string(), port: z.int() }),
@@ -63,7 +63,7 @@ describe('an argument', () => {
     );
   });
 
-  it('is the caller’s mistake, and nothing has changed', () => {
+  it('error is the caller’s fault, and reports that nothing changed', () => {
     const expected = {
       code: 'X_ARGUMENT_INVALID',
       fault: 'caller',
@@ -78,7 +78,7 @@ describe('an argument', () => {
     expect(argumentError('X', 'f(x) is required').message).toBe('f(x) is required.');
   });
 
-  it('is shown short, and not at all where it may be a secret', () => {
+  it('is abbreviated in errors, and omitted if it may be a secret', () => {
     const wrong = (value: unknown): string => messageOf(() => check(z.never(), value, 'f(x)'));
     expect(wrong('a'.repeat(1000)).length).toBeLessThan(150);
     for (const [value, shown] of [
@@ -102,11 +102,11 @@ describe('an argument', () => {
   });
 });
 
-describe('options of a call', () => {
+describe('call options', () => {
   const options = callOptions({ ...callOptionSchemas, priority: z.string().optional() }, ['key']);
   const told = (value: unknown): string => messageOf(() => check(options, value, 'f(options)'));
 
-  it('refuse a name that was mistyped, and ignore what another call takes', () => {
+  it('reject a misspelled name, and ignore the options of another call', () => {
     expect(told({ timeoutMS: 5 })).toBe('f(options): unknown "timeoutMS"; did you mean "timeoutMs"?');
     expect(told({ timeOut: 5 })).toContain('did you mean "timeoutMs"?');
     for (const fine of [undefined, {}, { key: 'a' }, { consistency: 'stale' }, { priority: 'a' }])
@@ -114,18 +114,18 @@ describe('options of a call', () => {
     expect(told('fast')).toBe('f(options): must be an object (it is "fast").');
   });
 
-  it('take any signal, and any time-out that is a number', () => {
+  it('accept any signal, and any numeric timeout', () => {
     const foreign = { aborted: false, addEventListener: () => undefined };
     for (const signal of [AbortSignal.abort(), foreign, undefined]) expect(told({ signal })).toBe('accepted');
     expect(told({ signal: new AbortController() })).toContain('f(options).signal: must be an AbortSignal');
-    // What is left of the caller's own time may be nothing.
+    // The caller's remaining time may be zero or less.
     for (const timeoutMs of [1, 0.5, 0, -3, Infinity]) expect(told({ timeoutMs })).toBe('accepted');
     for (const timeoutMs of ['5', Number.NaN, null])
       expect(told({ timeoutMs })).toContain('f(options).timeoutMs: must be a number');
   });
 });
 
-describe('a frequent call', () => {
+describe('a hot-path call', () => {
   const calls = new CallChecks('X_ARGUMENT_INVALID', {
     arguments: {
       bytes: rules.bytes,
@@ -149,7 +149,7 @@ describe('a frequent call', () => {
   const told = (options: unknown): string =>
     calls.mistake('send', {}, options as object)?.message ?? 'accepted';
 
-  it('has its options judged by rules: what each was, and what it may be', () => {
+  it('has its options validated by rules that report the value and the allowed values', () => {
     expect(told({ priority: 'Urgent' })).toBe(
       'send(options.priority) must be "Critical", "High", "Normal" or "Low" (it is "Urgent").',
     );
@@ -168,18 +168,18 @@ describe('a frequent call', () => {
     ]);
   });
 
-  it('is refused for a name that was mistyped, and not for those of another call', () => {
+  it('rejects a misspelled option, but not the options of another call', () => {
     expect(told({ timeoutMS: 5 })).toBe(
       'send(options) has an unknown "timeoutMS"; did you mean "timeoutMs"?',
     );
     for (const fine of [{}, { sessionId: 7 }, { colour: 1 }, { priority: undefined, timeoutMs: -1 }])
       expect(told(fine)).toBe('accepted');
-    // An object may have more than it says.
+    // An object may have inherited properties.
     expect(told(Object.create({ constructor: 1 }))).toBe('accepted');
     expect(calls.mistake('close', {}, { timeoutMs: 'x' })).toBeNull();
   });
 
-  it('has its other arguments judged alike', () => {
+  it('has its other arguments validated the same way', () => {
     const mistake = (values: Parameters<typeof calls.mistake>[1]): string | undefined =>
       calls.mistake('f', values)?.message;
     expect(mistake({ bytes: new Uint8Array(0), name: 'a' })).toBe(undefined);

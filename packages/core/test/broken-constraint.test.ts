@@ -29,7 +29,7 @@ it.each([
   ['no such table: t', null],
 ])('%s', (why, constraint) => {
   expect(refusal(why).constraint).toEqual(constraint);
-  // As @libsql/client has it.
+  // In the format of @libsql/client.
   const other = Object.assign(new Error(`SQLITE_CONSTRAINT: ${why}`), { code: 'SQLITE_CONSTRAINT' });
   expect(brokenConstraint(other)).toEqual(constraint);
   expect(brokenConstraint(new Error(why))).toBeNull();

@@ -22,11 +22,11 @@ it.each<[string, ClientWish, string]>([
   ['report', { to: 'sessions' }, "`clients['report'].sessions` is not true"],
   ['shop', { to: 'read', ...inMain }, "`clients['shop'].databases` lists only orders"],
   ['constructor', { to: 'read', ...inMain }, "`clients['*'].may` is 'nothing'"],
-])('%s, who wants to %j, is told what is missing and where: %s', (name, wish, missing) => {
+])('%s, trying to %j, is told which permission is missing and where: %s', (name, wish, missing) => {
   expect(missingRight(clients, name, wish)).toContain(missing);
 });
 
-it('without rules everybody may do everything, and with rules only those whom they name', () => {
+it('without rules every client may do everything, and with rules only the listed clients', () => {
   expect(missingRight(undefined, 'any', { to: 'write', ...inMain })).toBeNull();
   expect(missingRight(undefined, 'any', { to: 'changes' })).toContain('does not grant that permission');
   expect(missingRight({}, 'any', { to: 'read', ...inMain })).toContain('no entry for its name or for `*`');

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import * as z from 'zod';
 import { parseConfig } from '@cluster/core';
 
-it('a configuration with many keys is read as fast as any object: V8 has not turned it into a table', () => {
+it('a configuration with many keys keeps fast properties: V8 does not switch it to dictionary mode', () => {
   setFlagsFromString('--allow-natives-syntax');
   const isFast = runInThisContext('(object) => %HasFastProperties(object)') as (object: object) => boolean;
   const keys = Array.from({ length: 50 }, (_, i) => [`key${i}`, z.int().default(i)] as const);

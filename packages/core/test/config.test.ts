@@ -33,7 +33,7 @@ describe('a configuration', () => {
     });
   });
 
-  it('keeps no earlier copy of its schemas in memory, and its texts', () => {
+  it('releases the parent copies of its schemas, and keeps their descriptions', () => {
     const own = z.strictObject({
       waitMs: z.int().min(1).default(5).describe('How long.').meta({ unit: 'ms' }),
     });
@@ -45,7 +45,7 @@ describe('a configuration', () => {
     expect(describeConfig(own)).toEqual(described);
   });
 
-  it('that is wrong becomes one line that names every key', () => {
+  it('that is invalid yields a one-line error that names every invalid key', () => {
     const parse = (): unknown =>
       parseConfig(schema, { periodMs: 1, bind: { prot: 1 }, name: 5 }, 'X_CONFIG_INVALID');
     expect(parse).toThrow(expect.objectContaining({ code: 'X_CONFIG_INVALID', fault: 'caller' }));
@@ -94,7 +94,7 @@ describe('a configuration', () => {
 describe('an error', () => {
   const options = { code: 'A_B', message: 'It broke.', advice: 'Mend it.' } as const;
 
-  it('is one line with its code and what to do', () => {
+  it('is one line with its code and advice', () => {
     const error = new ClusterError({ ...options, fault: 'peer' });
     expect(describeError(error)).toBe('A_B: It broke. Mend it.');
     expect(describeError(new Error('plain'))).toBe('plain');
@@ -104,12 +104,12 @@ describe('an error', () => {
     );
     expect(describeError(new TypeError())).toBe('TypeError');
     expect(describeError(new Error('first\r\n  second\n\nthird'))).toBe('first second third');
-    // Peers choose the text: what is done to it has to take linear time.
+    // Peers control the string, so processing it has to take linear time.
     const spaces = ' '.repeat(300_000);
     expect(describeError(new Error(spaces))).toBe(spaces);
   });
 
-  it('says whether a retry makes sense, by whose fault it is unless told', () => {
+  it('reports whether to retry, derived from the fault unless given', () => {
     const retry = (fault: 'peer' | 'caller' | 'environment' | 'bug'): string =>
       new ClusterError({ ...options, fault }).retry;
     expect([retry('peer'), retry('environment'), retry('caller'), retry('bug')]).toEqual([
@@ -122,7 +122,7 @@ describe('an error', () => {
     expect(new ClusterError({ ...options, fault: 'peer' }).stateChanged).toBe(false);
   });
 
-  it('is recognised from another copy of the package, and nothing else is', () => {
+  it('is recognised across copies of the package, without false positives', () => {
     const foreign = { [Symbol.for('@cluster/core/ClusterError')]: true };
     expect([
       ClusterError.is(foreign),

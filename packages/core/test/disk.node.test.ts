@@ -24,7 +24,7 @@ const write = (file: DiskFile, offset: number, bytes: number[]): Promise<void> =
 const read = (file: DiskFile, offset = 0, length = 100): Promise<number[]> =>
   ask<Uint8Array>((done) => file.read(offset, length, done)).then((bytes) => [...bytes]);
 
-/** Of each descriptor of this process on a file, as the kernel tells: whether a write to it waits for the medium. */
+/** For each descriptor of this process on a file: whether its writes are synchronous, according to the kernel. */
 const syncingDescriptorsOf = (path: string): boolean[] =>
   readdirSync('/proc/self/fd')
     .filter((fd) => pathOf(fd) === path)
@@ -36,7 +36,7 @@ function pathOf(fd: string): string {
   try {
     return readlinkSync(`/proc/self/fd/${fd}`);
   } catch {
-    // The one that the list was read through.
+    // The descriptor that was used to read the list.
     return '';
   }
 }
@@ -55,7 +55,7 @@ const disks: readonly [string, () => Disk][] = [
 ];
 
 describe.each(disks)('a disk that is %s', (_, make) => {
-  it('reads back what was written, and less only at the end of the file', async () => {
+  it('reads back what was written, with short reads only at the end of the file', async () => {
     const file = await open(make(), 'log');
     await write(file, 0, [1, 2, 3, 4]);
     await write(file, 2, [9]);
@@ -78,7 +78,7 @@ describe.each(disks)('a disk that is %s', (_, make) => {
     expect(await read(file)).toEqual([0, 0, 0, 0]);
   });
 
-  it('allocates more than one piece of zeros', async () => {
+  it('allocates more than one chunk of zeros', async () => {
     const file = await open(make(), 'log');
     const length = 2_500_000;
     await write(file, 0, [1]);
@@ -105,7 +105,7 @@ describe.each(disks)('a disk that is %s', (_, make) => {
     expect(await ask((done) => disk.list('a/b', done))).toEqual([]);
   });
 
-  it('says what is not there, what is of the wrong kind and what is closed, by stable codes', async () => {
+  it('reports a missing path, a wrong file type and a closed file with stable codes', async () => {
     const disk = make();
     const file = await open(disk, 'file');
     await ask<void>((done) => disk.makeDirectory('folder', done));
@@ -134,8 +134,8 @@ describe.each(disks)('a disk that is %s', (_, make) => {
   });
 });
 
-describe('a folder as a disk', () => {
-  it('keeps its files over a restart', async () => {
+describe('a directory-backed disk', () => {
+  it('keeps its files across a restart', async () => {
     const file = await open(fileDisk(folder), 'log');
     await write(file, 0, [5]);
     await ask<void>((done) => file.sync(done));
@@ -144,22 +144,19 @@ describe('a folder as a disk', () => {
   });
 
   // Elsewhere there is no such write.
-  it.skipIf(process.platform !== 'linux')(
-    'has the system wait for the medium in a durable write (O_DSYNC), and in no other',
-    async () => {
-      const file = await open(fileDisk(folder), 'log');
-      const path = join(realpathSync(folder), 'log');
-      await write(file, 0, [1]);
-      expect(syncingDescriptorsOf(path)).toEqual([false]);
-      for (const at of [1, 2]) await ask<void>((done) => file.writeDurably?.(at, Uint8Array.of(9), done));
-      expect(syncingDescriptorsOf(path)).toEqual([false, true]);
-      expect(await read(file)).toEqual([1, 9, 9]);
-      await ask<void>((done) => file.close(done));
-    },
-  );
+  it.skipIf(process.platform !== 'linux')('uses O_DSYNC for durable writes only', async () => {
+    const file = await open(fileDisk(folder), 'log');
+    const path = join(realpathSync(folder), 'log');
+    await write(file, 0, [1]);
+    expect(syncingDescriptorsOf(path)).toEqual([false]);
+    for (const at of [1, 2]) await ask<void>((done) => file.writeDurably?.(at, Uint8Array.of(9), done));
+    expect(syncingDescriptorsOf(path)).toEqual([false, true]);
+    expect(await read(file)).toEqual([1, 9, 9]);
+    await ask<void>((done) => file.close(done));
+  });
 
   it.skipIf(process.platform !== 'linux')(
-    'opens a file once for durable writes that overlap, and leaves nothing open when it is closed meanwhile',
+    'opens a file once for concurrent durable writes, and leaks no descriptor when it is closed meanwhile',
     async () => {
       const path = join(realpathSync(folder), 'log');
       const writeDurably = (file: DiskFile, at: number): Promise<void> =>
@@ -178,7 +175,7 @@ describe('a folder as a disk', () => {
     },
   );
 
-  it('makes folders and files that no other user may read', async () => {
+  it('creates directories and files that no other user can read', async () => {
     const disk = fileDisk(folder);
     await ask<void>((done) => disk.makeDirectory('secret', done));
     await open(disk, 'secret/log');
@@ -186,7 +183,7 @@ describe('a folder as a disk', () => {
     expect([othersMay('secret'), othersMay('secret/log')]).toEqual([0, 0]);
   });
 
-  it('makes the names of new folders durable, up to the first that was there', async () => {
+  it('makes new directory entries durable, up to the first existing ancestor', async () => {
     const synced: string[] = [];
     const { fsync } = fs;
     vi.spyOn(fs, 'fsync').mockImplementation((descriptor, done) => {
@@ -200,7 +197,7 @@ describe('a folder as a disk', () => {
   });
 
   it.skipIf(process.platform !== 'linux')(
-    'tells when one of the descriptors of a file cannot be closed',
+    'reports when one of a file’s descriptors cannot be closed',
     async () => {
       const file = await open(fileDisk(folder), 'log');
       await ask<void>((done) => file.writeDurably?.(0, Uint8Array.of(9), done));
@@ -208,7 +205,7 @@ describe('a folder as a disk', () => {
       let closed = 0;
       vi.spyOn(fs, 'close').mockImplementation((descriptor, done) =>
         close(descriptor, (error) => {
-          // Without a callback node:fs throws it, and nobody can catch it.
+          // Without a callback, node:fs throws the error where it cannot be caught.
           if (done === undefined) throw new Error('nobody is told');
           done(++closed === 2 ? Object.assign(new Error('EIO'), { code: 'EIO' }) : error);
         }),
@@ -219,7 +216,7 @@ describe('a folder as a disk', () => {
     },
   );
 
-  it('names the file and what to do when the system refuses', async () => {
+  it('names the file and gives advice on a system error', async () => {
     const file = join(folder, 'file');
     writeFileSync(file, '');
     const inAFile = open(fileDisk(file), 'x');

@@ -17,7 +17,7 @@ type Input =
   | { readonly type: 'DONE'; readonly name: string };
 type Effect = { readonly type: 'ask'; readonly name: string } | TimerEffect;
 
-/** Does what its input says, and remembers what it heard and when. */
+/** Does what its input says, and records its inputs and their times. */
 class ObedientCore implements ProtocolCore<Input, Exclude<Effect, TimerEffect>> {
   readonly heard: string[] = [];
   readonly times: number[] = [];
@@ -58,13 +58,13 @@ const cancel = (timer: string): Effect => ({ type: 'cancelTimer', timer });
 const ask = (name: string): Effect => ({ type: 'ask', name });
 
 describe('the driver', () => {
-  it('hands a core one input at a time: what completes at once waits for the step to end', () => {
+  it('gives a core one input at a time: synchronous completions wait for the end of the step', () => {
     const { core, does } = obedient();
     does(ask('a'), ask('b'));
     expect(core.heard.join(' ')).toBe('DO . DONE a . DONE b .');
   });
 
-  it('fires timers, replaces one that is armed again, and cancels', () => {
+  it('fires, rearms and cancels timers', () => {
     const { core, clock, driver, does } = obedient();
     does(set('x', 10), set('y', 20), set('z', 30));
     does(set('x', 40), cancel('y'), cancel('never armed'));
@@ -77,7 +77,7 @@ describe('the driver', () => {
     expect([clock.armed, driver.pendingTimers().length]).toEqual([0, 0]);
   });
 
-  it('never shows a core a clock that goes back', () => {
+  it('never passes a core a time that goes backwards', () => {
     const { core, clock, does } = obedient();
     clock.runUntil(50);
     does();
@@ -88,7 +88,7 @@ describe('the driver', () => {
     expect(core.times).toEqual([50, 50, 60]);
   });
 
-  it('stops for good: no timer, no waiting input, no later one', () => {
+  it('stops permanently: no timer, queued input or later input is handled', () => {
     const { core, clock, driver, does } = obedient();
     does(set('x', 10));
     driver.stop();
@@ -99,7 +99,7 @@ describe('the driver', () => {
     expect(clock.armed).toBe(0);
   });
 
-  it('carries out nothing that a core says after it was stopped by one of its own effects', () => {
+  it('performs no further effects after one of the core’s own effects has stopped it', () => {
     const clock = new VirtualClock();
     const executed: string[] = [];
     const driver: Driver<Input, Exclude<Effect, TimerEffect>> = new Driver({
@@ -118,7 +118,7 @@ describe('the driver', () => {
     expect(clock.armed).toBe(0);
   });
 
-  it('stops a core that throws and says so, with the step recorded', () => {
+  it('stops a core that throws, reports the error and records the step', () => {
     const recorder = new ListRecorder();
     const clock = new VirtualClock();
     const bugs: unknown[] = [];
@@ -139,7 +139,7 @@ describe('the driver', () => {
     expect(clock.armed).toBe(0);
   });
 
-  it('names the cause of every input: the step whose effect or timer brought it about', () => {
+  it('records the cause of every input: the step whose effect or timer triggered it', () => {
     const recorder = new ListRecorder();
     const { clock, does } = obedient(new Tracer({ sink: recorder }));
     does(ask('a'), set('x', 10));
@@ -155,7 +155,7 @@ describe('the driver', () => {
     expect(steps[0]?.effects).toEqual([ask('a'), set('x', 10)]);
   });
 
-  it('checkpoints a core by its own steps, however many others share the tracer', () => {
+  it('checkpoints a core by its own step count, however many cores share the tracer', () => {
     const recorder = new ListRecorder();
     const tracer = new Tracer({ sink: recorder, checkpointEvery: 4 });
     const [busy, idle] = [obedient(tracer), obedient(tracer)];
@@ -165,7 +165,7 @@ describe('the driver', () => {
     expect(recorder.records.filter(({ kind }) => kind === 'checkpoint')).toHaveLength(2 + 10);
   });
 
-  it('checkpoints a large core more rarely, so that the file does not grow by its state', () => {
+  it('checkpoints a large core less often, so that its state does not bloat the file', () => {
     const recorder = new ListRecorder();
     const tracer = new Tracer({ sink: recorder, checkpointEvery: 4 });
     const large = obedient(tracer);
@@ -187,7 +187,7 @@ describe('the driver', () => {
     expect(checkpoints()).toBe(2);
   });
 
-  it('resumes from a checkpoint with the timers that were armed, the overdue at once', () => {
+  it('resumes from a checkpoint with its armed timers, and fires overdue ones immediately', () => {
     const recorder = new ListRecorder();
     const { clock, driver, does } = obedient(new Tracer({ sink: recorder, checkpointEvery: 1 }));
     does(set('x', 10), set('y', 30));

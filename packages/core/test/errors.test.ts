@@ -8,20 +8,20 @@ const options = (code: string): ClusterErrorOptions => ({
   advice: 'None.',
 });
 
-describe('the error of a call that its signal has ended', () => {
-  it('is named as platforms name it, and has the reason of the signal as its cause', () => {
+describe('the error of an aborted call', () => {
+  it('has the platform’s standard name, and the signal’s reason as its cause', () => {
     const reason = new Error('enough');
     const error = withReason(new ClusterError(options('RAFT_ABORTED')), AbortSignal.abort(reason));
     expect(error).toMatchObject({ name: 'AbortError', code: 'RAFT_ABORTED', cause: reason });
   });
 
-  it('is another than one that came before the signal', () => {
+  it('differs from an error that occurred before the abort', () => {
     const error = withReason(new ClusterError(options('RAFT_TIMEOUT')), AbortSignal.abort());
     expect([error.name, error.cause]).toEqual(['ClusterError', undefined]);
   });
 });
 
-it('a code that nobody throws does not compile, and one of the caller is named', () => {
+it('an undeclared error code does not compile, and the caller can declare its own', () => {
   const Typed: ClusterErrorClass<'STOCK_EMPTY'> = ClusterError;
   const error: unknown = new ClusterError(options('STOCK_EMPTY'));
   expect(Typed.is(error) && error.code === 'STOCK_EMPTY').toBe(true);

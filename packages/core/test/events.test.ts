@@ -24,7 +24,7 @@ describe('the event hub', () => {
     expect([await all(first), await all(second)]).toEqual([['a', 'b'], ['b']]);
   });
 
-  it('drops the oldest for a slow reader and says how many in their place', async () => {
+  it('drops the oldest events for a slow subscriber, and reports their count instead', async () => {
     const events = hub(2);
     const slow = events.subscribe();
     for (const event of ['a', 'b', 'c', 'd', 'e']) events.publish(event);
@@ -32,7 +32,7 @@ describe('the event hub', () => {
     expect(await all(slow)).toEqual(['lost 3', 'd', 'e']);
   });
 
-  it('takes out what a later event makes pointless, and keeps all else in order', async () => {
+  it('removes events that a later event supersedes, and keeps the rest in order', async () => {
     const events = new EventHub<string>({
       capacity: 3,
       onOverflow: (dropped) => `lost ${dropped}`,
@@ -53,7 +53,7 @@ describe('the event hub', () => {
     expect(await Promise.all(reads)).toMatchObject([{ value: 'c1' }, { value: 'c2' }]);
   });
 
-  it('serves several reads at a time, each with an event of its own', async () => {
+  it('serves concurrent reads, each with its own event', async () => {
     const events = hub();
     const reader = events.subscribe();
     const reads = [reader.next(), reader.next(), reader.next()];
@@ -67,7 +67,7 @@ describe('the event hub', () => {
     ]);
   });
 
-  it('ends a waiting reader at once when its signal aborts, and forgets it', async () => {
+  it('ends a waiting subscriber immediately when its signal aborts, and removes it', async () => {
     const events = hub();
     const stop = new AbortController();
     const reading = all(events.subscribe({ signal: stop.signal }));
@@ -79,7 +79,7 @@ describe('the event hub', () => {
     expect(await all(events.subscribe({ signal: stop.signal }))).toEqual([]);
   });
 
-  it('drops what is queued when its signal aborts', async () => {
+  it('drops queued events when the subscriber’s signal aborts', async () => {
     const events = hub();
     const stop = new AbortController();
     const reader = events.subscribe({ signal: stop.signal });
@@ -88,7 +88,7 @@ describe('the event hub', () => {
     expect(await all(reader)).toEqual([]);
   });
 
-  it('leaves nothing on a long-lived signal when a reader leaves its loop', async () => {
+  it('leaves no listener on a long-lived signal when a subscriber exits its loop', async () => {
     const events = hub();
     const { signal } = new AbortController();
     const listeners = new Set<unknown>();
@@ -107,7 +107,7 @@ describe('the event hub', () => {
     expect(await reader.next()).toEqual({ done: true, value: undefined });
   });
 
-  it('gives nothing to one who subscribes after the close', async () => {
+  it('yields nothing to a subscriber that joins after close', async () => {
     const events = hub();
     events.close();
     events.close();
@@ -116,7 +116,7 @@ describe('the event hub', () => {
   });
 });
 
-it('a closed hub leaves no listener on the signal of its readers', () => {
+it('a closed hub leaves no listener on its subscribers’ signals', () => {
   const { signal } = new AbortController();
   const added = vi.spyOn(signal, 'addEventListener');
   const removed = vi.spyOn(signal, 'removeEventListener');
@@ -127,7 +127,7 @@ it('a closed hub leaves no listener on the signal of its readers', () => {
   expect(removed.mock.calls[0]?.[1]).toBe(added.mock.calls[0]?.[1]);
 });
 
-it('a listener is called at once, until it is removed or the hub closes, and one that throws harms nobody', () => {
+it('a listener is called synchronously until it is removed or the hub closes, and its exceptions are contained', () => {
   const logged: string[] = [];
   const hub = new EventHub<number>({
     onOverflow: () => -1,

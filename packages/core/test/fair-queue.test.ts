@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { FairQueue, Shares } from '../src/index.ts';
 
-it('callers take turns in a fair queue, whoever has more in it', () => {
+it('a fair queue serves callers round-robin, regardless of their backlog', () => {
   const queue = new FairQueue<string>();
   for (const item of ['a1', 'a2', 'a3', 'b1', 'a4', 'c1', 'c2']) queue.push(item.charAt(0), item);
   expect([...queue.heads()]).toEqual(['a1', 'b1', 'c1']);
@@ -14,7 +14,7 @@ it('callers take turns in a fair queue, whoever has more in it', () => {
   expect(queue.shift()).toBeUndefined();
 });
 
-it('whoever wants everything gets half, and the next ones still get something', () => {
+it('a greedy caller gets half of the capacity, and later callers still get a share', () => {
   const shares = new Shares(100);
   const takeAll = (caller: string): number => {
     while (shares.fits(caller)) shares.add(caller);

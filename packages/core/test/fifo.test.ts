@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Fifo, Prng } from '../src/index.ts';
 
-test('a fifo gives back what it took, in order, over many turns', () => {
+test('a fifo returns items in insertion order, over many cycles', () => {
   const fifo = new Fifo<number>();
   const prng = Prng.fromSeed(3);
   const got: unknown[] = [];

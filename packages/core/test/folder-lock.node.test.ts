@@ -1,4 +1,4 @@
-// Real processes: what owns a folder, and what becomes of it when they are ended.
+// Real processes: which one owns a directory, and what happens to the lock when they are killed.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -33,7 +33,7 @@ const take = async (owner: string, where = folder): Promise<FolderLock> => {
   return lock;
 };
 
-/** Another process that takes the folder; what it says of that. */
+/** Starts another process that locks the directory, and returns its report. */
 async function holder(owner: string): Promise<{ readonly child: ChildProcess; readonly said: string }> {
   const script = join(import.meta.dirname, 'lock-holder.ts');
   const flags = ['--conditions=@cluster/source', '--import', 'tsx'];
@@ -50,21 +50,21 @@ async function kill(child: ChildProcess): Promise<void> {
   await once(child, 'exit');
 }
 
-describe('a locked folder', () => {
-  it('is private from then on, also when it was there before', async () => {
+describe('a locked directory', () => {
+  it('becomes private, even if it already existed', async () => {
     chmodSync(folder, 0o775);
     await take('node a');
     expect(statSync(folder).mode & 0o777).toBe(0o700);
   });
 
-  it('refuses another process and says who holds it', async () => {
+  it('rejects another process and names the holder', async () => {
     await take('node a');
     const { said } = await holder('node b');
     expect(said).toContain('DISK_LOCKED');
     expect(said).toContain(`in use by node a, process ${process.pid}`);
   });
 
-  it('is free the moment its owner has been killed', async () => {
+  it('is released as soon as its owner is killed', async () => {
     for (const owner of ['node a', 'node b']) {
       const { child, said } = await holder(owner);
       expect(said).toBe('locked');
@@ -77,7 +77,7 @@ describe('a locked folder', () => {
     await take('me');
   });
 
-  it('stays with an owner that is stopped', async () => {
+  it('stays locked while its owner is suspended', async () => {
     const { child } = await holder('node a');
     child.kill('SIGSTOP');
     await expect(take('me')).rejects.toMatchObject({
@@ -88,7 +88,7 @@ describe('a locked folder', () => {
     await take('me');
   });
 
-  it('goes to exactly one of many who find its owner dead', async () => {
+  it('goes to exactly one of many contenders after its owner dies', async () => {
     const { child } = await holder('node a');
     await kill(child);
     for (let round = 0; round < 20; round++) {
@@ -100,7 +100,7 @@ describe('a locked folder', () => {
     expect(readdirSync(folder)).toHaveLength(1);
   });
 
-  it('is given back by its owner, and a second release takes nothing from the next', async () => {
+  it('is released by its owner, and a second release does not affect the next owner', async () => {
     const first = await take('node a');
     await first.release();
     await take('node b');
@@ -108,7 +108,7 @@ describe('a locked folder', () => {
     await expect(take('node c')).rejects.toMatchObject({ code: 'DISK_LOCKED' });
   });
 
-  it('can be copied with any tool once it has been given back, and locked again, as can the copy', async () => {
+  it('can be copied with any tool once released, and both it and the copy can be locked again', async () => {
     const data = join(folder, 'data');
     await (await take('node a', data)).release();
     cpSync(data, join(folder, 'copy'), { recursive: true });
@@ -117,13 +117,13 @@ describe('a locked folder', () => {
     await expect(take('node d', data)).rejects.toMatchObject({ code: 'DISK_LOCKED' });
   });
 
-  it('is made when it does not exist, however deep it lies', async () => {
+  it('is created recursively if it does not exist', async () => {
     const deep = join(folder, 'd'.repeat(100), 'e'.repeat(100));
     await take('node a', deep);
     await expect(take('node b', deep)).rejects.toMatchObject({ code: 'DISK_LOCKED' });
   });
 
-  it('is kept when the system accepts no connection for a while', async () => {
+  it('stays locked when the system temporarily accepts no connections', async () => {
     const listen = vi.spyOn(Server.prototype, 'listen');
     await take('node a');
     const [server] = listen.mock.contexts as Server[];
@@ -141,13 +141,13 @@ describe('a locked folder', () => {
     });
   });
 
-  it('is no lock when the numbered name is a plain file: that is nobody', async () => {
+  it('is not locked by a regular file with the numbered lock name', async () => {
     writeFileSync(join(folder, 'test.lock.7'), 'left by a copy of the folder');
     await take('node a');
     await expect(take('node b')).rejects.toMatchObject({ code: 'DISK_LOCKED' });
   });
 
-  it('is refused with the words of the disk where there can be no folder', async () => {
+  it('fails with the disk’s error if the directory cannot be created', async () => {
     writeFileSync(join(folder, 'file'), '');
     await expect(take('node a', join(folder, 'file'))).rejects.toMatchObject({ code: 'DISK_EXISTS' });
     mkdirSync(join(folder, 'there'));

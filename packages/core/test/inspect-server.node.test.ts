@@ -69,7 +69,7 @@ describe('the inspection server', () => {
         .end();
     });
 
-  /** Waits for what has been sent already; the lines come in any pieces. */
+  /** Waits for data that has already been sent; the lines arrive in arbitrary chunks. */
   async function textOf(answer: IncomingMessage, ending: string): Promise<string> {
     let text = '';
     answer.setEncoding('utf8');
@@ -80,7 +80,7 @@ describe('the inspection server', () => {
     return text;
   }
 
-  it('shows the steps that were and those that come, as a trace', async () => {
+  it('streams past and new steps as a trace', async () => {
     ring.record(stepOf(1));
     const answer = await ask();
     await advance(100);
@@ -104,7 +104,7 @@ describe('the inspection server', () => {
     );
   });
 
-  it('leaves out what the application has written', async () => {
+  it('redacts application data', async () => {
     ring.record(stepOf(1));
     const answer = await ask();
     await advance(100);
@@ -129,20 +129,20 @@ describe('the inspection server', () => {
     expect(await textOf(answer, '\n')).not.toContain('"kind"');
   });
 
-  it('lets a page read that was opened from a disk', async () => {
+  it('allows reads from a page opened from a local file', async () => {
     const answer = await ask({ headers: { origin: 'null' } });
     expect(answer.headers['access-control-allow-origin']).toBe('null');
     expect(answer.statusCode).toBe(200);
   });
 
-  it('takes four readers at once, and another one when one has gone', async () => {
+  it('accepts four concurrent readers, and another when one disconnects', async () => {
     const readers = await Promise.all([ask(), ask(), ask(), ask()]);
     expect((await ask()).statusCode).toBe(503);
     readers[0]?.destroy();
     await expect.poll(async () => (await ask()).statusCode).toBe(200);
   });
 
-  it('cuts off a reader that never reads, and says how much it has missed', async () => {
+  it('disconnects a reader that never reads, and reports how much it missed', async () => {
     const answer = await ask();
     answer.pause();
     let seq = 0;
@@ -157,7 +157,7 @@ describe('the inspection server', () => {
     ]);
   });
 
-  it('outlives a step that cannot be shown', async () => {
+  it('survives a step that cannot be serialised', async () => {
     const answer = await ask();
     const view = {
       get term(): never {
@@ -171,7 +171,7 @@ describe('the inspection server', () => {
     expect(server.url).not.toBeNull();
   });
 
-  it('tells a reader that was too slow how many steps it has missed, and what they changed', async () => {
+  it('tells a slow reader how many steps it missed, and what they changed', async () => {
     const answer = await ask();
     ring.record(stepOf(1));
     await advance(100);
@@ -186,7 +186,7 @@ describe('the inspection server', () => {
   });
 });
 
-it('a reader gets the whole view of a core whose earlier steps are forgotten, where it is true', () => {
+it('a reader gets the full view of a core whose earlier steps were evicted, at a step where it is current', () => {
   const ring = new RingRecorder(2);
   const tracer = new Tracer({ sink: ring });
   const state = { core: 'raft', nowMs: 0, timers: [], settings: {}, state: {} };

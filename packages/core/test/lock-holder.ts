@@ -1,4 +1,4 @@
-// A process that takes a folder, says how that went, and stays until it is ended.
+// A process that locks a directory, prints the outcome, and stays until it is killed.
 import { describeError } from '@cluster/core';
 import { lockFolder } from '@cluster/core/node';
 

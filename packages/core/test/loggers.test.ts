@@ -16,7 +16,7 @@ it('a rate-limited logger writes each message once a minute, and counts the rest
   ]);
 });
 
-it('a guarded logger passes lines on, and survives a logger that throws', () => {
+it('a guarded logger forwards lines, and survives a logger that throws', () => {
   const messages: string[] = [];
   const logger = guardedLogger({
     log(_level, message) {

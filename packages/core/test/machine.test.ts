@@ -85,7 +85,7 @@ describe('a machine instance', () => {
     expect(said.at(-1)).toEqual({ type: 'announce', params: { term: 0 } });
   });
 
-  it('ignores the firing of a timer it has cancelled', () => {
+  it('ignores a cancelled timer that fires', () => {
     const { said, out } = sink();
     const machine = new MachineInstance('election', new Stepper(electionMachine), () => undefined);
     machine.start({ timeoutMs: 150 }, 0, out);
@@ -115,7 +115,7 @@ const doorMachine = setup({
 });
 
 describe('a machine table', () => {
-  it('keeps many entities, each with timers of its own', () => {
+  it('keeps many entities, each with its own timers', () => {
     const said: (TimerEffect | { type: 'rang'; door: string })[] = [];
     const out: Sink<{ type: 'rang'; door: string }> = { observer: null, emit: (e) => void said.push(e) };
     const doors = new MachineTable('door', new Stepper(doorMachine), (door, _action, _now, to: typeof out) =>
@@ -173,7 +173,7 @@ const phaseMachine = setup({
 });
 
 describe('a machine instance, run to completion', () => {
-  it('performs all actions of a step before it takes an event that one of them sends', () => {
+  it('performs all actions of a step before it handles an event that one of them sends', () => {
     const { said, out } = collect();
     const phase: MachineInstance<typeof phaseMachine, Effect> = new MachineInstance(
       'p',
@@ -192,7 +192,7 @@ describe('a machine instance, run to completion', () => {
     ]);
   });
 
-  it('takes any number of waiting events without growing the stack', () => {
+  it('handles any number of queued events without growing the stack', () => {
     const { out } = collect();
     let left = 50_000;
     const phase: MachineInstance<typeof phaseMachine, Effect> = new MachineInstance(
@@ -207,7 +207,7 @@ describe('a machine instance, run to completion', () => {
     expect(phase.state).toBe('busy.first');
   });
 
-  it('knows that it is in a state and in those around it', () => {
+  it('matches its current state and that state’s ancestors', () => {
     const { out } = collect();
     const phase = new MachineInstance('p', new Stepper(phaseMachine), () => undefined);
     phase.start(undefined, 0, out);
@@ -221,7 +221,7 @@ describe('a machine instance, run to completion', () => {
     expect(phase.context).toEqual({ runs: 1 });
   });
 
-  it('begins anew without the timers of its life before', () => {
+  it('restarts without the timers of its previous run', () => {
     const { said, out } = collect();
     const phase = new MachineInstance('p', new Stepper(phaseMachine), () => undefined);
     phase.start(undefined, 0, out);
@@ -232,7 +232,7 @@ describe('a machine instance, run to completion', () => {
     expect(phase.fire(short, 10, out)).toBe(false);
   });
 
-  it('goes on from a checkpoint with its state, context, history and timers', () => {
+  it('resumes from a checkpoint with its state, context, history and timers', () => {
     const { said, out } = collect();
     const stepper = new Stepper(phaseMachine);
     const phase = new MachineInstance('p', stepper, () => undefined);
@@ -252,7 +252,7 @@ describe('a machine instance, run to completion', () => {
   });
 });
 
-it('a step that throws at the start says why, as a step later on does', () => {
+it('an initial step that throws reports the cause, as later steps do', () => {
   const broken = setup({}).createMachine({
     id: 'test.broken',
     context: () => {
@@ -262,7 +262,7 @@ it('a step that throws at the start says why, as a step later on does', () => {
   expect(() => new Stepper(broken).start(undefined)).toThrow('no context');
 });
 
-it('a machine that has come to its end ignores what follows', () => {
+it('a machine in its final state ignores further events', () => {
   const mayfly = setup({ types: { events: {} as { type: 'DIE' } | { type: 'LIVE' } } }).createMachine({
     id: 'test.mayfly',
     initial: 'alive',
@@ -282,12 +282,12 @@ it('a machine that has come to its end ignores what follows', () => {
 });
 
 describe('a state', () => {
-  it('is named by its path, its regions side by side', () => {
+  it('is named by its path, with parallel regions side by side', () => {
     expect(stateName({ leader: 'steady' })).toBe('leader.steady');
     expect(stateName({ link: 'up', gate: { open: 'wide' } })).toBe('link.up | gate.open.wide');
   });
 
-  it('is found in any of its regions', () => {
+  it('matches in any of its regions', () => {
     const value = { link: 'up', gate: { open: 'wide' } };
     expect(['link', 'link.up', 'gate.open', 'gate.open.wide'].every((state) => inState(value, state))).toBe(
       true,
@@ -298,7 +298,7 @@ describe('a state', () => {
   });
 });
 
-describe('a machine table, its entities apart', () => {
+describe('entity isolation in a machine table', () => {
   const open = { type: 'OPEN', holdMs: 70 } as const;
   const table = (said: Effect[]): MachineTable<typeof doorMachine, Effect> =>
     new MachineTable(
@@ -307,7 +307,7 @@ describe('a machine table, its entities apart', () => {
       (door, action) => void said.push({ type: 'did', what: `${action.type} ${door}` }),
     );
 
-  it('cancels the timers of a removed entity only, whatever the others are called', () => {
+  it('cancels only the timers of a removed entity, regardless of the other entities’ names', () => {
     const { said, out } = collect();
     const doors = table(said);
     for (const name of ['b', 'b/c', 'b/c/xstate.after']) {
@@ -323,7 +323,7 @@ describe('a machine table, its entities apart', () => {
     expect([doors.state('b'), doors.state('b/c'), doors.size]).toEqual([undefined, 'closed', 2]);
   });
 
-  it('tells an observer when an entity goes', () => {
+  it('notifies an observer when an entity is removed', () => {
     const steps: MachineStep[] = [];
     const out: Sink<Effect> = {
       observer: { onMachineStep: (step) => void steps.push(step) },
@@ -339,7 +339,7 @@ describe('a machine table, its entities apart', () => {
     ]);
   });
 
-  it('keeps an action uninterrupted while it adds another entity', () => {
+  it('does not interrupt an action that adds another entity', () => {
     const { said, out } = collect();
     const doors: MachineTable<typeof doorMachine, Effect> = new MachineTable(
       'door',
@@ -357,7 +357,7 @@ describe('a machine table, its entities apart', () => {
     expect([doors.state('a'), doors.state('b')]).toEqual(['closed', 'closed']);
   });
 
-  it('drops what waits for an entity that is removed, even when one of its name comes again', () => {
+  it('drops the queued events of a removed entity, even if its name is reused', () => {
     const { out } = collect();
     const doors: MachineTable<typeof doorMachine, Effect> = new MachineTable(
       'door',
@@ -375,7 +375,7 @@ describe('a machine table, its entities apart', () => {
     expect([doors.state('a'), doors.state('b')]).toEqual(['closed', 'closed']);
   });
 
-  it('goes on from a checkpoint with its timers', () => {
+  it('resumes from a checkpoint with its timers', () => {
     const { said, out } = collect();
     const doors = table(said);
     doors.add('a', 0, out);
@@ -394,7 +394,7 @@ describe('a machine table, its entities apart', () => {
     );
   });
 
-  it('refuses an event for an entity it does not know, and a second entity of a name', () => {
+  it('rejects an event for an unknown entity, and a duplicate entity name', () => {
     const { said, out } = collect();
     const doors = table(said);
     expect(() => doors.send('a', open, 0, out)).toThrow('door a is in the table');
@@ -402,7 +402,7 @@ describe('a machine table, its entities apart', () => {
     expect(() => doors.add('a', 0, out)).toThrow('door a is not in the table yet');
   });
 
-  it('shares one snapshot between all entities in a state and harms none, on random machines', () => {
+  it('safely shares one snapshot between all entities in a state, on random machines', () => {
     fc.assert(
       fc.property(
         machinePlan(false),

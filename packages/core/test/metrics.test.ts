@@ -45,7 +45,7 @@ function readPrometheus(text: string): {
 }
 
 describe('the metrics registry', () => {
-  it('counts, sets and observes, and tells by name and label', () => {
+  it('records counters, gauges and histograms by name and label', () => {
     const metrics = new MetricsRegistry();
     metrics.counter('pings', { help: 'Pings.' }).add();
     metrics.counter('pings', { help: 'Pings.' }).add(2);
@@ -100,7 +100,7 @@ describe('the metrics registry', () => {
     expect(samples.at(-2)).toMatchObject({ name: 'latency_ms_sum', value: 1_000_009.51 });
   });
 
-  it('keeps no more series than its bound: the rest share one', () => {
+  it('limits the number of series: the excess shares one series', () => {
     const metrics = new MetricsRegistry();
     for (let i = 0; i < seriesMax + 50; i++)
       metrics.counter('sent', { help: 'Sent.', labels: { peer: `n${i}` } }).add();
@@ -108,7 +108,7 @@ describe('the metrics registry', () => {
     expect(Object.keys(metrics.snapshot())).toHaveLength(seriesMax + 1);
   });
 
-  it('refuses a name used for another kind, and names Prometheus could not read', () => {
+  it('rejects a name used for another metric type, and invalid Prometheus names', () => {
     const metrics = new MetricsRegistry();
     metrics.counter('sent', { help: 'Sent.' });
     expect(() => metrics.gauge('sent', { help: 'Sent.' })).toThrow(
@@ -120,7 +120,7 @@ describe('the metrics registry', () => {
   });
 });
 
-it('a value that is no number is left out of a histogram', () => {
+it('a histogram ignores a value that is not a number', () => {
   const metrics = new MetricsRegistry();
   const histogram = metrics.histogram('latency_ms', { help: 'h' });
   histogram.observe(Number.NaN);
@@ -128,7 +128,7 @@ it('a value that is no number is left out of a histogram', () => {
   expect(metrics.value('latency_ms')).toBe(4);
 });
 
-it('writes times in seconds and rates in bytes per second where one asks for base units', () => {
+it('writes times in seconds and rates in bytes per second if base units are requested', () => {
   const metrics = new MetricsRegistry();
   metrics.histogram('wait_ms', { help: 'Wait' }).observe(3);
   metrics.gauge('path_mbps', { help: 'Rate' }).set(8);

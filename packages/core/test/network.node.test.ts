@@ -56,14 +56,14 @@ async function udp(host: string, port = 0) {
 }
 
 describe('UDP datagrams', () => {
-  it.each(['127.0.0.1', '::1'])('travel over %s and name their sender', async (host) => {
+  it.each(['127.0.0.1', '::1'])('are delivered over %s with their sender’s address', async (host) => {
     const [a, b] = [await udp(host), await udp(host)];
     a.socket.send(text('ping'), b.socket.local);
     expect(await b.messages.take()).toEqual({ text: 'ping', from: a.socket.local });
     expect(a.socket.local.host).toBe(host);
   });
 
-  it('of IPv4 peers reach a socket bound to ::, and are answered, under their plain address', async () => {
+  it('from IPv4 peers reach a socket bound to ::, and use the plain IPv4 address in both directions', async () => {
     const [four, both] = [await udp('127.0.0.1'), await udp('::')];
     four.socket.send(text('ping'), { host: '127.0.0.1', port: both.socket.local.port });
     const { from } = await both.messages.take();
@@ -72,7 +72,7 @@ describe('UDP datagrams', () => {
     expect((await four.messages.take()).text).toBe('pong');
   });
 
-  it('that cannot be sent are reported, and the socket goes on', async () => {
+  it('that cannot be sent are reported, and the socket stays usable', async () => {
     const [a, b] = [await udp('127.0.0.1'), await udp('127.0.0.1')];
     a.socket.send(new Uint8Array(70_000), b.socket.local);
     expect(await a.errors.take()).toMatchObject({ code: 'NET_DATAGRAM_TOO_LARGE', fault: 'caller' });
@@ -144,28 +144,25 @@ async function dial(remote: Address, timeoutMs = 5000) {
 }
 
 describe('TCP streams', () => {
-  it.each(['127.0.0.1', '::1'])(
-    'carry bytes both ways over %s, also after one side has ended',
-    async (host) => {
-      const { listener, accepted } = await listen(host);
-      const client = await dial(listener.local);
-      const server = await accepted.take();
-      client.stream.write(text('question'));
-      client.stream.end();
-      expect(await server.events.take()).toBe('data question');
-      expect(await server.events.take()).toBe('end');
-      server.stream.write(text('answer'));
-      server.stream.end();
-      expect(await client.events.take()).toBe('data answer');
-      expect(await client.events.take()).toBe('end');
-      expect(await client.events.take()).toBe('close orderly');
-      expect(await server.events.take()).toBe('close orderly');
-      expect(server.stream.remote.host).toBe(host);
-      expect(client.stream.remote).toEqual(listener.local);
-    },
-  );
+  it.each(['127.0.0.1', '::1'])('carry bytes both ways over %s, also after a half-close', async (host) => {
+    const { listener, accepted } = await listen(host);
+    const client = await dial(listener.local);
+    const server = await accepted.take();
+    client.stream.write(text('question'));
+    client.stream.end();
+    expect(await server.events.take()).toBe('data question');
+    expect(await server.events.take()).toBe('end');
+    server.stream.write(text('answer'));
+    server.stream.end();
+    expect(await client.events.take()).toBe('data answer');
+    expect(await client.events.take()).toBe('end');
+    expect(await client.events.take()).toBe('close orderly');
+    expect(await server.events.take()).toBe('close orderly');
+    expect(server.stream.remote.host).toBe(host);
+    expect(client.stream.remote).toEqual(listener.local);
+  });
 
-  it('hold back a writer whose peer does not read, and tell when to go on', async () => {
+  it('apply backpressure when the peer does not read, and signal drain', async () => {
     const { listener, accepted } = await listen('127.0.0.1');
     const client = await dial(listener.local);
     await accepted.take();
@@ -173,7 +170,7 @@ describe('TCP streams', () => {
     expect(await client.events.take()).toBe('drain');
   });
 
-  it('end without an error when destroyed here, and say so at the peer', async () => {
+  it('close without an error when destroyed locally, and the peer is notified', async () => {
     const { listener, accepted } = await listen('127.0.0.1');
     const client = await dial(listener.local);
     const server = await accepted.take();
@@ -183,7 +180,7 @@ describe('TCP streams', () => {
     expect(await server.events.take()).toBe('end');
   });
 
-  it('fail to open with a code that says why', async () => {
+  it('fail to connect with a specific error code', async () => {
     const { listener } = await listen('127.0.0.1');
     const { local } = listener;
     listener.close();
@@ -214,7 +211,7 @@ describe('a host name', () => {
     expect(await toPromise((done) => resolveAddress('2001:db8::1', done))).toEqual(['2001:db8::1']);
   });
 
-  it('that nobody has registered gives a code and advice', async () => {
+  it('that is not registered fails with a code and advice', async () => {
     const resolving = toPromise((done) => resolveAddress('no-such-host.invalid', done));
     await expect(resolving).rejects.toMatchObject({ code: 'NET_NAME_NOT_FOUND', fault: 'environment' });
   });

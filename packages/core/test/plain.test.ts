@@ -44,7 +44,7 @@ const { plain } = fc.letrec<{ plain: unknown }>((tie) => ({
 }));
 
 describe('plain data', () => {
-  it('comes back from text and from bytes as it was, whatever it holds', () => {
+  it('round-trips through text and bytes, for any contents', () => {
     fc.assert(
       fc.property(plain, (value) => {
         const text = stringifyPlain(value);
@@ -57,7 +57,7 @@ describe('plain data', () => {
     );
   });
 
-  it('is equal exactly when its text is', () => {
+  it('is equal exactly when its serialised text is', () => {
     fc.assert(
       fc.property(plain, plain, (a, b) => {
         expect(plainEqual(a, b)).toBe(stringifyPlain(a) === stringifyPlain(b));
@@ -71,7 +71,7 @@ describe('plain data', () => {
     expect(plainEqual(Uint8Array.of(1), [1])).toBe(false);
   });
 
-  it('keeps an error an error, without its cause', () => {
+  it('preserves errors, without their cause', () => {
     const error = new ClusterError({
       code: 'DISK_FULL',
       fault: 'environment',
@@ -95,7 +95,7 @@ describe('plain data', () => {
     );
   });
 
-  it('tells the keys that changed, came and went', () => {
+  it('reports changed, added and removed keys', () => {
     const difference = plainDifference(
       { same: [1], changed: 1, gone: 0 },
       { same: [1], changed: 2, came: undefined },
@@ -109,7 +109,7 @@ describe('plain data', () => {
 });
 
 describe('base64', () => {
-  it('is what the platform makes of the same bytes, both ways', () => {
+  it('encodes and decodes like the platform', () => {
     fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         const text = toBase64(bytes);

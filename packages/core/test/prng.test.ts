@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '@cluster/core';
 
-/** sfc32 as its author wrote it, in exact integers: the measure for the one in use. */
+/** sfc32 as its author wrote it, in exact integers: the reference for our implementation. */
 function* reference(a: bigint, b: bigint, c: bigint, counter: bigint): Generator<number> {
   const mask = 0xffff_ffffn;
   for (;;) {
@@ -15,13 +15,13 @@ function* reference(a: bigint, b: bigint, c: bigint, counter: bigint): Generator
 }
 
 describe('the seeded generator', () => {
-  it('draws what sfc32 draws', () => {
+  it('matches the output of sfc32', () => {
     const prng = Prng.fromState([1, -2, 3, 4]);
     const expected = reference(1n, 0xffff_fffen, 3n, 4n);
     for (let i = 0; i < 1000; i++) expect(prng.u32()).toBe(expected.next().value);
   });
 
-  it('draws the same again from the same seed and label, and something else from others', () => {
+  it('is deterministic for a seed and label, and differs for others', () => {
     const draw = (seed: number, label?: string): number[] => {
       const prng = Prng.fromSeed(seed, label);
       return Array.from({ length: 4 }, () => prng.u32());
@@ -31,7 +31,7 @@ describe('the seeded generator', () => {
     expect(new Set(all).size).toBe(all.length);
   });
 
-  it('goes on from its state', () => {
+  it('resumes from its saved state', () => {
     const prng = Prng.fromSeed(1);
     prng.u32();
     const copy = Prng.fromState(prng.state);
@@ -41,7 +41,7 @@ describe('the seeded generator', () => {
     expect([copy.u32(), restored.u32()]).toEqual([next, next]);
   });
 
-  it('is uniform: chi-square over 100 cells within 4 sigma, for seeds side by side', () => {
+  it('is uniform: chi-square over 100 cells within 4 sigma, for adjacent seeds', () => {
     for (let seed = 1; seed <= 20; seed++) {
       const prng = Prng.fromSeed(seed);
       const cells = Array.from({ length: 100 }, () => 0);
@@ -52,7 +52,7 @@ describe('the seeded generator', () => {
     }
   });
 
-  it('keeps to the bounds it is given and reaches both', () => {
+  it('stays within the given bounds and reaches both', () => {
     const prng = Prng.fromSeed(3);
     const drawn = new Set(Array.from({ length: 500 }, () => prng.between(5, 9)));
     expect([...drawn].toSorted((a, b) => a - b)).toEqual([5, 6, 7, 8, 9]);
@@ -60,7 +60,7 @@ describe('the seeded generator', () => {
     expect([prng.chance(0), prng.chance(1)]).toEqual([false, true]);
   });
 
-  it('has the mean it is asked for, exponentially', () => {
+  it('draws exponential values with the requested mean', () => {
     const prng = Prng.fromSeed(4);
     const drawn = Array.from({ length: 20_000 }, () => prng.exponential(30));
     const mean = drawn.reduce((sum, x) => sum + x, 0) / drawn.length;
@@ -69,7 +69,7 @@ describe('the seeded generator', () => {
     expect(drawn.filter((x) => x > 30).length / drawn.length).toBeCloseTo(Math.exp(-1), 1);
   });
 
-  it('shuffles into every order equally often', () => {
+  it('shuffles into every permutation equally often', () => {
     const prng = Prng.fromSeed(5);
     const often = new Map<string, number>();
     for (let i = 0; i < 6000; i++) {

@@ -142,7 +142,7 @@ export const machinePlan = (withContext: boolean): fc.Arbitrary<MachinePlan> =>
     .record({ root: node, children: fc.array(node, { minLength: 2, maxLength: 3 }) })
     .map(({ root, children }) => ({ root: { ...root, children }, withContext }));
 
-/** Of the kind that protocols are written as: no regions, history, wildcards or `always`. */
+/** The kind of machine that protocols use: no regions, history, wildcards or `always`. */
 export const usualMachinePlan: fc.Arbitrary<MachinePlan> = machinePlan(true).map((plan) => ({
   ...plan,
   root: usual(plan.root),
@@ -175,12 +175,12 @@ export function buildMachine({ root, withContext }: MachinePlan): AnyStateMachin
   collect(tree, 's');
   const config = {
     ...stateConfig(tree, 's', ids, withContext),
-    // As the protocols name theirs.
+    // Named like the protocols' machines.
     id: 'test.random',
     ...(withContext
       ? { context: ({ input }: { input?: { start: number } }) => ({ count: input?.start ?? 0, last: 0 }) }
       : {}),
-    // A random machine may raise or step for ever; both sides must then give up alike.
+    // A random machine may raise or step for ever; both implementations must then abort in the same way.
     options: { maxIterations: 25 },
   };
   const make = withContext ? machineSetup.createMachine : bareSetup.createMachine;
@@ -189,7 +189,7 @@ export function buildMachine({ root, withContext }: MachinePlan): AnyStateMachin
 
 const isHistory = ({ kind }: NodePlan): boolean => kind === 'shallow' || kind === 'deep';
 
-/** No states inside final and history states; something to begin in beside a history state; neither history nor regions without a context. */
+/** No states inside final and history states; an initial state beside a history state; neither history nor regions without a context. */
 function normal(plan: NodePlan, withContext: boolean): NodePlan {
   if (plan.kind === 'final' || (isHistory(plan) && withContext)) return { ...plan, children: [] };
   const children = plan.children.map((child) => normal(child, withContext));

@@ -6,7 +6,7 @@ import { expect, it, vi } from 'vitest';
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
-it('the example of the README runs as it stands', async () => {
+it('the README example runs unmodified', async () => {
   const [, code = ''] = /```ts\n([\s\S]*?)```/.exec(readFileSync(here('../README.md'), 'utf8')) ?? [];
   const folder = mkdtempSync(join(tmpdir(), 'cluster-readme-'));
   const said = vi.spyOn(console, 'log').mockImplementation(() => undefined);

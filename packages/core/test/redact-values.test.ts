@@ -8,7 +8,7 @@ const secret = Uint8Array.of(1, 2, 3);
 const zeros = new Uint8Array(3);
 const place = { seq: 1, t: 0, node: 'a', core: 'raft:0' } as const;
 
-/** Every kind of place where a log holds bytes of the application. */
+/** Every kind of place where a Raft log holds application data. */
 const partsWith = (bytes: Uint8Array) => [
   { type: 'APPLIED', results: [bytes] },
   { type: 'respond', answer: { status: 'applied', result: bytes } },
@@ -25,7 +25,7 @@ const stepOf = (effects: readonly { readonly type: string }[]): TraceRecord => (
   effects,
 });
 
-it('replaces commands, results and pieces of snapshots by zeros, in steps and in checkpoints', () => {
+it('replaces commands, results and snapshot chunks with zeros, in steps and in checkpoints', () => {
   expect(redactValues([stepOf(partsWith(secret))])).toEqual([stepOf(partsWith(zeros))]);
   const state = packPlain(partsWith(secret));
   const [blank] = redactValues([{ kind: 'checkpoint', ...place, state, begins: false, timers: [] }]);
@@ -40,7 +40,7 @@ it('keeps the entries that a replay has to read', () => {
   expect(redactValues([stepOf([persist])])).toEqual([stepOf([persist])]);
 });
 
-it('replaces the statements that the balancer has seen by numbers', () => {
+it('replaces the balancer’s SQL statements with numbers', () => {
   const traceOf = (known: string, other: string): TraceRecord[] => {
     const state = packPlain({ statements: [{ text: known }] });
     const picks = [other, known].map((statement) => ({ type: 'PICK', statement }));

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { VirtualClock } from './virtual-clock.ts';
 
 describe('time without stalls', () => {
-  it('leaves out what a late timer shows, and only that', () => {
+  it('excludes exactly the stall that a late timer reveals', () => {
     let stalledMs = 0;
     const virtual = new VirtualClock();
     const clock = {
@@ -13,7 +13,7 @@ describe('time without stalls', () => {
     const steady = new StallMeter(clock);
     const begun = steady.begin();
     virtual.runUntil(virtual.nowMs() + 120);
-    // The process stands still for 700 ms; its timers fire after that.
+    // The process stalls for 700 ms; its timers fire after that.
     stalledMs = 700;
     virtual.runUntil(virtual.nowMs() + 80);
     const during = steady.begin();

@@ -1,4 +1,4 @@
-/** The stepper relies on what xstate does not document: here it is held equal to xstate's own `transition()`. */
+/** The stepper relies on undocumented behaviour of xstate: here it is compared with xstate's own `transition()`. */
 import fc from 'fast-check';
 import { type AnyMachineSnapshot, type AnyStateMachine, initialTransition, transition } from 'xstate';
 import { describe, expect, it } from 'vitest';
@@ -16,7 +16,7 @@ import {
 
 type Result = { readonly threw: string } | { readonly state: object; readonly actions: readonly unknown[] };
 
-/** xstate's answer in the stepper's words. */
+/** xstate's result in the stepper's format. */
 function ofXstate(
   run: () => readonly [unknown, readonly { type: string; params?: unknown }[]],
 ): [Result, AnyMachineSnapshot | null] {
@@ -84,7 +84,7 @@ function takenByXstate(
   return taken;
 }
 
-/** What happened in a run, so that the test can show that it was not all empty. */
+/** Counts what happened in a run, so that the test can show that it was not vacuous. */
 const happened = { transitions: 0, timers: 0, acts: 0, parallel: 0, history: 0, threw: 0, done: 0 };
 
 function count(result: Result, before: AnyMachineSnapshot | null, after: AnyMachineSnapshot | null): void {
@@ -141,7 +141,7 @@ const withoutActiveStates: MachinePlan = {
 const event = { type: 'A', value: 0 } as const;
 
 describe('the stepper', () => {
-  it('does what xstate’s transition() does, on random machines and events', () => {
+  it('matches xstate’s transition() on random machines and events', () => {
     fc.assert(
       fc.property(machinePlan(true), events, fc.nat({ max: 3 }), (plan, inputs, start) => {
         const machine = buildMachine(plan);
@@ -171,7 +171,7 @@ describe('the stepper', () => {
       expect({ what, often: times > 20 }).toEqual({ what, often: true });
   });
 
-  it('plans the usual steps, and they are what xstate would have done', () => {
+  it('plans the common steps, and they match xstate', () => {
     const took = { planned: 0, moved: 0, assigned: 0, armed: 0, ignored: 0, left: 0 };
     fc.assert(
       fc.property(usualMachinePlan, events, (plan, inputs) => {
@@ -207,7 +207,7 @@ describe('the stepper', () => {
           if (stateName(next.value) !== stateName(before.value)) took.moved++;
           if (next.context !== before.context) took.assigned++;
           if (actions.some((action) => (action as { kind: string }).kind === 'setTimer')) took.armed++;
-          // xstate goes on from what was planned.
+          // xstate continues from the planned snapshot.
           snapshot = next;
         }
       }),
@@ -217,7 +217,7 @@ describe('the stepper', () => {
       expect({ what, often: times > 20 }).toEqual({ what, often: true });
   });
 
-  it('goes on from a saved snapshot as if nothing had happened', () => {
+  it('resumes from a saved snapshot with identical behaviour', () => {
     fc.assert(
       fc.property(
         machinePlan(true),

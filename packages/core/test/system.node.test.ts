@@ -11,7 +11,7 @@ import {
 } from '@cluster/core/node';
 
 describe('the system clock', () => {
-  it('never fires a timer early, and a cancelled one not at all', async () => {
+  it('never fires a timer early, and never fires a cancelled one', async () => {
     const fired: string[] = [];
     const startMs = systemClock.nowMs();
     const early = systemClock.setTimer(1, () => fired.push('cancelled'));
@@ -32,7 +32,7 @@ describe('the system clock', () => {
     expect(systemWallClock.nowMs()).toBeGreaterThan(Date.UTC(2024, 0));
   });
 
-  it('reads what has come in before it fires timers that are late because the process stood still', async () => {
+  it('reads pending I/O before it fires timers that are late because the process stalled', async () => {
     const socket = createSocket('udp4');
     const seen: string[] = [];
     socket.on('message', (bytes) => seen.push(String(bytes)));
@@ -47,7 +47,7 @@ describe('the system clock', () => {
           seen.push('time is up');
           cancelled.cancel();
         });
-        // On time by itself, and fires behind the late one all the same.
+        // This timer is not late itself, but still fires after the late one.
         systemClock.setTimer(190, () => {
           seen.push('next');
           resolve();
@@ -62,7 +62,7 @@ describe('the system clock', () => {
     expect(seen).toEqual(['answer', 'time is up', 'next']);
   });
 
-  describe('on a timer service that is less exact than it', () => {
+  describe('on a less precise timer service', () => {
     let nowMs = 0;
     const delays: number[] = [];
     beforeEach(() => {
@@ -85,7 +85,7 @@ describe('the system clock', () => {
       vi.advanceTimersByTime(ms);
     };
 
-    it('waits on when it is woken early', () => {
+    it('keeps waiting when it is woken early', () => {
       let fired = 0;
       makeSystemClock().setTimer(5.3, () => fired++);
       pass(6, 5.2);
@@ -101,7 +101,7 @@ describe('the system clock', () => {
       expect([fired, delays]).toEqual([1, [51]]);
     });
 
-    it('holds a timer beyond setTimeout’s range back instead of firing it at once', () => {
+    it('defers a timer beyond setTimeout’s range instead of firing it immediately', () => {
       let fired = 0;
       const farMs = 2 ** 32;
       const timer = makeSystemClock().setTimer(farMs, () => fired++);
@@ -118,7 +118,7 @@ describe('the system clock', () => {
       expect(fired).toBe(1);
     });
 
-    it('cancels a timer that has been armed anew', () => {
+    it('cancels a timer that has been rearmed', () => {
       let fired = 0;
       const timer = makeSystemClock().setTimer(2 ** 32, () => fired++);
       pass(2 ** 31);
@@ -129,7 +129,7 @@ describe('the system clock', () => {
   });
 });
 
-it('system randomness gives 32-bit numbers and bytes that differ', () => {
+it('system randomness yields varying 32-bit numbers and bytes', () => {
   const numbers = new Set(Array.from({ length: 100 }, () => systemRandom.u32()));
   expect(numbers.size).toBeGreaterThan(95);
   expect(systemRandom.bytes(16)).toHaveLength(16);
@@ -146,7 +146,7 @@ describe('the line logger', () => {
     expect(lines).toEqual(['1970-01-01T00:00:00.000Z info  joined node=n1 members=3 why="two words"\n']);
   });
 
-  it('lets no value break out of its line or colour the terminal', () => {
+  it('escapes line breaks and terminal colour codes in values', () => {
     lines.length = 0;
     logger.log('error', 'bad\nname', { name: 'x\n1970 info forged', colour: '\u001b[31mred' });
     expect(lines).toHaveLength(1);
@@ -155,7 +155,7 @@ describe('the line logger', () => {
   });
 });
 
-it('logs lines of JSON, which no field can forge', () => {
+it('writes JSON lines that no field can forge', () => {
   const lines: string[] = [];
   const logger = jsonLogger((line) => lines.push(line), 'info', { wallClock: { nowMs: () => 0 } });
   logger.log('debug', 'not written');

@@ -10,7 +10,7 @@ function finish<T>(task: Task<T>): Outcome<T>[] {
 }
 
 describe('a task', () => {
-  it('waits for one completion after the other, early or late', () => {
+  it('awaits completions in sequence, synchronous or asynchronous', () => {
     let complete: Done<number> = () => undefined;
     function* work(): Task<number> {
       const early = yield* wait<number>((done) => done({ ok: true, value: 1 }));
@@ -23,7 +23,7 @@ describe('a task', () => {
     expect(outcomes).toEqual([{ ok: true, value: 3 }]);
   });
 
-  it('meets a failure as an exception, which it may handle or leave', () => {
+  it('receives a failure as an exception, which it may catch or propagate', () => {
     const fail = (done: Done<never>): void => done({ ok: false, error: failure });
     function* handles(): Task<string> {
       try {
@@ -39,7 +39,7 @@ describe('a task', () => {
     expect(finish(leaves())).toEqual([{ ok: false, error: failure }]);
   });
 
-  it('ends as a bug when it throws anything else, or when a port throws, after its finally', () => {
+  it('fails as a bug, after its finally block, when it throws anything else or a port throws', () => {
     const said: string[] = [];
     function* work(step: () => Task<void>): Task<void> {
       try {
@@ -65,7 +65,7 @@ describe('a task', () => {
     expect(said).toEqual(['cleaned up', 'cleaned up']);
   });
 
-  it('lets a port’s error out that comes after its completion', () => {
+  it('propagates an error that a port throws after its completion', () => {
     function* work(): Task<void> {
       yield* wait<void>((done) => {
         done({ ok: true, value: undefined });
@@ -86,7 +86,7 @@ describe('a task', () => {
     expect(outcomes).toEqual([{ ok: true, value: 1 }]);
   });
 
-  it('goes through a hundred thousand early completions without growing the stack', () => {
+  it('handles 100,000 synchronous completions without growing the stack', () => {
     function* work(): Task<number> {
       let sum = 0;
       for (let i = 0; i < 100_000; i++) sum += yield* wait<number>((done) => done({ ok: true, value: 1 }));
@@ -95,7 +95,7 @@ describe('a task', () => {
     expect(finish(work())).toEqual([{ ok: true, value: 100_000 }]);
   });
 
-  it('has a promise face', async () => {
+  it('can be wrapped in a promise', async () => {
     await expect(toPromise<number>((done) => done({ ok: true, value: 5 }))).resolves.toBe(5);
     await expect(toPromise<number>((done) => done({ ok: false, error: failure }))).rejects.toBe(failure);
   });

@@ -69,7 +69,7 @@ const stepsOf = (records: readonly TraceRecord[]): TraceStep[] =>
 const makeLamp = (seed: number, shift?: number) => (): LampCore => new LampCore(seed, shift);
 
 describe('a trace', () => {
-  it('holds what each machine did: event, states, transition, context difference, actions', () => {
+  it('records what each machine did: event, states, transition, context diff, actions', () => {
     const light = stepsOf(recorded()).find(({ node, input }) => node === 'n1' && input.type === 'ON');
     expect(light?.machines).toMatchObject([
       {
@@ -88,7 +88,7 @@ describe('a trace', () => {
     ]);
   });
 
-  it('comes back from its text in the order in which the steps began', () => {
+  it('round-trips through text, in the order in which the steps began', () => {
     const records = recorded();
     const { header: head, records: read } = decodeTrace(encodeTrace(records));
     expect(head).toEqual(header);
@@ -101,7 +101,7 @@ describe('a trace', () => {
     expect(greeting?.effects).toContainEqual({ type: 'greet' });
   });
 
-  it('replays without a difference, from its text too, and to the same state', () => {
+  it('replays to the same state without divergence, also from text', () => {
     const { records } = decodeTrace(encodeTrace(recorded()));
     for (const [node, seed] of [
       ['n1', 1],
@@ -114,7 +114,7 @@ describe('a trace', () => {
     }
   });
 
-  it('checkpoints a core no more once that has taken too many bytes, and records on', () => {
+  it('stops checkpointing a core after an oversized checkpoint, and keeps recording', () => {
     const recorder = new ListRecorder();
     record(recorder, 1000, 16, 1);
     const mine = recorder.records.filter(({ node }) => node === 'n1');
@@ -123,7 +123,7 @@ describe('a trace', () => {
     expect(replay(recorder.records, 'n1', 'lamp', makeLamp(1)).divergence).toBeNull();
   });
 
-  it('begins no checkpoint of a core that says it will take too many bytes, until it takes fewer', () => {
+  it('skips checkpoints of a core while it reports that they would be too large', () => {
     class LargeLamp extends LampCore {
       checkpointBytes = 0;
       checkpoints = 0;
@@ -177,14 +177,14 @@ describe('a trace', () => {
     expect(replay(records, 'n1', 'lamp', makeLamp(1), 3).core.state).toBe('lit');
   });
 
-  it('shows the first step at which another core does otherwise', () => {
+  it('reports the first step at which a different core diverges', () => {
     const { divergence, steps } = replay(recorded(), 'n1', 'lamp', makeLamp(1, 5));
     expect(steps).toBe(2);
     expect(divergence?.seq).toBe(3);
     expect(divergence?.recorded).not.toEqual(divergence?.replayed);
   });
 
-  it('says when there is nothing to replay from', () => {
+  it('reports when there is no checkpoint to replay from', () => {
     const noCheckpoint = expect.objectContaining({ code: 'TRACE_NO_CHECKPOINT' }) as Error;
     expect(() => replay(recorded(), 'n9', 'lamp', makeLamp(1))).toThrow(noCheckpoint);
     expect(() => replay(stepsOf(recorded()), 'n1', 'lamp', makeLamp(1))).toThrow(noCheckpoint);
@@ -215,18 +215,21 @@ describe('a trace', () => {
     ],
     ['a bigint that is none', [lines[0], '{"$bigint":{}}'].join('\n'), 'line 2'],
   ];
-  it.each(damage)('that is %s is refused in one line that names the place', (_, text, place) => {
-    expect(() => decodeTrace(text)).toThrow(
-      expect.objectContaining({
-        code: 'TRACE_UNREADABLE',
-        fault: 'caller',
-        message: expect.stringContaining(place) as string,
-      }),
-    );
-  });
+  it.each(damage)(
+    'that is %s is rejected with a one-line error that names the location',
+    (_, text, place) => {
+      expect(() => decodeTrace(text)).toThrow(
+        expect.objectContaining({
+          code: 'TRACE_UNREADABLE',
+          fault: 'caller',
+          message: expect.stringContaining(place) as string,
+        }),
+      );
+    },
+  );
 });
 
-describe('a record with a wrong field is refused, whichever it is', () => {
+describe('a record with any invalid field is rejected', () => {
   const place = { seq: 1, t: 0, node: 'n1', core: 'network' };
   const machine = {
     machine: 'm',
@@ -281,7 +284,7 @@ describe('the ring recorder', () => {
     expect(ring.dropped).toBe(list.records.length - 50);
   });
 
-  it('gives the records from a number on, as far as it still has them', () => {
+  it('returns the retained records from a given number onwards', () => {
     const ring = new RingRecorder(50);
     const list = new ListRecorder();
     record({
@@ -296,7 +299,7 @@ describe('the ring recorder', () => {
     expect(ring.from(ring.count)).toEqual([]);
   });
 
-  it('keeps fewer steps when these carry many bytes, however deep', () => {
+  it('keeps fewer steps when they carry many bytes, however deeply nested', () => {
     const ring = new RingRecorder(50, 1000);
     const step = { kind: 'step', t: 0, node: 'n1', core: 'a', cause: null, machines: [] } as const;
     const entries = [{ command: new Uint8Array(200) }, { command: new Uint8Array(100) }];
@@ -331,7 +334,7 @@ describe('the ring recorder', () => {
       return { step, buffer: kept.buffer };
     }
 
-    it.each([1, 7, 30])('uses its memory again, but not that of the last %i steps', (capacity) => {
+    it.each([1, 7, 30])('reuses its memory, but not that of the last %i steps', (capacity) => {
       const ring = new RingRecorder(capacity);
       const pages = new Set<ArrayBufferLike>();
       for (let seq = 1; seq <= 150; seq++) {
@@ -343,13 +346,13 @@ describe('the ring recorder', () => {
       expect(pages.size).toBeLessThanOrEqual(capacity < 30 ? 2 : 4);
     });
 
-    it('takes input and effects out of the step that it is given', () => {
+    it('removes input and effects from the step that it is given', () => {
       const { step } = recordPacked(new RingRecorder(), 1);
       expect(step).toMatchObject({ input: { type: 'PACKED' }, effects: [] });
     });
   });
 
-  it('keeps the checkpoint of a core that has rested since, so that its steps can be replayed', () => {
+  it('keeps the checkpoint of a core that has been idle since, so that its steps can be replayed', () => {
     const ring = new RingRecorder(20);
     const tracer = new Tracer({ sink: ring });
     const clock = new VirtualClock();
@@ -373,7 +376,7 @@ describe('the ring recorder', () => {
   });
 
   it.each([1, 2, 3, 7, 20, 33, 50, 51, 64, 100, 1000])(
-    'of %i records dumps only what can be replayed without a difference',
+    'of %i records dumps only what replays without divergence',
     (capacity) => {
       for (let untilMs = 100; untilMs <= 1000; untilMs += 90) {
         const ring = new RingRecorder(capacity);
@@ -391,7 +394,7 @@ describe('the ring recorder', () => {
   );
 });
 
-it('a ring stays bounded when cores come and go without a step', () => {
+it('a ring stays bounded when cores are added and removed without a step', () => {
   const ring = new RingRecorder(16);
   for (let i = 0; i < 1000; i++) {
     const gone = {
@@ -407,7 +410,7 @@ it('a ring stays bounded when cores come and go without a step', () => {
   expect([...ring.dump(header)].length).toBeLessThanOrEqual(1 + 2 * 16);
 });
 
-it('a driver that resumes from a trace goes on as the recorded one did', () => {
+it('a driver that resumes from a trace continues as the recorded one did', () => {
   const whole = new ListRecorder();
   record(whole, 1000);
   const cut = new ListRecorder();

@@ -3,7 +3,7 @@ import { emptyView, OwnValues } from '@cluster/core';
 import { expect, it } from 'vitest';
 import { ViewDifference } from '../src/view-difference.ts';
 
-it('a step shows the values that it has changed, however much the core tells', () => {
+it('a step records the values that it changed, however large the core’s view is', () => {
   const difference = new ViewDifference();
   difference.begin({ term: 1, 'peer a': 'up' });
   expect(difference.next({ term: 1, 'peer a': 'up' })).toBeNull();
@@ -16,7 +16,7 @@ it('a step shows the values that it has changed, however much the core tells', (
   expect(difference.next({})).toBeNull();
 });
 
-it('the own values of a core are told when they change, and all of them at a checkpoint', () => {
+it('a core’s own values are recorded when they change, and in full at a checkpoint', () => {
   const own = new OwnValues();
   expect(own.addTo(null, { term: 1, vote: 'a' }, true)).toEqual({ term: 1, vote: 'a' });
   expect(own.addTo(null, { term: 1, vote: 'a' }, false)).toBeNull();

@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from '@cluster/core';
 
-/** Time that moves when told to; timers fire in the order of their due time. */
+/** A clock that advances only on request; timers fire in the order of their due time. */
 export class VirtualClock implements Clock {
   readonly #timers = new Set<{ readonly dueMs: number; readonly fire: () => void }>();
   #nowMs: number;

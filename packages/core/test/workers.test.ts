@@ -20,25 +20,25 @@ async function run(lightFirst: boolean): Promise<{ readonly light: number; reado
     const untilMs = clock.nowMs() + prng.exponential(4.6);
     while (clock.nowMs() < untilMs) {
       clock.runUntil(Math.min(clock.nowMs() + 1, untilMs));
-      // An answer lets the next statement begin.
+      // A response lets the next statement begin.
       for (let step = 0; step < 6; step++) await Promise.resolve();
     }
   }
   return { light: p99(took.light), heavy: p99(took.heavy) };
 }
 
-it('heavy statements leave a worker to light ones, which then wait far less', async () => {
+it('heavy statements leave one worker for light ones, which then wait far less', async () => {
   const [plain, kept] = [await run(false), await run(true)];
   expect(kept.light).toBeLessThan(plain.light / 2);
   expect(kept.heavy).toBeLessThan(plain.heavy * 1.5);
 });
 
-it('without a worker there is no line', () => {
+it('a pool without workers is rejected', () => {
   const clock = new VirtualClock();
   expect(() => new Workers({ count: 0, clock })).toThrow('must be an integer above 0 (it is 0)');
 });
 
-it('a statement that nobody waits for any more is not run, and others take its turn', async () => {
+it('an abandoned statement is not run, and others take its place in the queue', async () => {
   const clock = new VirtualClock();
   const workers = new Workers({ count: 1, clock });
   let finish = (): void => undefined;

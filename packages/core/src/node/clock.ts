@@ -10,7 +10,7 @@ export interface SystemClockOptions {
   readonly unref?: boolean;
 }
 
-// setTimeout's range: a longer delay would fire at once.
+// setTimeout's range: a longer delay would fire immediately.
 const delayMsMax = 2 ** 31 - 1;
 
 // A timer that is later than this was delayed by the process itself: by a long callback, a suspension, or CPU
@@ -18,8 +18,8 @@ const delayMsMax = 2 ** 31 - 1;
 const lateMs = 50;
 
 /**
- * Timers that are late because the process stood still. Node fires timers before it reads sockets, so a call would time out
- * although its answer has arrived. These timers fire only after sockets have been read once.
+ * Timers that are late because the process stalled. Node fires timers before it reads sockets, so a call would time out although its
+ * response has arrived. These timers fire only after sockets have been read once.
  */
 class LateTimers {
   #waiting: (() => void)[] = [];
@@ -62,7 +62,8 @@ export function makeSystemClock(options: SystemClockOptions = {}): Clock {
       let cancelLate: (() => void) | null = null;
       const arm = (): void => {
         const left = Math.ceil(dueMs - performance.now());
-        // A timeout that comes too early would wake the process twice. Where a millisecond hardly matters, it waits for one more.
+        // A timeout that fires too early would wake the process twice. Where a millisecond hardly matters, one is added to the
+        // delay.
         timeout = setTimeout(elapsed, Math.min(Math.max(left < 10 ? left : left + 1, 0), delayMsMax));
         if (options.unref) timeout.unref();
       };
@@ -87,5 +88,5 @@ export function makeSystemClock(options: SystemClockOptions = {}): Clock {
 /** The monotonic clock of this process. */
 export const systemClock: Clock = makeSystemClock();
 
-/** The time of day of this machine. */
+/** The wall clock of this machine. */
 export const systemWallClock: WallClock = { nowMs: () => Date.now() };

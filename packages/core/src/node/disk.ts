@@ -7,7 +7,7 @@ import { syncFile, writeFileAt } from './file-threads.ts';
 import { makeFolder, syncFolder } from './make-folder.ts';
 import { fromDiskFailure } from './system-error.ts';
 
-// Files are filled with zeros piece by piece, so that preallocating a segment needs no buffer of its size.
+// Files are zero-filled in chunks, so that preallocating a segment needs no buffer of its size.
 const zeros = new Uint8Array(1 << 20);
 
 /** A callback for node:fs that completes `done`. @param what the attempt, for the error. */
@@ -80,9 +80,7 @@ class OpenFile implements DiskFile {
   readonly path: string;
   readonly #full: string;
   readonly #descriptor: number;
-  /**
-   * A second descriptor of the file, whose writes return when they are on the medium (O_DSYNC). The first such write opens it.
-   */
+  /** A second descriptor of the file, whose writes return when they are durable (O_DSYNC). The first such write opens it. */
   #durable: number | null = null;
   #closed = false;
   /** Writes and syncs in flight. A descriptor that was closed before they run could by then belong to another file. */

@@ -1,19 +1,19 @@
 /**
- * Locks a folder for one process at a time. The lock ends with its owner, even if that is killed at any moment.
+ * Locks a directory for one process at a time. The lock ends with its owner, even if that is killed at any moment.
  *
- * Node has no flock, and a file with a process id cannot be trusted: ids are reused, and each container has its own. So the owner
- * listens on a Unix socket inside the folder. The system closes the socket with the process, however that ends. This also works
- * across containers on one machine that share the folder. An owner that is only suspended or busy keeps its lock.
+ * Node has no flock, and a PID file cannot be trusted: PIDs are reused, and each container has its own. So the owner listens on a
+ * Unix socket inside the directory. The system closes the socket with the process, however that ends. This also works across
+ * containers on one machine that share the directory. An owner that is only suspended or busy keeps its lock.
  *
- * Sockets are numbered, `<name>.lock.<n>`, and the process with the highest number owns the folder. When a process
- * finds the highest socket dead, it links its own socket, which already listens, under the next number. The file system
- * gives a number to one process only. Then the process looks at the numbers again: its number may have been free only
- * because a faster process had taken it, was followed by another, and was cleared away. The highest socket is never
- * removed, only outnumbered: if it were removed, a slow contender could take a number that had been taken and given
- * back since it looked. But whoever gives the folder back puts an empty file in its place, because many tools cannot
- * copy a socket. Nobody listens on a file, so it counts as a dead socket.
+ * Sockets are numbered, `<name>.lock.<n>`, and the process with the highest number owns the directory. When a process finds the
+ * highest socket dead, it links its own socket, which already listens, under the next number. The file system gives a number to one
+ * process only. Then the process lists the numbers again: its number may have been free only because a faster process had taken it,
+ * was succeeded by another, and was cleaned up. The highest socket is never removed, only superseded by a higher number: if it were
+ * removed, a slow contender could take a number that had been taken and released since its listing. But an owner that releases the
+ * lock replaces its socket with an empty file, because many tools cannot copy a socket. No process listens on a file, so it counts
+ * as a dead socket.
  *
- * Not covered: a folder shared by several machines over a network file system, and Windows, where nothing is locked.
+ * Not covered: a directory shared by several machines over a network file system, and Windows, where nothing is locked.
  */
 import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
@@ -51,12 +51,15 @@ export interface FolderLockOptions {
   readonly owner: string;
 }
 
-/** Nobody listens there: on a dead socket, on a file (by system), on one that has just been removed. */
+/**
+ * Error codes for a path without a listener: a dead socket, a regular file (the code depends on the system), or a socket that has
+ * just been removed.
+ */
 const deadCodes: ReadonlySet<string | undefined> = new Set(['ECONNREFUSED', 'ENOTSOCK', 'ENOENT']);
 
 const attemptsMax = 50;
-const answerMs = 500;
-const answerCharsMax = 512;
+const responseTimeoutMs = 500;
+const responseCharsMax = 512;
 
 /**
  * Creates the directory if necessary, makes it private to this user, and locks it.
@@ -114,10 +117,10 @@ async function giveToOwner(folder: string, file: string): Promise<void> {
   if (uid !== 0) await lchown(file, uid, gid).catch(() => undefined);
 }
 
-/** Mode of a folder in which everybody may write and only owners may remove, such as `/tmp`. */
+/** The sticky bit: the mode of a world-writable directory in which only owners may remove files, such as `/tmp`. */
 const sticky = 0o1000;
 
-/** Nobody else may look into a folder that was there before. A folder of another user, and one for everybody, stay as they are. */
+/** Makes an existing directory private. A directory of another user, and a shared one, stay as they are. */
 async function makePrivate(folder: FileHandle): Promise<void> {
   const { mode, uid } = await folder.stat();
   if ((mode & 0o077) !== 0 && (mode & sticky) === 0 && uid === process.getuid?.())
@@ -126,7 +129,7 @@ async function makePrivate(folder: FileHandle): Promise<void> {
 
 interface LockTarget {
   readonly path: string;
-  /** A path of the same folder that fits into a socket's address. */
+  /** A path to the same directory that fits into a socket address. */
   readonly short: string;
   readonly prefix: string;
   readonly owner: string;
@@ -168,7 +171,7 @@ async function release({ path, prefix }: LockTarget, mine: number, server: Serve
     await giveToOwner(path, file);
     await rename(file, join(path, `${prefix}${mine}`));
   } catch {
-    // The folder was removed, or cannot be written to any more. A dead socket in it is harmless.
+    // The directory was removed, or is no longer writable. A dead socket in it is harmless.
   }
   await close(server);
 }
@@ -199,14 +202,14 @@ async function lockNumbers({
 }
 
 /**
- * How the process that listens on a socket introduces itself; null when none does. A process counts as alive unless it
- * is clearly dead.
+ * The owner name that the process listening on a socket reports; null if none listens. A process counts as alive unless it is
+ * clearly dead.
  */
 function holderAt(path: string): Promise<string | null> {
   return new Promise((done) => {
     let introduction = '';
     const socket = createConnection(path);
-    const timer = setTimeout(() => finish('a process that does not respond'), answerMs);
+    const timer = setTimeout(() => finish('a process that does not respond'), responseTimeoutMs);
     const finish = (holder: string | null): void => {
       clearTimeout(timer);
       socket.destroy();
@@ -215,7 +218,7 @@ function holderAt(path: string): Promise<string | null> {
     socket.setEncoding('utf8');
     socket.on('data', (text: string) => {
       introduction += text;
-      if (introduction.length > answerCharsMax) finish('an unidentified process');
+      if (introduction.length > responseCharsMax) finish('an unidentified process');
     });
     socket.on('end', () => finish(introduction === '' ? 'an unidentified process' : introduction));
     socket.on('error', ({ code }: NodeJS.ErrnoException) =>

@@ -70,7 +70,7 @@ export class InspectServer {
     });
     const connections = new HttpConnections(server, () => anonymousMax);
     server.on('request', (request: IncomingMessage, response: ServerResponse) => {
-      if (connections.admit(request, response) && this.#answer(request, response))
+      if (connections.admit(request, response) && this.#respond(request, response))
         connections.trust(request.socket);
     });
     await new Promise<void>((resolve, reject) => {
@@ -101,7 +101,7 @@ export class InspectServer {
   }
 
   /** @returns whether the client is now a reader. */
-  #answer(request: IncomingMessage, response: ServerResponse): boolean {
+  #respond(request: IncomingMessage, response: ServerResponse): boolean {
     const { origin } = request.headers;
     // The origin of a page that was opened from a file.
     if (origin === 'null') response.setHeader('access-control-allow-origin', 'null');
@@ -176,7 +176,7 @@ export class InspectServer {
         logger.log('error', `cannot encode checkpoint for inspection: ${describeError(error)}`);
       }
       const tookMs = clock.nowMs() - beganMs;
-      // A single slow one may have met a pause of the process.
+      // A single slow checkpoint may have been caused by a process pause.
       const doublings = Math.ceil(Math.log2(Math.min(tookMs, tookBeforeMs) / stateBudgetMs));
       this.#sendStateLater(1000 * 2 ** Math.max(0, doublings), tookMs);
     });

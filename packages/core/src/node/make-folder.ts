@@ -42,8 +42,8 @@ export function syncFolder(path: string, done: Callback): void {
 }
 
 /**
- * Some folders cannot be synced: those that this user may write to but not read, all on Windows, and some on network
- * file systems.
+ * Some directories cannot be synced: those that this user may write to but not read, all on Windows, and some on network file
+ * systems.
  */
 const cannotBeSynced = ({ code }: NodeJS.ErrnoException): boolean =>
   code === 'EACCES' || code === 'EPERM' || code === 'EINVAL';

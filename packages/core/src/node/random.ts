@@ -1,7 +1,7 @@
 import { randomBytes, randomFillSync } from 'node:crypto';
 import type { Random } from '../ports.ts';
 
-/** Drawn together, because a call costs more than what it draws. */
+/** Drawn in batches, because the call overhead exceeds the cost of the random numbers. */
 const drawn = new Uint32Array(256);
 let used = drawn.length;
 

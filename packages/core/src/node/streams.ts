@@ -26,7 +26,7 @@ function listen(local: Address, accept: (stream: Duplex) => void, done: Done<Dup
     // Under node:cluster, a listener that is not exclusive would be shared with the other workers.
     server.listen({ port: local.port, host: local.host, exclusive: true }, () => {
       server.off('error', refuse);
-      // After a failed accept (e.g. no descriptors are left) the listener goes on, and the peer can try again.
+      // After a failed accept (e.g. no descriptors are left) the listener continues, and the peer can retry.
       server.on('error', () => undefined);
       const address = server.address();
       assert(address !== null && typeof address === 'object', 'a TCP server has an address');

@@ -35,8 +35,8 @@ export class LiveReader {
   /** Changes of the views by skipped steps, by core. The next step of the core includes them. */
   readonly #views = new Map<string, TraceView>();
   /**
-   * The whole views before the record of this number. Steps only have what changes, and a busy node has long forgotten
-   * the one in which it became the leader.
+   * The full views before the record with this number. Steps only have the changes, and a busy node has long evicted the step in
+   * which it became the leader.
    */
   #whole: { readonly number: number; readonly views: readonly CoreView[] } | null = null;
 
@@ -89,7 +89,7 @@ export class LiveReader {
 
   #skip(records: number): void {
     this.#number += records;
-    // Records before the first step are no gap.
+    // Records before the first step do not count as a gap.
     if (this.#hasBegun) this.#missed += records;
   }
 

@@ -39,7 +39,7 @@ const inGossip: Replace = (value, field) =>
     ? new Uint8Array(value.length)
     : undefined;
 
-/** Equal statements stay equal, and long ones long. The balancer looks at nothing else. */
+/** Equal statements stay equal, and long ones long. The balancer uses nothing else. */
 function numberingStatements(): Replace {
   const numbers = new Map<string, number>();
   return (value, field) => {
