@@ -52,7 +52,7 @@ export class Kernel {
     this.messages = tracer === undefined ? null : new MessageLog(tracer, () => this.#nowMs);
   }
 
-  /** The error that has ended the run, and the last traced step before it; null while the run goes on. */
+  /** The error that has ended the run, and the last traced step before it; null while the run continues. */
   get failure(): { readonly error: SimulationFailure; readonly seq: number } | null {
     return this.#failure === null ? null : { error: this.#raise(), seq: this.#failedAfter };
   }
@@ -100,7 +100,7 @@ export class Kernel {
   }
 
   /**
-   * Passes something that has arrived to the process of a host: at once or, if the process is busy, from its socket later.
+   * Delivers an arrived packet to the process of a host: immediately or, if the process is busy, later from its socket buffer.
    *
    * @param message the number of the message in the trace; 0: it has none.
    */
@@ -111,7 +111,7 @@ export class Kernel {
     this.messages?.ended(message, host.name, 'refused', 'receive buffer full');
   }
 
-  /** Sends something for the process of a host: at once or, while the host is blocked, from its socket later. */
+  /** Sends a packet for the process of a host: immediately or, while the host is blocked, later from its socket buffer. */
   transmit(host: Host, to: Host, bytes: number, message: number, run: () => void): void {
     if (!host.blocked) return run();
     if (this.#wait(host, host.unsent, bytes, run)) return;
@@ -128,7 +128,7 @@ export class Kernel {
     for (const areTimers of [true, false]) {
       for (const event of held) {
         if (event.run === null || event.isTimer !== areTimers) continue;
-        // The owner's handle cancels the old event. So the new event looks there whether there is still something to run.
+        // The owner's handle cancels the old event. So the new event checks the old one for whether there is still something to run.
         const moved = (): void => event.run?.();
         this.#schedule.add(this.#nowMs, moved, event.host, event.incarnation, event.cause, event.isTimer);
       }
@@ -143,7 +143,7 @@ export class Kernel {
       const event = this.#schedule.pop();
       if (event === undefined) return false;
       if (event.run === null) continue;
-      if (this.#isPutOff(event)) continue;
+      if (this.#isDeferred(event)) continue;
       this.#fire(event, event.run);
       return true;
     }
@@ -154,7 +154,7 @@ export class Kernel {
   }
 
   /** True for an event that does not happen now: its process has ended, or is paused, stalled or slow. */
-  #isPutOff(event: Scheduled): boolean {
+  #isDeferred(event: Scheduled): boolean {
     const { host } = event;
     if (host === null) return false;
     if (event.incarnation !== anyIncarnation && !host.runs(event.incarnation)) return true;

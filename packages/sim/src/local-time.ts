@@ -1,6 +1,6 @@
 /**
- * The monotonic clock of a host, which may run fast or slow: local time grows by `rate` for each true millisecond. When
- * the rate changes, local time goes on from where it is: it neither jumps nor goes back.
+ * The monotonic clock of a host, which may run fast or slow: local time grows by `rate` for each true millisecond. When the rate
+ * changes, local time is continuous: it neither jumps nor goes back.
  */
 export class LocalTime {
   #rate = 1;

@@ -51,7 +51,7 @@ export type NemesisFault =
   | 'diskFull'
   | 'diskFailing';
 
-const usualWeights: Readonly<Record<NemesisFault, number>> = {
+const defaultWeights: Readonly<Record<NemesisFault, number>> = {
   crash: 4,
   crashAtDisk: 4,
   crashTwice: 1,
@@ -69,7 +69,7 @@ const usualWeights: Readonly<Record<NemesisFault, number>> = {
   link: 1,
   // Only on request: it lasts long, and is meant for failure detectors.
   block: 0,
-  // Only on request: a node may stop for good when its disk fails, corrupts data or is lost.
+  // Only on request: a node may stop permanently when its disk fails, corrupts data or is lost.
   wipe: 0,
   rot: 0,
   badWrite: 0,
@@ -82,7 +82,7 @@ export function nemesis(prng: Prng, options: NemesisOptions): readonly ScriptedF
   const { durationMs } = options;
   const everyMs = options.everyMs ?? durationMs / 12;
   const lastsMaxMs = options.lastsMaxMs ?? durationMs / 4;
-  const weights = { ...usualWeights, ...options.weights };
+  const weights = { ...defaultWeights, ...options.weights };
   const script: ScriptedFault[] = [];
   for (let atMs = prng.exponential(everyMs); atMs < durationMs; atMs += prng.exponential(everyMs)) {
     const lastsMs = (0.05 + 0.95 * prng.float()) * lastsMaxMs;

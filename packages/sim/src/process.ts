@@ -9,7 +9,7 @@ export interface NodePorts {
   readonly host: string;
   /** Counts the processes that have run on this node, from 1. */
   readonly incarnation: number;
-  /** How the process is to run, as the latest restart has said, e.g. with a mistake in its configuration; '' before that. */
+  /** The setup that the latest restart specified for the process, e.g. a configuration mistake; '' before that. */
   readonly setup: string;
   readonly clock: Clock;
   readonly wallClock: WallClock;

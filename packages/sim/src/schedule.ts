@@ -19,7 +19,7 @@ export class Scheduled implements TimerHandle {
   readonly incarnation: number;
   /** The traced step that has caused it. */
   readonly cause: number | null;
-  /** It is a timer of the process: when several events are due at once, an event loop handles timers first. */
+  /** It is a timer of the process: when several events are due at the same time, an event loop handles timers first. */
   readonly isTimer: boolean;
   /** The event has already been delayed by a slow host. */
   readonly waited: boolean;

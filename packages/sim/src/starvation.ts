@@ -1,7 +1,6 @@
 /**
- * Simulates an overloaded host: its process alternately runs for a while and gets no processor time for a while, as in
- * the experiments of Lifeguard (section V: blocked for D, then running for I). Events that arrive meanwhile are handled
- * late.
+ * Simulates an overloaded host: its process alternately runs for a while and gets no CPU time for a while, as in the experiments of
+ * Lifeguard (section V: blocked for D, then running for I). Events that arrive meanwhile are handled late.
  */
 import type { Prng, TimerHandle } from '@cluster/core';
 import type { Host } from './host.ts';

@@ -25,7 +25,7 @@ export const headerOf = (
   ...(run === undefined ? {} : { run }),
 });
 
-/** The nodes that a text names, in the order it does. */
+/** The nodes that a string mentions, in order. */
 export function nodesNamed(text: string, nodes: ReadonlySet<string>): readonly string[] {
   // A name may have any other character. These separate names from the text around them.
   const words = text.split(/[\s,;:()[\]{}"'/]+/).map((word) => word.replace(/\.$/, ''));

@@ -1,4 +1,4 @@
-// Real time, real sockets, a real folder: the same cases as the simulated ports.
+// Real time, real sockets, a real directory: the same cases as the simulated ports.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,13 +12,13 @@ const settle = async (): Promise<void> => {
 };
 const host = '127.0.0.1';
 
-describe("the system's clock", () => {
+describe('the system clock', () => {
   test.each([...clockConformance(() => ({ clock: systemClock, settle }))])('$name', ({ run }) =>
     expect(run()).resolves.toBeUndefined(),
   );
 });
 
-describe('a folder as disk', () => {
+describe('a directory-backed disk', () => {
   const root = mkdtempSync(join(tmpdir(), 'cluster-disk-'));
   let count = 0;
   afterAll(() => rmSync(root, { recursive: true }));

@@ -39,7 +39,7 @@ describe('the simulated disk', () => {
   test.each([...diskConformance(make)])('$name', ({ run }) => expect(run()).resolves.toBeUndefined());
 });
 
-describe('the disk in memory', () => {
+describe('the in-memory disk', () => {
   test.each([...diskConformance(() => ({ disk: memoryDisk(), settle: () => undefined }))])(
     '$name',
     ({ run }) => expect(run()).resolves.toBeUndefined(),

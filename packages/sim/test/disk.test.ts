@@ -44,8 +44,8 @@ function* contents(disk: Disk, path: string): Task<number[]> {
 const seeds = Array.from({ length: 60 }, (_, i) => i + 1);
 const block = (value: number, length = 2048): Uint8Array => new Uint8Array(length).fill(value);
 
-describe('what was synced', () => {
-  test('is there after every crash, with its name when the folder was synced too', () => {
+describe('synced data', () => {
+  test('survives every crash, with its name if the directory was synced too', () => {
     for (const seed of seeds) {
       const { run, reboot } = lab(seed);
       run(function* (disk) {
@@ -76,7 +76,7 @@ describe('what was synced', () => {
     }
   });
 
-  test('stays under its name, whatever sync of another folder comes and goes meanwhile', () => {
+  test('keeps its name despite concurrent syncs of another directory', () => {
     for (const seed of seeds) {
       const { world, run, start, reboot } = lab(seed, { stallRate: 0 });
       run(function* (disk) {
@@ -95,7 +95,7 @@ describe('what was synced', () => {
     }
   });
 
-  test('is not undone by an earlier sync that ends later', () => {
+  test('is not undone by an earlier sync that completes later', () => {
     for (const seed of seeds) {
       const { world, run, start, reboot } = lab(seed, { stallRate: 0 });
       const file = run(function* (disk) {
@@ -115,7 +115,7 @@ describe('what was synced', () => {
     }
   });
 
-  test('survives when only the process dies, synced or not', () => {
+  test('survives a process crash, as does unsynced data', () => {
     for (const seed of seeds) {
       const { world, run } = lab(seed);
       run(function* (disk) {
@@ -129,7 +129,7 @@ describe('what was synced', () => {
   });
 });
 
-describe('what was not synced', () => {
+describe('unsynced data', () => {
   /** Two blocks of four sectors written over a synced file of zeros, unsynced; what each sector holds after a crash. */
   const sectorsAfterCrash = (seed: number): number[] => {
     const { run, reboot } = lab(seed);
@@ -144,26 +144,26 @@ describe('what was not synced', () => {
     reboot();
     const bytes = run((disk) => contents(disk, 'a'));
     const sectors = Array.from({ length: 8 }, (_, i) => bytes.slice(i * 512, (i + 1) * 512));
-    // A sector is whole: old or new, never half.
+    // A sector is atomic: old or new, never half.
     for (const sector of sectors) expect(new Set(sector).size).toBe(1);
     return sectors.map((sector) => sector[0] ?? -1);
   };
   const outcomes = seeds.map((seed) => sectorsAfterCrash(seed).join(''));
 
-  test('is lost by some seeds and kept by others', () => {
+  test('is lost for some seeds and kept for others', () => {
     expect(outcomes).toContain('00000000');
     expect(outcomes).toContain('11112222');
   });
 
-  test('is torn at sectors by some seeds', () => {
+  test('is torn at sector boundaries for some seeds', () => {
     expect(outcomes.some((text) => /^(?:.*01|.*10)/.test(text.slice(0, 4)))).toBe(true);
   });
 
-  test('reaches the medium out of order by some seeds', () => {
+  test('reaches the disk out of order for some seeds', () => {
     expect(outcomes.some((text) => text === '00002222')).toBe(true);
   });
 
-  test('a name is lost by some seeds though its file was synced', () => {
+  test('a directory entry is lost for some seeds although its file was synced', () => {
     const found = seeds.map((seed) => {
       const { run, reboot } = lab(seed);
       run(function* (disk) {
@@ -177,7 +177,7 @@ describe('what was not synced', () => {
     expect(new Set(found)).toEqual(new Set([0, 1]));
   });
 
-  test('a rename is undone by some seeds, and never leaves neither name', () => {
+  test('a rename is undone for some seeds, but one of the two names always exists', () => {
     const found = seeds.map((seed) => {
       const { run, reboot } = lab(seed);
       run(function* (disk) {
@@ -213,7 +213,7 @@ describe('what was not synced', () => {
     expect(new Set(kept)).toEqual(new Set([0, 1]));
   });
 
-  test('a write is torn by some seeds when the crash comes in the middle of it', () => {
+  test('a write that is interrupted by a crash is torn for some seeds', () => {
     const torn = seeds.map((seed) => {
       const { world, run, start } = lab(seed);
       const file = run(function* (disk) {
@@ -233,7 +233,7 @@ describe('what was not synced', () => {
     expect(new Set(torn)).toEqual(new Set([1, 2]));
   });
 
-  test('comes no more once it is calm, though two traps have been set off', () => {
+  test('no crash follows a calm fault, even if two crashAtDisk traps have triggered', () => {
     const { world, run, start } = lab(1);
     const file = run((disk) => create(disk, 'a'));
     const writes = [0, 1].map((at) => {
@@ -247,7 +247,7 @@ describe('what was not synced', () => {
 });
 
 describe('a failing disk', () => {
-  test('says that it is full, and writes nothing', () => {
+  test('reports that it is full, and writes nothing', () => {
     const { world, run } = lab(1);
     const file = run((disk) => create(disk, 'a'));
     world.diskOf('a').full = true;
@@ -258,7 +258,7 @@ describe('a failing disk', () => {
     expect(run((disk) => contents(disk, 'a'))).toEqual([]);
   });
 
-  test('loses by some seeds what a failed sync covered, though the next sync succeeds', () => {
+  test('loses the data of a failed sync for some seeds, although the next sync succeeds', () => {
     const kept = seeds.map((seed) => {
       const { world, run, reboot } = lab(seed);
       const file = run(function* (disk) {

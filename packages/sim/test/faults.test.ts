@@ -7,7 +7,7 @@ interface Arrival {
   readonly number: number;
 }
 
-/** Two nodes: b notes when what a sends arrives, by its number. */
+/** Two nodes: b records when each of a's messages arrives, by its number. */
 function pair(network: NetworkOptions = {}, seed = 1) {
   const world = new World({ seed, network });
   const arrived: Arrival[] = [];
@@ -34,7 +34,7 @@ describe('delays', () => {
   const means: Readonly<Record<DelayShape, number>> = { exponential: 0, uniform: 0, lognormal: 0, pareto: 0 };
 
   test.each(Object.keys(means) as DelayShape[])(
-    'of the shape %s have the mean they were given',
+    'with the distribution %s have the configured mean',
     (delayShape) => {
       const { world, arrived, send } = pair({ delayMinMs: 1, delayMeanMs: 11, delayShape, reorderRate: 0 });
       const count = 20_000;
@@ -62,7 +62,7 @@ describe('delays', () => {
 });
 
 describe('bandwidth', () => {
-  test('lets packets leave one after the other, and drops those that would wait too long', () => {
+  test('sends packets one after another, and drops those that would queue too long', () => {
     const { world, arrived, send } = pair({ bytesPerSecond: 10_000, queueMaxMs: 500 });
     // 100 ms each.
     for (let i = 0; i < 20; i++) send(i, 1000);
@@ -73,7 +73,7 @@ describe('bandwidth', () => {
     expect(world.counters.get('throttled')).toBe(6);
   });
 
-  test('belongs to one direction of one link, and can be taken back', () => {
+  test('applies to one direction of one link, and can be reset', () => {
     const { world, arrived, send } = pair();
     world.setLink('b', 'a', { bytesPerSecond: 10 });
     send(1, 1000);
@@ -89,7 +89,7 @@ describe('bandwidth', () => {
     expect(arrived.map(({ number }) => number)).toEqual([1, 2, 3]);
   });
 
-  test('makes a stream late and loses nothing of it', () => {
+  test('delays a stream without losing data', () => {
     const world = new World({ seed: 3, network: { bytesPerSecond: 100_000 } });
     let got = 0;
     let gotAtMs = 0;
@@ -124,7 +124,7 @@ describe('bandwidth', () => {
   });
 });
 
-test('a bridged partition leaves nodes between that reach both sides', () => {
+test('a bridged partition leaves bridge nodes that reach both sides', () => {
   const world = new World({ seed: 1 });
   for (const name of ['a', 'b', 'c']) world.spawn(name, () => ({}));
   world.perform({ type: 'partition', sides: [['a'], ['c']], isBridged: true });
@@ -136,8 +136,8 @@ test('a bridged partition leaves nodes between that reach both sides', () => {
   expect(world.counters.get('bridges')).toBe(1);
 });
 
-describe('a starved node', () => {
-  test('works off late, and in order, what came while it got no processor; a quiet one runs on', () => {
+describe('a CPU-starved node', () => {
+  test('handles its backlog late and in order; an idle one keeps running', () => {
     const { world, arrived, send } = pair();
     world.starve('b', { runMs: 100, stallMs: 300 });
     for (let i = 0; i < 1000; i++) world.after(i * 10, () => send(i));
@@ -170,7 +170,7 @@ describe('a starved node', () => {
   });
 });
 
-describe('a clock that drifts', () => {
+describe('a drifting clock', () => {
   const one = (): { world: World; clock: Clock } => {
     const world = new World({ seed: 1 });
     let clock: Clock | undefined;
@@ -181,7 +181,7 @@ describe('a clock that drifts', () => {
     return { world, clock: clock as Clock };
   };
 
-  test('counts its own milliseconds, goes on from where it was, and never back', () => {
+  test('runs at its own rate, without jumps, and never backwards', () => {
     const { world, clock } = one();
     world.runFor(1000);
     world.setClockRate('a', 1.5);
@@ -196,7 +196,7 @@ describe('a clock that drifts', () => {
     expect(clock.nowMs()).toBeCloseTo(3500);
   });
 
-  test('fires its timers by its own time, and never early by it, whatever the rate does meanwhile', () => {
+  test('fires timers by its own time and never early, even if the rate changes meanwhile', () => {
     const { world, clock } = one();
     const prng = Prng.fromSeed(7);
     for (let i = 0; i < 500; i++) {
@@ -205,7 +205,7 @@ describe('a clock that drifts', () => {
         const dueMs = clock.nowMs() + delayMs;
         clock.setTimer(delayMs, () => {
           expect(clock.nowMs()).toBeGreaterThanOrEqual(dueMs);
-          // Late at the most by what the rate gained while it was waited for.
+          // Late by at most what the rate gained during the wait.
           expect(clock.nowMs()).toBeLessThan(dueMs + delayMs * 0.5 + 1);
         });
       });
@@ -214,7 +214,7 @@ describe('a clock that drifts', () => {
     world.runFor(5000);
   });
 
-  test('can be cancelled after the rest was armed', () => {
+  test('can cancel a timer that was rearmed for its remaining time', () => {
     const { world, clock } = one();
     let fired = false;
     const handle = clock.setTimer(100, () => (fired = true));
@@ -226,7 +226,7 @@ describe('a clock that drifts', () => {
   });
 });
 
-describe('a disk that lies', () => {
+describe('a disk with silent corruption', () => {
   function lab(seed: number) {
     const world = new World({ seed });
     let ports: NodePorts | undefined;
@@ -276,7 +276,7 @@ describe('a disk that lies', () => {
     }
   });
 
-  test('leaves alone what was written last', () => {
+  test('does not corrupt the latest write', () => {
     const { world, append, read } = lab(1);
     append(0, 1);
     world.perform({ type: 'rot', node: 'a', bits: 3 });
@@ -284,7 +284,7 @@ describe('a disk that lies', () => {
     expect(world.counters.get('bitFlips')).toBe(0);
   });
 
-  test('loses a write that it reports done and synced', () => {
+  test('loses a write that it reports as complete and synced', () => {
     const { world, append, read } = lab(1);
     append(0, 1);
     world.perform({ type: 'badWrite', node: 'a', fate: 'lost' });
@@ -295,7 +295,7 @@ describe('a disk that lies', () => {
     expect(world.counters.get('phantomWrites')).toBe(1);
   });
 
-  test('puts a write where it does not belong', () => {
+  test('misdirects a write', () => {
     const { world, append, read } = lab(2);
     append(0, 1);
     append(1000, 2);
@@ -307,7 +307,7 @@ describe('a disk that lies', () => {
     expect(world.counters.get('misdirectedWrites')).toBe(1);
   });
 
-  test('is another, empty one after a wipe', () => {
+  test('is replaced by an empty disk after a wipe', () => {
     const { world, append, read } = lab(1);
     append(0, 1);
     world.perform({ type: 'wipe', node: 'a' });
@@ -317,7 +317,7 @@ describe('a disk that lies', () => {
     expect(world.counters.get('wipes')).toBe(1);
   });
 
-  test('is as it once was after a restore, whoever it is given to, and the copy stays as it is', () => {
+  test('is rolled back by a restore on any node, and the saved copy is unchanged', () => {
     const { world, append, read } = lab(1);
     append(0, 1);
     world.diskOf('a').database = { rows: [1] };

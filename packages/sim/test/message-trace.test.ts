@@ -30,11 +30,11 @@ test.each<[string, (world: World) => void, NetworkOptions, string[]]>([
   ['finds the link cut', (world) => world.cut('n1', 'n2'), {}, ['cutOff']],
   ['is cut off on its way', (world) => world.after(10.1, () => world.cut('n1', 'n2')), {}, ['cutOff']],
   ['finds nobody', (world) => world.crash('n2'), {}, ['refused: the process is down']],
-])('a message that %s says so', (_what, prepare, network, expected) => {
+])('a message that %s is traced as such', (_what, prepare, network, expected) => {
   expect(fatesOf(prepare, network)).toEqual(expected);
 });
 
-/** Numbers of the messages that have not come to an end. */
+/** Numbers of the messages that are still in flight. */
 function underWay(records: readonly TraceRecord[]): number[] {
   const copies = new Map<number, number>();
   for (const record of records) {
@@ -47,7 +47,7 @@ function underWay(records: readonly TraceRecord[]): number[] {
   return [...copies.keys()];
 }
 
-test('every way to talk has its messages counted, and none vanishes while processes come and go', () => {
+test('messages of every transport are counted, and none vanishes while processes crash and restart', () => {
   const world = new World({ seed: 3, trace: true, network: { lossRate: 0.1, duplicateRate: 0.1 } });
   const boot = ({ name, host, clock, datagrams, streams }: NodePorts) => {
     const onMessage = (): void => undefined;
@@ -78,7 +78,7 @@ test('every way to talk has its messages counted, and none vanishes while proces
     world.after(i * 40 + 20, () => world.restart(i % 2 === 0 ? 'n1' : 'n2'));
   }
   world.runFor(300);
-  // Whatever the processes still say is cut off by their end.
+  // The crashes cut off whatever the processes still send.
   for (const name of ['n1', 'n2']) world.crash(name);
   world.runFor(100);
   const records = world.trace();
@@ -89,7 +89,7 @@ test('every way to talk has its messages counted, and none vanishes while proces
   expect(underWay(records)).toEqual([]);
 });
 
-/** Three pieces of a stream are on their way, and arrive after 10, 11 and 12 ms. */
+/** Three segments of a stream are in flight, and arrive after 10, 11 and 12 ms. */
 function streamOfThree(): {
   readonly world: World;
   readonly ids: readonly number[];
@@ -121,11 +121,11 @@ function streamOfThree(): {
 
 test.each<[Diversion, string[]]>([
   [{ do: 'double' }, ['0@10', '1@11', '2@12']],
-  // What is before it comes along, because a stream keeps its order.
+  // Earlier segments arrive with it, because a stream keeps its order.
   [{ do: 'deliver' }, ['0@2', '1@2', '2@12']],
   [{ do: 'delay', delayMs: 50 }, ['0@10', '1@61', '2@61']],
   [{ do: 'drop' }, ['0@10', '1@211', '2@211']],
-])('a message in a stream can be changed: %j', (how, expected) => {
+])('a message in a stream can be altered: %j', (how, expected) => {
   const { world, ids, arrivals } = streamOfThree();
   world.divert(ids[1] ?? 0, how);
   world.runFor(300);
@@ -134,7 +134,7 @@ test.each<[Diversion, string[]]>([
   expect(world.underWay).toEqual([]);
 });
 
-test('a trace says what broke, whom it concerns and after which step', () => {
+test('a trace records what failed, on which nodes and after which step', () => {
   const world = new World({ seed: 1, trace: true });
   for (const name of ['n1', 'n10', 'n2']) world.spawn(name, () => ({}));
   world.after(5, () => world.crash('n1'));
@@ -152,7 +152,7 @@ test('a trace says what broke, whom it concerns and after which step', () => {
   });
 });
 
-test('a process that is gone makes no steps, whoever asks it', () => {
+test('a terminated process records no steps, regardless of the caller', () => {
   const world = new World({ seed: 1, trace: true });
   let ask = (): void => undefined;
   const core = { handle: () => undefined, checkpoint: () => new Uint8Array(0), restore: () => undefined };

@@ -12,7 +12,7 @@ describe('a fault script', () => {
     expect(nemesis(Prng.fromSeed(3), { nodes, durationMs: 10_000 })).toEqual(scripts[3]);
   });
 
-  test('is in order of time and ends with calm', () => {
+  test('is sorted by time and ends with a calm fault', () => {
     for (const script of scripts) {
       expect(script).toEqual(script.toSorted((a, b) => a.atMs - b.atMs));
       expect(script.at(-1)).toEqual({ type: 'calm', atMs: 10_000 });
@@ -42,7 +42,7 @@ describe('a fault script', () => {
     );
   });
 
-  test('leaves a kind out whose weight is 0, and disk errors unless asked for', () => {
+  test('omits a fault kind whose weight is 0, and disk errors unless requested', () => {
     const kindsOf = (weights: NonNullable<Parameters<typeof nemesis>[1]['weights']>): Set<string> => {
       const seeds = Array.from({ length: 50 }, (_, seed) => seed);
       const all = seeds.flatMap((seed) =>
@@ -59,7 +59,7 @@ describe('a fault script', () => {
     }
   });
 
-  test('leaves a world that it was run in whole', () => {
+  test('leaves the world fully healed', () => {
     const run = (seed: number, script: readonly ScriptedFault[]): World => {
       const world = new World({ seed });
       for (const name of nodes) world.spawn(name, () => ({}));
@@ -79,7 +79,7 @@ describe('a fault script', () => {
     expect(crashes).toBeGreaterThan(200);
   });
 
-  test('keeps enough nodes up when told how many may be down', () => {
+  test('respects the limit on how many nodes may be down', () => {
     for (let seed = 0; seed < 100; seed++) {
       const world = new World({ seed });
       for (const name of nodes) world.spawn(name, () => ({}));

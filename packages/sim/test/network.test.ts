@@ -22,7 +22,7 @@ function talkers(seed: number, network: NetworkOptions = {}) {
 }
 
 describe('messages', () => {
-  test('a quiet network delivers everything once, in order, after a delay', () => {
+  test('a fault-free network delivers everything once, in order, after a delay', () => {
     const { world, heard, say } = talkers(1);
     for (let i = 0; i < 100; i++) say('a', 'b', i);
     expect(heard).toEqual([]);
@@ -30,7 +30,7 @@ describe('messages', () => {
     expect(heard).toEqual(Array.from({ length: 100 }, (_, i) => `a>b:${i}`));
   });
 
-  test('loss, duplication and reordering happen at about their rates', () => {
+  test('loss, duplication and reordering occur at about their configured rates', () => {
     const { world, heard, say } = talkers(2, { lossRate: 0.2, duplicateRate: 0.1, reorderRate: 0.3 });
     for (let i = 0; i < 2000; i++) world.after(i, () => say('a', 'b', i & 255));
     world.runFor(5000);
@@ -45,7 +45,7 @@ describe('messages', () => {
     expect(sorted).toBe(false);
   });
 
-  test('a partition stops both ways between its sides and nothing within them', () => {
+  test('a partition blocks both directions between its sides, and nothing within them', () => {
     const { world, heard, say } = talkers(3);
     world.partition([['a'], ['b', 'c']]);
     say('a', 'b', 1);
@@ -59,7 +59,7 @@ describe('messages', () => {
     expect(heard).toEqual(['b>c:3', 'a>b:4']);
   });
 
-  test('a node that no side of a partition names reaches all of them', () => {
+  test('a node on no side of a partition reaches all sides', () => {
     const { world, heard, say } = talkers(3);
     world.partition([['a'], ['b']]);
     say('c', 'a', 1);
@@ -69,7 +69,7 @@ describe('messages', () => {
     expect(heard.sort()).toEqual(['b>c:2', 'c>a:1']);
   });
 
-  test('a partition swallows what is on its way', () => {
+  test('a partition drops in-flight messages', () => {
     const { world, heard, say } = talkers(3, { delayMinMs: 5 });
     say('a', 'b', 1);
     world.runFor(1);
@@ -92,7 +92,7 @@ describe('messages', () => {
     expect(heard).toEqual(['b>a:2', 'a>b:3']);
   });
 
-  test('a receiver may change its bytes without changing a duplicate, and a sender must not change what it sent', () => {
+  test('a receiver may mutate its bytes without affecting a duplicate, and a sender must not mutate what it sent', () => {
     const world = new World({ seed: 1, network: { duplicateRate: 1 } });
     const heard: number[] = [];
     let port: MessagePort | undefined;
@@ -118,7 +118,7 @@ describe('messages', () => {
   });
 });
 
-/** A stream from a to b, with what each side hears. */
+/** A stream from a to b, with what each side receives. */
 function connected(seed: number, network: NetworkOptions = {}) {
   const world = new World({ seed, network });
   const log: string[] = [];
@@ -171,7 +171,7 @@ describe('streams', () => {
     expect(received).toEqual(sent.flatMap((byte) => [byte, byte]));
   });
 
-  test('a short partition stalls a stream, which then goes on', () => {
+  test('a short partition stalls a stream, which then resumes', () => {
     const { world, received, log, ends, dial } = connected(2);
     dial();
     world.runFor(100);
@@ -184,7 +184,7 @@ describe('streams', () => {
     expect([received, log]).toEqual([[1, 2], []]);
   });
 
-  test('a long partition breaks the end that has something to say; the other learns of it when it speaks', () => {
+  test('a long partition breaks the end with unsent data; the other end finds out when it writes', () => {
     const { world, log, ends, dial } = connected(3);
     dial();
     world.runFor(100);
@@ -209,7 +209,7 @@ describe('streams', () => {
     expect(log).toEqual(['near close NET_RESET']);
   });
 
-  test('a crash behind a partition leaves the other end half open until it speaks', () => {
+  test('a crash behind a partition leaves the other end half-open until it writes', () => {
     const { world, log, ends, dial } = connected(5);
     dial();
     world.runFor(100);
@@ -224,7 +224,7 @@ describe('streams', () => {
     expect(log).toEqual(['near close NET_RESET']);
   });
 
-  test('a dial to a host without the process is refused; into a partition it times out; healed in time it succeeds', () => {
+  test('a dial is refused without a process, times out in a partition, and succeeds if that heals in time', () => {
     const { world, log, ends, dial } = connected(6);
     world.crash('b');
     dial();

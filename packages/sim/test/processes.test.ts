@@ -13,7 +13,7 @@ const ticker =
   };
 
 describe('processes', () => {
-  test('the timers of a crashed process never fire, and a restarted one begins anew', () => {
+  test('the timers of a crashed process never fire, and a restarted one starts fresh', () => {
     const world = new World({ seed: 1 });
     const boots: number[] = [];
     const ticks: number[] = [];
@@ -32,7 +32,7 @@ describe('processes', () => {
     expect(boots).toEqual([1, 2]);
   });
 
-  test('a process hears how it is to run, as the latest restart that said so had it', () => {
+  test('a process gets the settings of the latest restart that specified them', () => {
     const world = new World({ seed: 1 });
     const setups: string[] = [];
     world.spawn('a', ({ setup }) => {
@@ -46,7 +46,7 @@ describe('processes', () => {
     expect(setups).toEqual(['', '', 'alone', 'alone', '']);
   });
 
-  test('a scripted fault that is not permitted when it is due does not happen', () => {
+  test('a scripted fault is skipped if it is not permitted when it is due', () => {
     const world = new World({ seed: 1 });
     for (const name of ['a', 'b']) world.spawn(name, () => ({}));
     const isPermitted = (): boolean => world.nodes.every((node) => world.isUp(node));
@@ -81,7 +81,7 @@ describe('processes', () => {
     expect([heard, called]).toEqual([[], []]);
   });
 
-  test('a node that is spawned down starts when it is told to', () => {
+  test('a node that is spawned down starts on request', () => {
     const world = new World({ seed: 1 });
     const ticks: number[] = [];
     world.spawn('a', ticker(ticks), { down: true });
@@ -93,7 +93,7 @@ describe('processes', () => {
     expect(world.counters.get('restarts')).toBe(0);
   });
 
-  test('an orderly stop tells the process, a crash does not', () => {
+  test('a graceful stop notifies the process, and a crash does not', () => {
     const world = new World({ seed: 1 });
     let stops = 0;
     world.spawn('a', () => ({ stop: () => void stops++ }));
@@ -104,7 +104,7 @@ describe('processes', () => {
     expect(stops).toBe(1);
   });
 
-  test('a paused process does nothing until it is resumed, and then what was due at once and in order', () => {
+  test('a paused process does nothing until it is resumed, and then handles overdue events immediately and in order', () => {
     const world = new World({ seed: 1 });
     const seen: string[] = [];
     world.spawn('a', ({ clock, messages }) => {
@@ -127,7 +127,7 @@ describe('processes', () => {
     expect(seen).toEqual(['timer 100', 'later timer', 'message']);
   });
 
-  test('a process that goes on looks at its timers first, and then at what has come in before they were due', () => {
+  test('a resumed process runs its timers first, and then handles I/O that arrived before they were due', () => {
     const world = new World({ seed: 1 });
     const seen: string[] = [];
     world.spawn('a', ({ clock, messages }) => {
@@ -149,7 +149,7 @@ describe('processes', () => {
     expect(seen).toEqual(['timer', 'message', 'timer of the timer']);
   });
 
-  test('the timers of a blocked process run; what it sends and what comes for it waits, and goes on at once', () => {
+  test('a blocked process runs its timers; its outgoing and incoming messages wait, and flow as soon as it is unblocked', () => {
     const world = new World({ seed: 1 });
     const seen: string[] = [];
     for (const name of ['a', 'b']) {
@@ -166,7 +166,7 @@ describe('processes', () => {
     world.block('a', true);
     world.runFor(100);
     expect(seen).toEqual(['a sends at 20', 'b sends at 20']);
-    // Stopped besides: it goes on when it is neither.
+    // Also paused: it resumes only when it is neither blocked nor paused.
     world.pause('a');
     world.resume('a');
     world.runFor(100);
@@ -178,7 +178,7 @@ describe('processes', () => {
   });
 
   test.each(['pause', 'starve', 'slow', 'block'] as const)(
-    'what waits in the socket of a process that does not get to it is bounded (%s)',
+    'the socket buffer of a process that does not read is bounded (%s)',
     (fault) => {
       const world = new World({ seed: 1, network: { socketBufferBytes: 10 * (768 + 100) } });
       let heard = 0;
@@ -250,7 +250,7 @@ describe('processes', () => {
     expect(got).toEqual(['1 bytes']);
   });
 
-  test('what a paused process had waiting is lost when it is killed', () => {
+  test('the queued events of a paused process are lost when it is killed', () => {
     const world = new World({ seed: 1 });
     const ticks: number[] = [];
     world.spawn('a', ticker(ticks));
@@ -281,7 +281,7 @@ describe('processes', () => {
     expect(lastMs).toBeGreaterThan(50);
   });
 
-  test('a process that ends in the middle of its own callback takes no further event', () => {
+  test('a process that exits inside its own callback handles no further event', () => {
     const world = new World({ seed: 1 });
     const seen: string[] = [];
     world.spawn('a', ({ clock }) => {

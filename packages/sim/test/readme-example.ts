@@ -4,9 +4,9 @@ import { pathToFileURL } from 'node:url';
 import { vi } from 'vitest';
 
 /**
- * Runs the first example of a package's README as it stands. It is not published.
- * @param tests the folder of the package's tests.
- * @param check gets the example, and the arguments of each call of `console.log`; the list grows while the example goes on.
+ * Runs the first example of a package's README unmodified. This helper is not published.
+ * @param tests the directory of the package's tests.
+ * @param check gets the example, and the arguments of each call of `console.log`; the list grows while the example runs.
  */
 export async function runReadmeExample(
   tests: string,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test, vi } from 'vitest';
 
-test('the example of the README runs', async () => {
+test('the README example runs', async () => {
   const readme = readFileSync(join(import.meta.dirname, '../README.md'), 'utf8');
   const example = /```ts\n(.*?)```/s.exec(readme)?.[1] ?? '';
   const folder = mkdtempSync(join(import.meta.dirname, '.readme-'));

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { World } from '../src/index.ts';
 
-/** Runs it, prints events a second, and gives them back. */
+/** Runs the world, and prints and returns its events per second. */
 function measure(name: string, world: World, virtualMs: number): number {
   const startMs = performance.now();
   world.runFor(virtualMs);
@@ -10,7 +10,7 @@ function measure(name: string, world: World, virtualMs: number): number {
   return perSecond;
 }
 
-// Figures for people; a shared machine decides them, so the floor is far below what is usual.
+// Informational figures. They depend on the load of a shared machine, so the threshold is far below the usual value.
 describe('speed', () => {
   test('timers', () => {
     const world = new World({ seed: 1 });

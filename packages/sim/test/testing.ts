@@ -4,7 +4,7 @@ import { type Clock, ClusterError, type TimerHandle } from '@cluster/core';
 export const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
-/** Time that stands still until told, and lets promises settle in between. */
+/** A clock that advances only on request, and lets promises settle in between. */
 export class ManualClock implements Clock {
   #nowMs = 0;
   #timers: { readonly dueMs: number; readonly fire: () => void; cancelled: boolean }[] = [];
@@ -34,7 +34,7 @@ export class ManualClock implements Clock {
   }
 }
 
-/** A clock that knows which of its timers still wait. */
+/** A clock that tracks its pending timers. */
 export class CountingClock extends ManualClock {
   readonly waiting = new Set<object>();
 
@@ -59,7 +59,7 @@ export async function settle(): Promise<void> {
   for (let i = 0; i < 50; i++) await Promise.resolve();
 }
 
-/** Looks again and again, in real time. @param what names what is waited for, in the error that ends the wait. */
+/** Polls in real time. @param what names the awaited condition, for the timeout error. */
 export async function until(
   holds: () => boolean | Promise<boolean>,
   what: string = holds.toString(),
@@ -72,7 +72,7 @@ export async function until(
   }
 }
 
-/** The error a promise ends with; taken at once, so that a test may go on while it is under way. */
+/** The error that a promise rejects with. It is caught immediately, so that a test may continue while the work is in flight. */
 export const rejection = (work: Promise<unknown>): Promise<unknown> =>
   work.then(
     (value) => new Error(`resolved to ${JSON.stringify(value)}`),

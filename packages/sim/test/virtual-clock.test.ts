@@ -2,7 +2,7 @@ import { VirtualClock } from '@cluster/sim';
 import { describe, expect, it } from 'vitest';
 
 describe('the virtual clock', () => {
-  it('holds on to no more cancelled timers than live ones, however many there were', () => {
+  it('retains no more cancelled timers than live ones', () => {
     const clock = new VirtualClock();
     const fired: number[] = [];
     for (let i = 0; i < 10_000; i++) {
@@ -17,7 +17,7 @@ describe('the virtual clock', () => {
     expect(clock.held).toBe(0);
   });
 
-  it('fires those of one moment in the order they were set, also after a sweep, and none that another has cancelled', () => {
+  it('fires simultaneous timers in the order they were set, also after a sweep, and skips those that another has cancelled', () => {
     const clock = new VirtualClock();
     const fired: string[] = [];
     const doomed = Array.from({ length: 200 }, () => clock.setTimer(5, () => fired.push('doomed')));

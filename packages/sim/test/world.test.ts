@@ -71,7 +71,7 @@ function makeWorld(seed: number, trace: boolean): World {
 }
 
 describe('determinism', () => {
-  test('a seed gives the same trace, byte by byte, also while other worlds run in between', () => {
+  test('a seed gives a byte-identical trace, even if other worlds run in between', () => {
     const alone = makeWorld(7, true);
     alone.runUntil(1000);
     const [again, other] = [makeWorld(7, true), makeWorld(8, true)];
@@ -122,7 +122,7 @@ describe('determinism', () => {
 });
 
 describe('failing runs', () => {
-  test('a broken invariant ends the run with seed, time, step and name', () => {
+  test('a violated invariant ends the run with seed, time, step and name', () => {
     const world = makeWorld(5, false);
     world.onStep(() => {
       if (world.nowMs > 40) world.fail('nothing lasts', 'it is past 40 ms');
@@ -133,7 +133,7 @@ describe('failing runs', () => {
     expect(failure.message).toContain('Seed 5');
   });
 
-  test('an error thrown in a callback of a node ends the run, and is kept as the cause', () => {
+  test('an error thrown in a node’s callback ends the run, and is kept as the cause', () => {
     const world = new World({ seed: 1 });
     const cause = new Error('planted');
     world.spawn('a', ({ clock }) => {
@@ -146,7 +146,7 @@ describe('failing runs', () => {
     expect(failure).toMatchObject({ invariant: 'no error is thrown', cause, atMs: 10 });
   });
 
-  test('a failure reported inside a node that swallows errors ends the run all the same', () => {
+  test('a failure reported inside a node that swallows errors still ends the run', () => {
     const world = new World({ seed: 1 });
     world.spawn('a', ({ clock }) => {
       clock.setTimer(10, () => world.fail('found inside', 'here'));
@@ -164,7 +164,7 @@ describe('failing runs', () => {
     expect(world.steps).toBe(steps);
   });
 
-  test('the smallest delay moves time on, however late it is', () => {
+  test('the smallest delay advances time, however large the current time is', () => {
     const world = new World({ seed: 1 });
     const firedAtMs: number[] = [];
     world.runFor(1e9 + 0.1);
@@ -177,7 +177,7 @@ describe('failing runs', () => {
     expect(firedAtMs[0]).toBeGreaterThan(startMs);
   });
 
-  test('events that follow each other at one instant for ever end the run', () => {
+  test('an endless chain of events at one instant ends the run', () => {
     const world = new World({ seed: 1 });
     world.spawn('a', ({ clock }) => {
       const spin = (): void => void clock.setTimer(0, spin);
@@ -187,7 +187,7 @@ describe('failing runs', () => {
     expect(catchFailure(() => world.runFor(1)).invariant).toBe('time moves on');
   });
 
-  test('explain runs a failing seed again with a trace, and a passing one once', () => {
+  test('explain reruns a failing seed with a trace, and runs a passing one once', () => {
     const runs: boolean[] = [];
     const run =
       (limitMs: number) =>

@@ -26,7 +26,7 @@ export interface Settle {
 
 const roundsMax = 400;
 
-/** Resolves once `reached` holds; rejects when it does not after many rounds. */
+/** Resolves once `reached` holds; rejects when it does not after many polls. */
 export async function eventually(harness: Settle, reached: () => boolean, what: string): Promise<void> {
   for (let round = 0; round < roundsMax && !reached(); round++) await harness.settle();
   expectThat(reached(), `${what} did not happen`);

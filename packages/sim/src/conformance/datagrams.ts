@@ -1,4 +1,4 @@
-/** The behaviour that every DatagramPort must have on a quiet path, on which no datagram is lost. */
+/** The behaviour that every DatagramPort must have on a lossless path. */
 import type { Address, DatagramHandlers, DatagramPort, DatagramSocket } from '@cluster/core';
 import {
   type ConformanceCase,
@@ -11,7 +11,7 @@ import {
   succeed,
 } from './conformance.ts';
 
-/** A port for datagrams, and how its test uses it. */
+/** A datagram port, and how its test uses it. */
 export interface DatagramHarness extends Settle {
   /** Two ends of a path that reach each other; the same port twice for a single machine. */
   readonly a: { readonly port: DatagramPort; readonly host: string };
@@ -103,7 +103,7 @@ const cases: Record<string, (pair: Pair) => Promise<void>> = {
   },
 };
 
-/** Test cases for what every port for datagrams must do. */
+/** Conformance test cases for datagram ports. */
 export function datagramConformance(make: () => DatagramHarness): readonly ConformanceCase[] {
   return Object.entries(cases).map(([name, run]) => ({
     name,

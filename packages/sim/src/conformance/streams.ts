@@ -10,7 +10,7 @@ import {
   succeed,
 } from './conformance.ts';
 
-/** A port for streams, and how its test uses it. */
+/** A stream port, and how its test uses it. */
 export interface DuplexHarness extends Settle {
   /** The dialling end. */
   readonly a: DuplexPort;
@@ -141,7 +141,7 @@ const cases: Record<string, (connection: Connection) => Promise<void>> = {
   },
 };
 
-/** Test cases for what every port for streams must do. */
+/** Conformance test cases for stream ports. */
 export function duplexConformance(make: () => DuplexHarness): readonly ConformanceCase[] {
   return Object.entries(cases).map(([name, run]) => ({
     name,

@@ -9,7 +9,7 @@ import { type Prng, unreachable } from '@cluster/core';
 import type { Counters } from '../counters.ts';
 import { Pages } from './pages.ts';
 
-// The unit a disk writes whole or not at all.
+// The unit that a disk writes atomically.
 const sectorBytes = 512;
 
 export interface WriteChange {
@@ -22,7 +22,7 @@ export type Change =
   | WriteChange
   /** Extends with zeros to at least this length. */
   | { readonly type: 'allocate'; readonly length: number }
-  /** Cuts off, or extends with zeros, to this length. */
+  /** Truncates, or extends with zeros, to this length. */
   | { readonly type: 'truncate'; readonly length: number };
 
 export class Inode {
@@ -70,10 +70,7 @@ export class Inode {
     return [...this.#pending];
   }
 
-  /**
-   * After a failed sync the system may take pages for written that never reached the medium. A later sync does not
-   * write them either.
-   */
+  /** After a failed sync the system may mark pages as clean that never reached the medium. A later sync does not write them either. */
   forget(prng: Prng, changes: readonly Change[]): void {
     const lost = new Set(changes.filter(() => prng.chance(0.5)));
     this.#pending = this.#pending.filter((change) => !lost.has(change));
@@ -138,7 +135,7 @@ function choose(prng: Prng, count: number): (index: number) => boolean {
   return () => prng.chance(0.5);
 }
 
-/** Writes only some sectors of a change: the first few, or any. A sector is written whole or not at all. */
+/** Writes only some sectors of a change: the first few, or any. Each sector is written atomically. */
 function tear(
   pages: Pages,
   { offset, bytes }: { readonly offset: number; readonly bytes: Uint8Array },

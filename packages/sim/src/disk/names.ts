@@ -1,6 +1,6 @@
 /**
- * The names of folders and files, both as the process sees them and as they are on the medium. A new, renamed or
- * removed name reaches the medium when its folder is synced, or by chance at a crash.
+ * The directory entries, both as the process sees them and as they are on the medium. A created, renamed or removed entry reaches
+ * the medium when its directory is synced, or by chance at a crash.
  */
 import type { Prng } from '@cluster/core';
 import type { Counters } from '../counters.ts';
@@ -14,9 +14,9 @@ interface NameChange {
   readonly entry: Entry | null;
 }
 
-/** An operation on names, which is atomic within a folder. */
+/** An operation on names, which is atomic within a directory. */
 export interface NameOperation {
-  /** The changes that are not on the medium yet. Several overlapping syncs may write them, each for its own folder. */
+  /** The changes that are not on the medium yet. Several overlapping syncs may write them, each for its own directory. */
   changes: readonly NameChange[];
 }
 
@@ -31,7 +31,7 @@ export class Names {
     return this.#current.get(path);
   }
 
-  /** An independent copy of all folders and files as the process sees them, completely on the medium. */
+  /** An independent copy of all directories and files as the process sees them, completely on the medium. */
   copy(): Names {
     const copy = new Names();
     for (const [path, entry] of this.#current)
@@ -40,7 +40,7 @@ export class Names {
     return copy;
   }
 
-  /** The names in a folder, sorted. */
+  /** The names in a directory, sorted. */
   list(folder: string): string[] {
     const start = folder === '' ? 0 : folder.length + 1;
     const inside = [...this.#current.keys()].filter((path) => path !== '' && parentOf(path) === folder);
@@ -52,7 +52,7 @@ export class Names {
     return [...this.#current].flatMap(([path, entry]) => (entry === 'directory' ? [] : path)).sort();
   }
 
-  /** Replaces or removes a file at once, also on the medium. */
+  /** Replaces or removes a file immediately, also on the medium. */
   force(path: string, entry: Entry | null): void {
     for (const table of [this.#current, this.#durable]) applyTo(table, [{ path, entry }]);
     for (const operation of this.#pending)
@@ -81,7 +81,7 @@ export class Names {
     return [...this.#pending];
   }
 
-  /** Writes those parts of these operations to the medium that concern the folder. */
+  /** Writes those parts of these operations to the medium that concern the directory. */
   settle(folder: string, operations: readonly NameOperation[]): void {
     const inFolder = ({ path }: NameChange): boolean => path !== '' && parentOf(path) === folder;
     for (const operation of operations) {
@@ -100,7 +100,7 @@ export class Names {
       else counters.add('lostNames');
     }
     this.#pending = [];
-    // A file is lost when its folder did not reach the medium.
+    // A file is lost when its directory did not reach the medium.
     for (const path of [...this.#durable.keys()].sort()) {
       if (path !== '' && !this.#durable.has(parentOf(path))) this.#durable.delete(path);
     }

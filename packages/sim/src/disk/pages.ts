@@ -42,7 +42,7 @@ export class Pages {
     this.write(offset, Uint8Array.of(byte ^ (1 << bit)));
   }
 
-  /** Cuts the end off, or extends with zeros. */
+  /** Truncates, or extends with zeros. */
   setLength(length: number): void {
     if (length < this.#length) {
       const within = length % pageBytes;

@@ -23,7 +23,12 @@ export interface DiskOptions {
   readonly tornRate?: number;
 }
 
-const soundDisk: Required<DiskOptions> = { accessMs: 0.03, syncMs: 0.3, stallRate: 0.01, tornRate: 0.5 };
+const defaultDiskOptions: Required<DiskOptions> = {
+  accessMs: 0.03,
+  syncMs: 0.3,
+  stallRate: 0.01,
+  tornRate: 0.5,
+};
 
 /** A copy of everything on a disk. */
 export interface DiskCopy {
@@ -39,8 +44,8 @@ export class SimulatedDisk {
   readonly options: Required<DiskOptions>;
   names = new Names();
   /**
-   * The content of a database on this disk. The world does not simulate its transactions: each is durable at once. It
-   * is plain data, which is copied and lost together with the files.
+   * The content of a database on this disk. The world does not simulate its transactions: each is durable immediately. It is plain
+   * data, which is copied and lost together with the files.
    */
   database: unknown = undefined;
   /** The latest copy of the disk, stored elsewhere. */
@@ -64,7 +69,7 @@ export class SimulatedDisk {
     this.kernel = kernel;
     this.host = host;
     this.prng = prng;
-    this.options = { ...soundDisk, ...options };
+    this.options = { ...defaultDiskOptions, ...options };
   }
 
   /** Calls `spring` in the middle of a write or sync, after `operations` others. Use it to crash a node at the worst moment. */
@@ -115,7 +120,7 @@ export class SimulatedDisk {
     this.names.force(path, Inode.of(bytes));
   }
 
-  /** Damages one file. No process may run on the host. `rollBack` takes the file from {@link backup}, or deletes it if it is newer. */
+  /** Corrupts one file. No process may run on the host. `rollBack` takes the file from {@link backup}, or deletes it if it is newer. */
   damage(path: string, how: FileDamage): void {
     const source = (how === 'rollBack' ? this.backup?.names : this.names)?.get(path);
     const bytes = source instanceof Inode ? source.current.read(0, source.current.length) : null;

@@ -1,10 +1,9 @@
 /**
  * One end of a simulated TCP stream.
  *
- * Bytes arrive in order, but in other pieces than they were written. A lost segment is sent again, and so only late.
- * While the link is cut everything waits. After `streamPatienceMs` the sender gives up and breaks its own end. The
- * other end learns of that only when it writes: this is how half-open streams arise, and also from a crash whose reset
- * did not get through.
+ * Bytes arrive in order, but in different chunks than they were written. A lost segment is retransmitted, and so is only late. While
+ * the link is cut everything waits. After `streamPatienceMs` the sender times out and breaks its own end. The other end learns of
+ * that only when it writes. This is how half-open streams arise, as they also do from a crash whose reset did not get through.
  */
 import type { Address, ClusterError, Duplex, DuplexHandlers, TimerHandle } from '@cluster/core';
 import type { Host } from '../host.ts';
@@ -12,13 +11,13 @@ import { reset } from './errors.ts';
 import type { Fabric } from './fabric.ts';
 import { type MessageLog, retransmitMs, type SegmentFlight } from './message-log.ts';
 
-// With more bytes than this on their way, a writer is told to wait.
+// With more bytes than this in flight, a writer gets backpressure.
 const writeBufferBytes = 64 * 1024;
 /** On a link of limited bandwidth, a large write arrives gradually, in parts of the size of a TLS record. */
 const segmentBytes = 16_384;
-// The most bytes that arrive at once.
-const pieceBytesMax = 64 * 1024;
-// The share of pieces that are cut at a random place.
+// The most bytes that arrive in one chunk.
+const chunkBytesMax = 64 * 1024;
+// The fraction of chunks that are split at a random offset.
 const splitRate = 0.15;
 
 /** Null stands for the end of the stream. */
@@ -37,7 +36,7 @@ export class Endpoint implements Duplex {
   #ended = false;
   #remoteEnded = false;
   readonly #segments: Segment[] = [];
-  /** The arrivals of the segments, which a person may change; empty in a world that is not traced. */
+  /** The scheduled arrivals of the segments, which a user may change; empty in a world that is not traced. */
   readonly #flights: { readonly flight: SegmentFlight; event: TimerHandle }[] = [];
   #lastAtMs = 0;
   #stalledSinceMs: number | null = null;
@@ -158,10 +157,10 @@ export class Endpoint implements Duplex {
     const { messages } = kernel;
     const id = messages?.sent(this.#host, peer.#host.name, 'stream', segment?.length ?? 0) ?? 0;
     const event = kernel.after(this.#lastAtMs - kernel.nowMs, () => this.#arrive(peer), peer.#host);
-    if (messages !== null) this.#fly(messages, id, peer, event);
+    if (messages !== null) this.#scheduleArrival(messages, id, peer, event);
   }
 
-  #fly(messages: MessageLog, id: number, peer: Endpoint, event: TimerHandle): void {
+  #scheduleArrival(messages: MessageLog, id: number, peer: Endpoint, event: TimerHandle): void {
     const flight: SegmentFlight = {
       id,
       from: this.#host,
@@ -210,7 +209,7 @@ export class Endpoint implements Duplex {
         while (this.#segments.length > 0) this.#deliverOne(peer);
         return;
       }
-      // While a host is blocked, its system still acknowledges segments, so the sender does not give up.
+      // While a host is blocked, its kernel still acknowledges segments, so the sender does not time out.
       const isPatient = links.reaches(this.#host, peer.#host);
       const stalledMs = kernel.nowMs - this.#stalledSinceMs;
       if (isPatient || stalledMs < links.of(this.#host, peer.#host).streamPatienceMs)
@@ -230,7 +229,7 @@ export class Endpoint implements Duplex {
     if (flight !== undefined) kernel.messages?.removeFlight(flight);
     if (!peer.isOpen) {
       kernel.messages?.ended(message, peer.#host.name, 'refused', 'its stream was closed');
-      // As TCP answers bytes for a connection that does not exist.
+      // Like TCP's response to data for a connection that does not exist.
       const error = reset(this.remote, 'the peer has no such stream');
       kernel.after(links.delayMs(peer.#host, this.#host), () => this.fail(error), this.#host);
       return;
@@ -262,7 +261,7 @@ export class Endpoint implements Duplex {
     const { kernel, links, prng } = this.#fabric;
     kernel.fold(segment.length);
     for (let at = 0; at < segment.length && this.isOpen;) {
-      const longest = Math.min(segment.length - at, pieceBytesMax);
+      const longest = Math.min(segment.length - at, chunkBytesMax);
       const length = longest > 1 && links.chance(splitRate) ? 1 + prng.below(longest - 1) : longest;
       const read = segment.slice(at, at + length);
       this.handlers.onData(read);
@@ -273,7 +272,7 @@ export class Endpoint implements Duplex {
   }
 
   #closeWhenBothEnded(): void {
-    // Segments that are on their way still arrive.
+    // Segments in flight still arrive.
     if (this.isOpen && this.#ended && this.#remoteEnded) this.#close(null);
   }
 }

@@ -54,7 +54,7 @@ export class Fabric {
     return this.#hostAt.get(address);
   }
 
-  /** Passes a datagram or a message to the process of a host. @param receive undefined: nobody listens. */
+  /** Passes a datagram or a message to the process of a host. @param receive undefined: there is no listener. */
   deliver(to: Host, bytes: Uint8Array, message: number, receive?: (bytes: Uint8Array) => void): void {
     const { counters, messages } = this.kernel;
     if (receive === undefined) {

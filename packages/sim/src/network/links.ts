@@ -55,12 +55,12 @@ export const quietNetwork: Required<NetworkOptions> = {
 // A reordered packet is late by up to this many mean delays.
 const reorderDelays = 20;
 const linkKeyStride = 65_536;
-// With more links than this in memory, those without packets on their way are forgotten.
+// With more links than this in memory, those without packets in flight are evicted.
 const linksMax = 65_536;
 
 export class Links {
   readonly #kernel: Kernel;
-  /** Decides delays, losses and copies. */
+  /** Decides delays, losses and duplicates. */
   readonly prng: Prng;
   readonly #base: Required<NetworkOptions>;
   readonly #cut = new Set<number>();
@@ -121,7 +121,7 @@ export class Links {
     return !(this.#cut.size > 0 && this.#cut.has(keyOf(from, to)));
   }
 
-  /** A one-way delay, drawn anew. */
+  /** Draws a one-way delay. */
   delayMs(from: Host, to: Host): number {
     const { delayMinMs, delayMeanMs, delayShape } = this.of(from, to);
     return delayMinMs + drawDelayMs(this.prng, delayShape, Math.max(0, delayMeanMs - delayMinMs));
@@ -174,8 +174,8 @@ export class Links {
     }
   }
 
-  /** Forgets links without packets on their way. A pool of thousands of nodes uses millions of links, each only now and then. */
-  #forgetPast(): void {
+  /** Evicts links without packets in flight. A pool of thousands of nodes uses millions of links, each only occasionally. */
+  #evictIdleLinks(): void {
     for (const [key, atMs] of this.#lastAtMs) if (atMs <= this.#kernel.nowMs) this.#lastAtMs.delete(key);
     this.#linksMax = Math.max(linksMax, 2 * this.#lastAtMs.size);
   }
@@ -199,7 +199,7 @@ export class Links {
     } else {
       atMs = Math.max(atMs, this.#lastAtMs.get(key) ?? 0);
       this.#lastAtMs.set(key, atMs);
-      if (this.#lastAtMs.size > this.#linksMax) this.#forgetPast();
+      if (this.#lastAtMs.size > this.#linksMax) this.#evictIdleLinks();
     }
     const land = (): void => {
       if (this.reaches(from, to)) return arrive();
@@ -208,11 +208,11 @@ export class Links {
     };
     // Outside of any process: a packet arrives at the host even if its process does not run.
     if (messages === null) this.#kernel.after(atMs - nowMs, land);
-    else this.#fly(messages, { id: message, from, to }, atMs - nowMs, land);
+    else this.#scheduleArrival(messages, { id: message, from, to }, atMs - nowMs, land);
   }
 
   /** Schedules the arrival in a traced world, where a person may drop, duplicate or delay the message. */
-  #fly(
+  #scheduleArrival(
     messages: MessageLog,
     what: Pick<Flight, 'id' | 'from' | 'to'>,
     delayMs: number,
@@ -230,7 +230,7 @@ export class Links {
         messages.removeFlight(flight);
         handle.cancel();
       },
-      arriveIn: (laterMs) => this.#fly(messages, what, laterMs, land),
+      arriveIn: (laterMs) => this.#scheduleArrival(messages, what, laterMs, land),
     };
     messages.addFlight(flight);
   }

@@ -13,7 +13,7 @@ import {
 import type { Host } from '../host.ts';
 import type { Diversion } from './diversion.ts';
 
-/** One copy of a message that is on its way. */
+/** One in-flight copy of a message. */
 export interface Flight {
   readonly id: number;
   readonly from: Host;
@@ -25,14 +25,14 @@ export interface Flight {
   readonly arriveIn: (delayMs: number) => void;
 }
 
-/** A piece of a stream that is on its way. */
+/** A stream segment in flight. */
 export interface SegmentFlight extends Pick<Flight, 'id' | 'from' | 'to'> {
   arrivesAtMs: number;
   /** Makes it arrive at another time, in its order. */
   readonly moveTo: (atMs: number) => void;
 }
 
-/** When a stream sends a lost piece again. */
+/** The delay after which a stream retransmits a lost segment. */
 export const retransmitMs = 200;
 
 export class MessageLog {

@@ -14,7 +14,7 @@ import { Endpoint } from './endpoint.ts';
 import { addressInUse, addressNotHere, dialTimedOut, refused } from './errors.ts';
 import type { Fabric, Listener } from './fabric.ts';
 
-// After this time a dialler repeats a packet that was not answered.
+// After this time a dialler retransmits an unanswered packet.
 const dialRetryMs = 250;
 
 const noHandlers: DuplexHandlers = {
