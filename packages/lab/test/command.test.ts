@@ -84,7 +84,7 @@ describe('step', () => {
     expect(out).toMatch(/raft\.role role +candidate/);
   });
 
-  it('tells first what the trace is, then a line per step', async () => {
+  it('prints a summary of the trace, then a line per step', async () => {
     const { code, out, err } = await lab('step', trace);
     expect([code, err]).toEqual([0, '']);
     expect(out).toContain('steps of n1, n2\ntwo lamps and a moth\nseed 7\n');
@@ -93,7 +93,7 @@ describe('step', () => {
     );
   });
 
-  it('shows a step whole: state, transition, context, effects, timers, and the machines around', async () => {
+  it('shows a step in full: state, transition, context, effects, timers and related machines', async () => {
     const { code, out } = await lab('step', trace, '--at', '3');
     expect(code).toBe(0);
     expect(`\n${out}`).toMatchInlineSnapshot(`
@@ -138,7 +138,7 @@ describe('step', () => {
     expect(out).toContain('none: the event is ignored here');
   });
 
-  it('walks a range, of a node or a machine only', async () => {
+  it('prints a range, filtered by node or machine', async () => {
     const { out } = await lab('step', trace, '--node', 'n2', '--from', '4', '--brief');
     const lines = out.trimEnd().split('\n');
     expect(lines.length).toBeGreaterThan(2);
@@ -163,7 +163,7 @@ describe('step', () => {
     expect(steps[1]).toMatchObject({ cause: { seq: 3 }, input: { type: 'ON', payload: 'AQL/' } });
   });
 
-  it('refuses what is no trace, in one line', async () => {
+  it('rejects a file that is not a trace, in one line', async () => {
     const damaged = join(folder, 'damaged.cltrace');
     const empty = join(folder, 'empty.cltrace');
     writeFileSync(damaged, toyTrace().slice(0, -30));
@@ -176,7 +176,7 @@ describe('step', () => {
     }
   });
 
-  it('says what there is when the options match no step', async () => {
+  it('lists what the trace contains when the options match no step', async () => {
     for (const options of [
       ['--at', '9999'],
       ['--node', 'n9'],
@@ -190,8 +190,8 @@ describe('step', () => {
   });
 });
 
-describe('a value for the eye', () => {
-  it('is short, on one line, and cannot command the terminal', () => {
+describe('a value formatted for display', () => {
+  it('is short, on one line, and has no terminal control characters', () => {
     expect(formatValue({ a: 1, 'b c': [true, null], t: 'two words', n: 1.23456 })).toBe(
       '{ a: 1, "b c": [true, null], t: "two words", n: 1.235 }',
     );

@@ -28,7 +28,7 @@ const header = (note: string): TraceRecord => ({
   note,
 });
 
-/** Two processes with clocks and numbers of their own, whose wall clocks differ by `skewMs`: `a` asks, `b` answers. */
+/** Two processes with their own clocks and sequence numbers, whose wall clocks differ by `skewMs`: `a` sends requests, `b` responds. */
 function liveTraces(skewMs = 3, delayMs = 5): TraceRecord[][] {
   const time = new VirtualClock();
   const drivers = new Map<string, Driver<Input, Effect>>();
@@ -82,7 +82,7 @@ test.each([
   );
 });
 
-test('what has no wall-clock times is refused, and says why', () => {
+test('rejects a trace without wall-clock times, and says why', () => {
   const [a = [], b = []] = liveTraces();
   const old = b.map((record): TraceRecord => {
     if (record.kind !== 'step') return record;

@@ -17,7 +17,7 @@ const screen = (): { press: (keys: string) => string; of: StepperScreen; all: ()
   return {
     of,
     all,
-    /** Presses and gives the heading and the footer. */
+    /** Presses keys, and returns the heading and the footer. */
     press: (keys) => {
       for (const key of readKeys(keys)) of.press(key);
       const { lines, footer } = of.render(200);
@@ -27,7 +27,7 @@ const screen = (): { press: (keys: string) => string; of: StepperScreen; all: ()
 };
 
 describe('the interactive stepper', () => {
-  it('goes forward and back, one and ten, to both ends and not beyond', () => {
+  it('moves forward and back, by one and by ten, to both ends and not beyond', () => {
     const { of, press } = screen();
     expect(press('n \u001b[C')).toContain('step 4 of');
     expect(press('p\u001b[D')).toContain('step 2 of');
@@ -38,7 +38,7 @@ describe('the interactive stepper', () => {
     expect(of.index).toBe(traceOf(toyTrace()).length - 1);
   });
 
-  it('shows the same after going forth and back', () => {
+  it('shows the same after moving forward and back', () => {
     const { all, press } = screen();
     press('nnnn');
     const before = all();
@@ -57,7 +57,7 @@ describe('the interactive stepper', () => {
     expect(press('gx\r')).toContain('No step has seq x or higher.');
   });
 
-  it('walks only what a filter by node, core or machine lets pass', () => {
+  it('visits only the steps that match a node, core or machine filter', () => {
     const { press } = screen();
     expect(press('fn2\r')).toMatch(/\(only n2\).*n2\/lamp:0/);
     expect(press('n')).toContain('n2/lamp:0');
@@ -67,15 +67,15 @@ describe('the interactive stepper', () => {
     expect(press('fn1/lamp:0\r')).toContain('n1/lamp:0');
   });
 
-  it('searches on from here, again, and says when nothing is left', () => {
+  it('searches forward, repeats the search, and reports when no match is left', () => {
     const { press } = screen();
     expect(press('/go_away\r')).toContain('n1/lamp:0');
     expect(press('N')).toContain('No later step matches “go_away”.');
   });
 
-  it('finds what the screen shows, and searches back', () => {
+  it('finds what the screen shows, and searches backward', () => {
     const { of, press } = screen();
-    // As it is written there, which is not how the file has it.
+    // As the screen shows it, which differs from the file.
     expect(press('/payload: <3 bytes 0102ff>\r')).toMatch(/seq 3 .*n1\/lamp:0/);
     press('\u001b[F');
     expect(press('?blinks = 1\r')).toMatch(/n2\/lamp:0/);
@@ -85,7 +85,7 @@ describe('the interactive stepper', () => {
     expect(press('?no such thing\r')).toContain('No earlier step matches “no such thing”.');
   });
 
-  it('breaks lines that are longer than the terminal is wide, and loses nothing', () => {
+  it('wraps lines that exceed the terminal width, and loses nothing', () => {
     const { of } = screen();
     const words = (lines: readonly string[]): string => lines.join(' ').replaceAll(/\s+/g, ' ');
     const [wide, narrow] = [of.render(200).lines, of.render(200, 30).lines];
@@ -94,7 +94,7 @@ describe('the interactive stepper', () => {
     expect(words(narrow)).toBe(words(wide));
   });
 
-  it('says above everything what broke, and goes there', () => {
+  it('shows the violated invariant at the top, and jumps to it', () => {
     const { header, records } = decodeTrace(toyTrace());
     const broke = { invariant: 'one lamp is lit', says: 'n1 and n2 are', nodes: ['n1', 'n2'], seq: 4, t: 5 };
     const of = new StepperScreen(
@@ -110,7 +110,7 @@ describe('the interactive stepper', () => {
     expect(of.render(50).lines.slice(0, 3).join('')).toMatch(/\(here\).*seq 4/);
   });
 
-  it('edits what is typed, and drops it on escape', () => {
+  it('edits the input, and discards it on Escape', () => {
     const { press } = screen();
     expect(press('g12')).toContain('go to seq: 12');
     expect(press('\u007f\u007f3')).toContain('go to seq: 3');
@@ -130,7 +130,7 @@ describe('the interactive stepper', () => {
     expect(of.render(6).lines[0]).toContain('step 1 of');
   });
 
-  it('ends on q and on Ctrl-C, also while asking', () => {
+  it('exits on q and on Ctrl-C, also at a prompt', () => {
     const [asked, quit] = [screen(), screen()];
     asked.press('/q');
     expect(asked.of.quit).toBe(false);
@@ -141,7 +141,7 @@ describe('the interactive stepper', () => {
 });
 
 describe('the keyboard', () => {
-  it('gives names to sequences, also several at a time, and swallows those it does not know', () => {
+  it('names escape sequences, also several at a time, and ignores unknown ones', () => {
     const names = readKeys('\u001b[C\u001b[5~a\u001b[15~\u001b[1;5Cb\u001bOA\u001b').map((key) =>
       key.type === 'named' ? key.name : key.character,
     );
@@ -149,12 +149,12 @@ describe('the keyboard', () => {
   });
 });
 
-it('a line is cut to the width of the terminal, its colours not counted', () => {
+it('a line is truncated to the terminal width, not counting colour codes', () => {
   expect(clip('abcdef', 4)).toBe('abcd');
   expect(clip('\u001b[1mabc\u001b[22mdef', 4)).toBe('\u001b[1mabc\u001b[22md');
 });
 
-it('a line goes on below in the colour that it had', () => {
+it('a wrapped line keeps its colour', () => {
   expect(wrap('\u001b[33mone two three four five six seven\u001b[39m end', 24)).toEqual([
     '\u001b[33mone two three four five\u001b[0m',
     '           \u001b[33msix seven\u001b[39m end',

@@ -1,4 +1,4 @@
-/** A trace to walk: two lamps, of which the first wakes the second, which then breaks and begins anew. */
+/** A sample trace: two lamps, of which the first wakes the second, which then breaks and restarts. */
 import { assign, setup } from 'xstate';
 import {
   type Clock,
@@ -149,7 +149,7 @@ export function toyTrace(): string {
   first.dispatch(on);
   clock.runUntil(12);
   first.dispatch(on);
-  // The second is killed and begins anew.
+  // The second is killed and restarts.
   second.stop();
   second = lamp('n2', () => undefined);
   clock.runUntil(20);

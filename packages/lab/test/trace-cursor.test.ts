@@ -21,7 +21,7 @@ const { header, records } = decodeTrace(toyTrace());
 const cursor = traceOf(toyTrace());
 const all = Array.from({ length: cursor.length }, (_, i) => i);
 
-/** The plain way to know a moment: begin at the beginning and apply everything up to it. */
+/** The reference implementation of a moment: applies every record from the start up to it. */
 function fold(upTo: number): Pick<StepView, 'timers' | 'states'> {
   const last = cursor.step(upTo) as TraceStep;
   let timers = new Map<string, number>();
@@ -59,7 +59,7 @@ function fold(upTo: number): Pick<StepView, 'timers' | 'states'> {
 }
 
 describe('a cursor over a trace', () => {
-  it('shows at every step what applying all before it gives', () => {
+  it('shows at every step the state after applying all earlier steps', () => {
     expect(all.length).toBeGreaterThan(12);
     for (const index of all) expect(cursor.view(index)).toMatchObject(fold(index));
   });
@@ -85,7 +85,7 @@ describe('a cursor over a trace', () => {
     ]);
   });
 
-  it('forgets machines and timers of a life before a crash, and what was removed', () => {
+  it('drops machines and timers from before a crash, and removed ones', () => {
     const again = cursor.next(all.length, -1, ({ node, input }) => node === 'n2' && input.type === 'START');
     const { states, timers } = cursor.view(again);
     expect(states.map(({ machine, state }) => [machine, state])).toEqual([
@@ -107,7 +107,7 @@ describe('a cursor over a trace', () => {
     expect(tail.view(index).timers.length).toBeGreaterThan(0);
   });
 
-  it('reads a long trace on demand, and shows the same wherever it comes from', () => {
+  it('reads a long trace on demand, and shows the same from any starting position', () => {
     const seqsAtOnce = Math.max(...records.map((record) => (record.kind === 'header' ? 0 : record.seq)));
     const long = Array.from({ length: 60 }, (_, round) =>
       records.map((record): TraceRecord => {
@@ -159,7 +159,7 @@ describe('a cursor over a trace', () => {
     expect(lines.at(40)).toEqual({ text: '', next: 41 });
   });
 
-  it('finds a number, or the next one that is there', () => {
+  it('finds a step number, or the next one that exists', () => {
     expect(cursor.step(cursor.indexOf(4))?.seq).toBe(4);
     expect(cursor.indexOf(0)).toBe(0);
     expect(cursor.indexOf(10_000)).toBe(-1);
@@ -196,7 +196,7 @@ describe('a trace of a simulated world', () => {
   const find = (type: string): StepView =>
     simulated.view(simulated.next(-1, 1, ({ input }) => input.type === type));
 
-  it('tells what a step has sent and what became of it, and by which message an input came', () => {
+  it('reports the messages that a step sent and their fate, and which message caused an input', () => {
     const { sent, seq } = find('GO');
     expect(
       sent.map(({ message, fates }) => [message.to, message.about, ...fates.map(({ fate }) => fate)]),
@@ -208,7 +208,7 @@ describe('a trace of a simulated world', () => {
     expect([heard.node, heard.message, heard.cause?.seq]).toEqual(['n2', sent[0]?.message.id, seq]);
   });
 
-  it('tells what is known of a core, and what a step has changed of it', () => {
+  it('reports what is known of a core, and what a step changed in it', () => {
     expect(find('GO').known).toEqual([
       { name: 'heard', value: 0, changed: false },
       { name: 'name', value: 'n1', changed: false },

@@ -1,4 +1,4 @@
-/** Plain data for the eye: one line, no quotes where none are needed, long things cut short. */
+/** Formats plain data for display: one line, quotes only where needed, long values truncated. */
 import { printable } from '@cluster/core';
 
 const depthMax = 4;

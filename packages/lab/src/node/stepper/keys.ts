@@ -1,4 +1,4 @@
-/** What a terminal sends for a key, by name. Several keys may come in one piece, e.g. when pasted. */
+/** Names the input sequences that a terminal sends for keys. Several keys may come in one chunk, e.g. when pasted. */
 export type Key =
   | {
       readonly type: 'named';
@@ -48,7 +48,7 @@ export function readKeys(text: string): Key[] {
   const keys: Key[] = [];
   for (let rest = text; rest !== '';) {
     const known = longestFirst.find((sequence) => rest.startsWith(sequence));
-    // A sequence of a key that means nothing here is swallowed whole.
+    // The escape sequence of an unbound key is ignored entirely.
     // oxlint-disable-next-line no-control-regex -- what a terminal sends
     const unknown = /^\u001b(?:\[[\d;]*[A-Za-z~]|O[A-Za-z])/.exec(rest)?.[0];
     if (unknown !== undefined && (known === undefined || known.length < unknown.length)) {

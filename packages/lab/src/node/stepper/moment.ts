@@ -1,4 +1,4 @@
-/** What is known of a trace at one moment: the state of each machine and the timers that each core waits for. */
+/** The state of a trace at one moment: the state of each machine and the pending timers of each core. */
 
 export interface MachineState {
   readonly core: string;
@@ -7,7 +7,7 @@ export interface MachineState {
   readonly state: string;
 }
 
-/** What of a record changes a moment. Values may be encoded still: names and states are plain text. */
+/** The parts of a record that change a moment. Values may still be encoded: names and states are plain text. */
 export interface Change {
   readonly kind: string;
   readonly t: number;
@@ -23,7 +23,7 @@ export interface Change {
 
 type Values<V> = ReadonlyMap<string, V>;
 
-/** Maps by name that copies share until one of them changes. */
+/** Named maps, shared copy-on-write between copies. */
 class SharedMaps<V> {
   readonly #maps: Map<string, Map<string, V>>;
   readonly #own = new Set<string>();
@@ -75,7 +75,7 @@ export class Moment {
     this.#views = views;
   }
 
-  /** Costs little until one of the two changes. */
+  /** Cheap until either copy changes. */
   copy(): Moment {
     return new Moment(this.#machines.copy(), this.#timers.copy(), this.#views.copy());
   }
@@ -94,7 +94,7 @@ export class Moment {
     return this.#timers.of(`${node}\n${core}`);
   }
 
-  /** What is to be known of a core, by name. */
+  /** The values of a core's trace view, by name. */
   viewOf(node: string, core: string): Values<unknown> {
     return this.#views.of(`${node}\n${core}`);
   }
@@ -118,7 +118,7 @@ export class Moment {
     const waiting = this.#timers.change(`${node}\n${core}`);
     waiting.clear();
     for (const { timer, dueMs } of timers) waiting.set(timer, plainNumber(dueMs));
-    // Nothing before belongs to this life of it.
+    // Nothing earlier belongs to this incarnation of the core.
     if (begins !== true) return;
     const machines = this.#machines.change(node);
     for (const [key, machine] of machines) if (machine.core === core) machines.delete(key);

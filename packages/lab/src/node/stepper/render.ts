@@ -1,4 +1,4 @@
-/** A step as lines of text. Colours are the caller's: plain functions where there is no terminal. */
+/** Renders a step as lines of text. The caller supplies the colours: identity functions if there is no terminal. */
 import type { MachineStep } from '@cluster/core';
 import type { StoryLine } from '../../story/lines.ts';
 import type { Story } from '../../story/story.ts';
@@ -50,7 +50,7 @@ export function renderHappening(view: StepView, position: string, palette: Palet
   ];
 }
 
-/** The second part: how things are after it. */
+/** The second part: the state after it. */
 function renderState(view: StepView, palette: Palette): string[] {
   const { bold, dim } = palette;
   const { known } = view;

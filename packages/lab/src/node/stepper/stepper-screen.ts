@@ -78,9 +78,10 @@ export class StepperScreen {
   render(rows: number, columns = Infinity): Screen {
     const visible = Math.max(1, rows - 1);
     const view = this.#cursor.view(this.#index);
-    const lines = [...this.#broke(view.seq), ...renderStep(view, this.#position(), this.#palette)].flatMap(
-      (line) => wrap(line, columns),
-    );
+    const lines = [
+      ...this.#violationLines(view.seq),
+      ...renderStep(view, this.#position(), this.#palette),
+    ].flatMap((line) => wrap(line, columns));
     this.#scroll = Math.max(0, Math.min(this.#scroll, lines.length - visible));
     const shown = lines.slice(this.#scroll, this.#scroll + visible);
     if (this.#scroll + visible < lines.length) {
@@ -91,7 +92,7 @@ export class StepperScreen {
   }
 
   /** The violated invariant is shown above every step, and its explanation above the step that violated it. */
-  #broke(seq: number): string[] {
+  #violationLines(seq: number): string[] {
     const { broke } = this.#cursor.header;
     if (broke === undefined) return [];
     const { bold, yellow, dim } = this.#palette;
@@ -146,19 +147,19 @@ export class StepperScreen {
           'This step caused no recorded step.',
         );
       case 'B':
-        return this.#ask('breakpoint');
+        return this.#openPrompt('breakpoint');
       case '>':
         return this.#runToBreakpoint(1);
       case '<':
         return this.#runToBreakpoint(-1);
       case 'g':
-        return this.#ask('goto');
+        return this.#openPrompt('goto');
       case 'f':
-        return this.#ask('filter');
+        return this.#openPrompt('filter');
       case '/':
-        return this.#ask('search');
+        return this.#openPrompt('search');
       case '?':
-        return this.#ask('searchBack');
+        return this.#openPrompt('searchBack');
       case 'N':
         return this.#search();
       case 'b':
@@ -195,7 +196,7 @@ export class StepperScreen {
     this.#scroll = 0;
   }
 
-  #ask(prompt: Prompt): void {
+  #openPrompt(prompt: Prompt): void {
     this.#prompt = prompt;
     this.#typed = '';
   }
@@ -206,11 +207,11 @@ export class StepperScreen {
     else if (key.name === 'escape') this.#prompt = null;
     else if (key.name === 'enter') {
       this.#prompt = null;
-      this.#answer(prompt, this.#typed.trim());
+      this.#submitPrompt(prompt, this.#typed.trim());
     }
   }
 
-  #answer(prompt: Prompt, text: string): void {
+  #submitPrompt(prompt: Prompt, text: string): void {
     switch (prompt) {
       case 'breakpoint':
         return this.#setBreakpoint(text);
@@ -239,7 +240,7 @@ export class StepperScreen {
   }
 
   #runToBreakpoint(direction: 1 | -1): void {
-    if (this.#breakpoints.length === 0) return this.#ask('breakpoint');
+    if (this.#breakpoints.length === 0) return this.#openPrompt('breakpoint');
     const hits = (step: TraceStep): boolean => this.#breakpoints.some((one) => hitsBreakpoint(one, step));
     const missed = `No ${direction === 1 ? 'later' : 'earlier'} step hits a breakpoint.`;
     this.#jump(this.#cursor.next(this.#index, direction, hits), missed);

@@ -1,4 +1,4 @@
-/** The terminal of the interactive stepper: an alternate screen that is left as it was found, whatever happens. */
+/** The terminal of the interactive stepper: it uses the alternate screen, and always restores the terminal. */
 import { printable } from '@cluster/core';
 import type { ReadStream, WriteStream } from 'node:tty';
 import { readKeys } from './keys.ts';
@@ -7,7 +7,7 @@ import type { StepperScreen } from './stepper-screen.ts';
 const enter = '\u001b[?1049h\u001b[?25l';
 const leave = '\u001b[?25h\u001b[?1049l';
 
-/** Runs until the reader quits or the input ends. */
+/** Runs until the user quits or the input ends. */
 export function runTerminal(screen: StepperScreen, input: ReadStream, output: WriteStream): Promise<void> {
   return new Promise((resolve) => {
     const draw = (): void => {

@@ -19,7 +19,7 @@ import { type Change, keyOf, Moment } from './moment.ts';
 import { TraceIndex } from './trace-index.ts';
 import { type Bytes, TraceLines } from './trace-lines.ts';
 
-/** Which steps to walk; what is left out matches everything. */
+/** Which steps to visit; an omitted field matches everything. */
 export interface StepFilter {
   readonly node?: string;
   readonly core?: string;
@@ -52,13 +52,13 @@ export interface MachineView {
   readonly changed: boolean;
 }
 
-/** A message that the step has sent, and what became of it; nothing yet where the trace ends before. */
+/** A message that the step has sent, and its fate; none if the trace ends first. */
 export interface SentMessage {
   readonly message: TraceMessage;
   readonly fates: readonly TraceFate[];
 }
 
-/** Something that a person wants to know of the core, e.g. its term. */
+/** A value of the core's trace view, e.g. its term. */
 export interface KnownValue {
   readonly name: string;
   readonly value: unknown;
@@ -71,7 +71,7 @@ export interface StepView {
   readonly t: number;
   /** The time that all nodes share, where the node's own clock differs from it. */
   readonly at?: number;
-  /** The message that brought the input. */
+  /** The message that caused the input. */
   readonly message?: number;
   readonly sent: readonly SentMessage[];
   /** What is known of the core after the step. */
@@ -80,11 +80,11 @@ export interface StepView {
   readonly core: string;
   readonly input: TraceStep['input'];
   readonly cause: StepReference | null;
-  /** The steps that this one's effects brought about. */
+  /** The steps that this one's effects caused. */
   readonly consequences: readonly StepReference[];
   readonly machines: readonly MachineStep[];
   readonly effects: TraceStep['effects'];
-  /** Timers of the core that wait after the step, the next first. */
+  /** The core's pending timers after the step, earliest first. */
   readonly timers: readonly PendingView[];
   /** All machines of the node, as they are after the step. */
   readonly states: readonly MachineView[];
@@ -98,7 +98,7 @@ export class TraceCursor {
   #now = new Moment();
   #records = 0;
   #story: Story | null = null;
-  /** On the way to where it stands, so that going back from there does not begin far away. */
+  /** Snapshots on the way to the current position, so that stepping back need not replay from far away. */
   #recent: { readonly records: number; readonly moment: Moment }[] = [];
 
   /** @throws ClusterError `TRACE_UNREADABLE` naming the line. */
@@ -121,12 +121,12 @@ export class TraceCursor {
     return parsePlain(this.#textOf(this.#index.positionOf(index))) as TraceStep;
   }
 
-  /** Where the step of this number is; the next one when it is not in the trace; -1 beyond the end. */
+  /** The index of the step with this number; the next one if it is not in the trace; -1 beyond the end. */
   indexOf(seq: number): number {
     return this.#index.indexOf(seq);
   }
 
-  /** The nearest step from `index` (exclusive) in a direction that passes; -1 when there is none. */
+  /** The nearest matching step from `index` (exclusive) in a direction; -1 if there is none. */
   next(index: number, direction: 1 | -1, passes: (step: TraceStep) => boolean = () => true): number {
     for (let i = index + direction; i >= 0 && i < this.length; i += direction) {
       if (passes(this.step(i) as TraceStep)) return i;
@@ -142,7 +142,7 @@ export class TraceCursor {
     return this.#index.effectsOf(index);
   }
 
-  /** What stands in other records is read when it is asked for. */
+  /** Data from other records is read lazily. */
   view(index: number): StepView {
     const step = this.step(index) as TraceStep;
     const { seq, t, at, message, node, core, input, machines, effects } = step;
@@ -151,7 +151,7 @@ export class TraceCursor {
       return found === -1 ? null : this.#reference(found);
     };
     const consequences = (): StepReference[] => this.consequencesOf(index).map((one) => this.#reference(one));
-    // With the checkpoints behind the step, up to the next one.
+    // Includes the checkpoints after the step, up to the next step.
     const moment = (): Moment => this.#momentAfter(this.#index.positionOf(index + 1));
     const timers = (): PendingView[] =>
       [...moment().timersOf(node, core)]
@@ -216,7 +216,7 @@ export class TraceCursor {
     this.#lines.close();
   }
 
-  /** Messages stand near the step that sent them: behind the one before it, and before the next ones have ended. */
+  /** Message records are near the step that sent them: after the previous step, and before the next ones have ended. */
   #sentBy(index: number, seq: number): SentMessage[] {
     const sent: SentMessage[] = [];
     const from = index === 0 ? 0 : this.#index.positionOf(index - 1) + 1;
@@ -243,7 +243,7 @@ export class TraceCursor {
     return this.#lines.at(this.#index.offsetOf(record))?.text ?? '';
   }
 
-  /** Reads on from where it stands, or from the nearest moment that was kept. */
+  /** Replays from the current position, or from the nearest snapshot. */
   #momentAfter(records: number): Moment {
     const kept = this.#index.before(records);
     if (this.#records > records || this.#records < kept.records) {
@@ -265,10 +265,10 @@ export class TraceCursor {
 }
 
 const [recordsPerRecent, recentMax] = [64, 256];
-/** Where one core calls another within a step, records of that one stand between the step and what it sends then. */
+/** If one core calls another within a step, the callee's records lie between the step and the messages that it sends afterwards. */
 const recordsAfterMax = 64;
 
-/** Whether a filter lets a step pass. */
+/** Whether a step matches a filter. */
 export function passes({ node, core, machine }: StepFilter, step: TraceStep): boolean {
   if (node !== undefined && step.node !== node) return false;
   if (core !== undefined && step.core !== core) return false;

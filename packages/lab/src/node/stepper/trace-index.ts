@@ -14,19 +14,19 @@ interface Mark {
   readonly seq: number;
 }
 
-/** In the column of causes: a record that is no step has none, and an input from outside neither. */
+/** Sentinels in the column of causes: a record that is not a step has no cause, and neither has an external input. */
 const [noStep, outside] = [-2, -1];
 
 export class TraceIndex {
   readonly header: TraceHeader;
   readonly nodes: readonly string[];
   readonly #marks: readonly Mark[];
-  /** Of each record: where its line begins. */
+  /** For each record: the offset of its line. */
   readonly #offsets: Float64Array;
-  /** Of each step: which record it is, and its `seq`. */
+  /** For each step: its record index, and its `seq`. */
   readonly #positions: Uint32Array;
   readonly #seqs: Float64Array;
-  /** Of each step, as steps: its cause, the first that it led to, and the next one that its cause led to. -1 = none. */
+  /** For each step, as step indexes: its cause, its first effect, and the next effect of its cause. -1 = none. */
   readonly #causes: Int32Array;
   readonly #effects: Int32Array;
   readonly #siblings: Int32Array;
@@ -81,7 +81,7 @@ export class TraceIndex {
     return this.#offsets[record] as number;
   }
 
-  /** Which record a step is; behind the last one, the number of records. */
+  /** The record index of a step; beyond the last step, the number of records. */
   positionOf(step: number): number {
     return this.#positions[step] ?? this.records;
   }
@@ -108,12 +108,12 @@ export class TraceIndex {
     return found;
   }
 
-  /** Where the fates of a message stand in the file, in the order in which they were known. */
+  /** The file offsets of a message's fates, in the order in which they became known. */
   fatesOf(message: number): readonly number[] {
     return this.#fates.of(message);
   }
 
-  /** The last kept moment of at most so many records. */
+  /** The last snapshot that covers at most this many records. */
   before(records: number): Omit<Mark, 'seq'> {
     return this.#marks.findLast((mark) => mark.records <= records) ?? { records: 0, moment: new Moment() };
   }
@@ -143,7 +143,8 @@ class Scan {
     const { seq, node, kind, cause } = record;
     if (seq < this.#highest) this.#isInOrder = false;
     this.#highest = Math.max(this.#highest, seq);
-    // A step that began earlier: what was kept since has later ones in it. They are of other cores: one core takes one input at a time.
+    // A step that began earlier: the snapshots taken since contain later steps. Those belong to other cores, since a core takes one
+    // input at a time.
     while ((this.marks.at(-1)?.seq ?? 0) > seq) this.marks.pop();
     this.#offsets.push(offset);
     this.#seqs.push(seq);
@@ -161,11 +162,11 @@ class Scan {
     this.marks = this.marks.filter(({ records }) => records % this.#recordsPerMark === 0);
   }
 
-  /** The columns, as steps began. */
+  /** The columns, in the order in which steps began. */
   inOrder(): { readonly offsets: Float64Array; readonly seqs: Float64Array; readonly causes: Float64Array } {
     const [offsets, seqs, causes] = [this.#offsets.values, this.#seqs.values, this.#causes.values];
     if (this.#isInOrder) return { offsets, seqs, causes };
-    // Stable: a checkpoint stays behind its step.
+    // Stable: a checkpoint stays after its step.
     const order = Uint32Array.from(seqs.keys()).sort(
       (a, b) => (seqs[a] as number) - (seqs[b] as number) || a - b,
     );
@@ -175,7 +176,7 @@ class Scan {
   }
 }
 
-/** Of each message where its fates stand, each with the one before: a message has one, or three when it was doubled. */
+/** For each message, the offsets of its fates, each linked to the previous one: a message has one, or three if it was duplicated. */
 class Fates {
   readonly #offsets = new Column();
   readonly #before = new Column();
@@ -217,7 +218,7 @@ class Column {
 
 type RawRecord = Change & { readonly seq: number; readonly cause?: number | null };
 
-/** As it stands there, without the bytes and maps in it decoded. What is not as it should be is put in words by the schema. */
+/** The raw record, with its bytes and maps not decoded. The schema supplies the error message for an invalid one. */
 function parse(text: string, line: number): RawRecord {
   try {
     const record: unknown = JSON.parse(text);

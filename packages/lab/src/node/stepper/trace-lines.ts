@@ -4,7 +4,7 @@ import { decodeText } from '@cluster/core/node';
 
 export interface Bytes {
   readonly size: number;
-  /** Fills as much of the buffer as there is from this offset on. @returns how much. */
+  /** Fills the buffer from this offset, as far as there is data. @returns the number of bytes read. */
   read(into: Uint8Array, offset: number): number;
   close(): void;
 }
@@ -33,7 +33,8 @@ export function fileBytes(path: string): Bytes {
   };
   const start = new Uint8Array(2);
   bytes.read(start, 0);
-  // `{"` with a zero in it, or the mark of UTF-16: PowerShell has written it by `>`. Such a file is small enough to be held.
+  // `{"` with a zero byte in it, or a UTF-16 byte order mark: PowerShell has written it with `>`. Such a file is small enough to
+  // keep in memory.
   if (!start.includes(0) && !start.includes(0xff)) return bytes;
   const whole = new Uint8Array(size);
   bytes.read(whole, 0);
@@ -46,7 +47,7 @@ const lineFeed = 10;
 
 export class TraceLines {
   readonly #bytes: Bytes;
-  /** What was read last, and where it stands. */
+  /** The bytes that were read last, and their offset. */
   #window = Buffer.alloc(windowBytes);
   #start = 0;
   #length = 0;
@@ -61,8 +62,8 @@ export class TraceLines {
     let end = this.#endOf(offset);
     if (end === -1) {
       this.#fill(offset);
-      // A line longer than the window, such as a large checkpoint, makes it larger. A window that is not full ends with the file, which
-      // may have become shorter since it was opened: a node writes its trace anew at each SIGUSR2.
+      // A line longer than the window, such as a large checkpoint, grows the window. A window that is not full ends with the file,
+      // which may have become shorter since it was opened: a node rewrites its trace at each SIGUSR2.
       while ((end = this.#endOf(offset)) === -1 && this.#length === this.#window.length) {
         this.#window = Buffer.alloc(this.#window.length * 2);
         this.#fill(offset);

@@ -4,9 +4,9 @@ const colours = /(\u001b\[\d+m)/;
 /* oxlint-enable no-control-regex */
 const continued = ' '.repeat(11);
 
-/** Breaks a line that is too long for the terminal. Its colours go on behind the break; they take no room. */
+/** Wraps a line that is too long for the terminal. Its colours continue after the break, and have no width. */
 export function wrap(line: string, columns: number): string[] {
-  // Less than that is no terminal for this.
+  // A narrower terminal is not supported.
   const width = Math.max(columns, 2 * continued.length);
   const lines: string[] = [];
   let [text, room] = ['', width];
@@ -15,7 +15,7 @@ export function wrap(line: string, columns: number): string[] {
     const code = colour.exec(part)?.[1];
     if (code !== undefined) {
       text += part;
-      // Codes from 22 on to 29, and 39, end what others have begun.
+      // SGR codes 22 to 29, and 39, reset what other codes have set.
       open = Number(code) < 20 || (Number(code) >= 30 && code !== '39') ? [...open, part] : [];
       continue;
     }
@@ -32,7 +32,7 @@ export function wrap(line: string, columns: number): string[] {
   return [...lines, text];
 }
 
-/** Between two words where there is one not far back. */
+/** At a word boundary, if there is one nearby. */
 function breakBefore(text: string, room: number): number {
   const space = text.lastIndexOf(' ', room);
   return space > room / 2 ? space : room;
