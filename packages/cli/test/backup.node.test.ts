@@ -74,7 +74,7 @@ async function run(...args: string[]): Promise<{ code: number; said: string; rep
   return { code, said: err, report: out === '' ? null : JSON.parse(out) };
 }
 
-it('copy a running node to a file, and begin a new cluster from it', async () => {
+it('back up a running node to a file, and bootstrap a new cluster from it', async () => {
   const [old, file, renewed] = ['old', 'monday.backup', 'renewed'].map((name) => join(folder, name)) as [
     string,
     string,
@@ -101,7 +101,7 @@ it('copy a running node to a file, and begin a new cluster from it', async () =>
   expect(second.lines).toEqual(['one', 'two', 'three', 'five']);
 });
 
-it('go on from what is left after a majority was lost', async () => {
+it('recover from the remaining data after quorum loss', async () => {
   const [old, renewed] = [join(folder, 'old'), join(folder, 'renewed')];
   const node = await start('n1', old);
   await write(node, 'one');
@@ -116,7 +116,7 @@ it('go on from what is left after a majority was lost', async () => {
   expect(heir.lines).toEqual(['one', 'two']);
 });
 
-it('say what is wrong, and leave an older backup alone', async () => {
+it('report the error, and leave an older backup untouched', async () => {
   const file = join(folder, 'file');
   writeFileSync(file, 'an older backup');
   const nobody = await run('backup', join(folder, 'nobody'), file);
@@ -197,7 +197,7 @@ it('restore into a volume behind a symbolic link, and inspect a WAL without writ
   expect((await run('wal', link)).said).toContain('RAFT_DATA_LOCKED');
 });
 
-it('take the folder of a database, whose log is in a folder of its own', async () => {
+it('accept a database directory whose Raft log is in a separate directory', async () => {
   const [old, file, renewed, recovered] = ['old', 'monday.backup', 'renewed', 'recovered'].map((name) =>
     join(folder, name),
   ) as [string, string, string, string];

@@ -1,4 +1,4 @@
-/** `certs`: the files of a cluster of one's own. What certificates count on is never replaced. */
+/** `certs`: the certificate files of a self-managed cluster. The CA that certificates depend on is never replaced. */
 import { X509Certificate } from 'node:crypto';
 import {
   mkdirSync,
@@ -32,7 +32,7 @@ async function certs(...args: string[]): Promise<string> {
   return `${code} ${said}`;
 }
 
-it('makes an authority once, dated, and signs with it later', async () => {
+it('creates a CA once, dated, and signs with it later', async () => {
   expect(await certs('--nodes', 'a')).toMatch(/^0 the CA, 1 certificates/);
   const [authority, key, gossip] = [read('authority.crt'), read('authority.key'), read('gossip.key')];
   expect(new X509Certificate(authority).subject).toMatch(/^CN=authority of prod \d{4}-\d\d-\d\d$/);
@@ -44,7 +44,7 @@ it('makes an authority once, dated, and signs with it later', async () => {
     expect(new X509Certificate(read(name)).verify(new X509Certificate(authority).publicKey)).toBe(true);
 });
 
-it('never replaces an authority, whatever lies in the folder and whatever a node is called', async () => {
+it('never replaces a CA, whatever the directory contains and whatever a node is called', async () => {
   await certs();
   const [authority, gossip] = [read('authority.crt'), read('gossip.key')];
   for (const args of [
@@ -59,7 +59,7 @@ it('never replaces an authority, whatever lies in the folder and whatever a node
   expect(await certs('--nodes', 'b')).toMatch(
     /^2 CLI_AUTHORITY_INCOMPLETE: .*authority\.key is missing\. Nothing was changed/,
   );
-  // The key of another one.
+  // The key of another CA.
   const { createAuthority } = await import('@cluster/manager/certificates');
   writeFileSync(join(folder, 'authority.key'), (await createAuthority()).key);
   expect(await certs('--nodes', 'b')).toMatch(/^2 MANAGER_AUTHORITY_UNSUITABLE: The CA key does not match/);
@@ -67,7 +67,7 @@ it('never replaces an authority, whatever lies in the folder and whatever a node
   expect(readdirSync(folder).toSorted()).toEqual(['authority.crt', 'authority.key', 'gossip.key', 'offline']);
 });
 
-it('signs nothing with an authority that has expired', async () => {
+it('signs nothing with an expired CA', async () => {
   const { createAuthority } = await import('@cluster/manager/certificates');
   const { cert, key } = await createAuthority({ notBefore: new Date(0), notAfter: new Date(1e12) });
   writeFileSync(join(folder, 'authority.crt'), cert);

@@ -15,7 +15,7 @@ const lacks = (program: string): boolean => spawnSync(program, ['--version']).er
 const expectAccepted = (program: string, ...args: string[]): void =>
   expect(spawnSync(program, args, { cwd: deploy, encoding: 'utf8' })).toMatchObject({ status: 0 });
 
-it('they name no setting that does not exist', async () => {
+it('they refer only to settings that exist', async () => {
   const names = new Set(
     readdirSync(deploy).flatMap((name) => read(name).match(/\bCLUSTER_[A-Z_]+(?=[=:,])/g) ?? []),
   );
@@ -27,7 +27,7 @@ it('they name no setting that does not exist', async () => {
   }
 });
 
-it('they name no metric that a node does not have', async () => {
+it('they refer only to metrics that a node has', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'deploy-'));
   const node = await ClusterNetworkManager.create({ dataDir, logger: silentLogger });
   try {
@@ -44,14 +44,14 @@ it('they name no metric that a node does not have', async () => {
   }
 });
 
-it.skipIf(lacks('promtool'))('Prometheus takes the alerts', () =>
+it.skipIf(lacks('promtool'))('Prometheus accepts the alerts', () =>
   expectAccepted('promtool', 'check', 'rules', 'alerts.yaml'),
 );
 
-it.skipIf(lacks('systemd-analyze'))('systemd takes the service', () =>
+it.skipIf(lacks('systemd-analyze'))('systemd accepts the service', () =>
   expectAccepted('systemd-analyze', 'verify', './cluster.service'),
 );
 
-it.skipIf(lacks('docker-compose'))('Compose takes the three nodes', () =>
+it.skipIf(lacks('docker-compose'))('Compose accepts the three nodes', () =>
   expectAccepted('docker-compose', '-f', 'compose.yaml', 'config', '--quiet'),
 );

@@ -1,4 +1,4 @@
-// The commands of the guides "Deploy a cluster" and "Backups", as they stand there, on loopback addresses.
+// The commands of the guides "Deploy a cluster" and "Backups", verbatim, on loopback addresses.
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ const lines = [...guide.matchAll(/```sh\n([\s\S]*?)```/g)]
   .map((line) => line.replaceAll('10.0.0.', '127.0.0.').replace(/ +# .*/, ''));
 const folder = mkdtempSync(join(tmpdir(), 'journey-'));
 const from = process.cwd();
-/** All that was written and answered. */
+/** All output and responses. */
 let told = '';
 beforeAll(() => {
   process.env['XDG_CACHE_HOME'] = folder;
@@ -63,7 +63,7 @@ const nodeLine = (n: number, data: string): string =>
     .replace(/certs\/n1\./g, `certs/n${n}.`)
     .replace('/var/lib/shop', data);
 
-it('makes a cluster of three, and another one from its backup', async () => {
+it('creates a three-node cluster, and another one from its backup', async () => {
   expect(await type(step('cluster certs'))).toMatchObject({ code: 0 });
   const nodes = [1, 2, 3].map((n) => type(`${nodeLine(n, `n${n}-data`)} --trace trace-${n}`));
   await ready('n1-data', 3);
@@ -73,7 +73,7 @@ it('makes a cluster of three, and another one from its backup', async () => {
   const restored = type(step('cluster node --id m1'));
   await ready('m1-data', 1);
   expect((await type('cluster sql --data m1-data "SELECT name FROM towns"')).said).toContain('Bern');
-  // Each waits until the others can do without it. The second signal ends that.
+  // Each waits until the remaining nodes can do without it. The second signal ends that wait.
   process.emit('SIGTERM', 'SIGTERM');
   await restored;
   process.emit('SIGTERM', 'SIGTERM');
@@ -85,7 +85,7 @@ it('makes a cluster of three, and another one from its backup', async () => {
   expect(secrets().filter((secret) => told.includes(secret))).toEqual([]);
 });
 
-it('makes three nodes again of the one folder that is left of that cluster', async () => {
+it("rebuilds three nodes from that cluster's one remaining data directory", async () => {
   const atN3 = (line: string): string => line.replace('/var/lib/shop ', 'n3-data ').replace('/var/lib/', '');
   expect(await type(atN3(step('cluster recover')))).toMatchObject({ code: 0 });
   const nodes = ['new-1', 'new-2', 'shop-new'].map((data, at) =>

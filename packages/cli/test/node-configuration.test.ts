@@ -10,7 +10,7 @@ await import('@cluster/manager/node');
 const folder = mkdtempSync(join(tmpdir(), 'cluster-config-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-it('a file has all that a node of a first cluster needs, and options override it', async () => {
+it('a config file has all that a node of a first cluster needs, and flags override it', async () => {
   const path = join(folder, 'n1.json');
   const config = {
     nodeId: 'n1',

@@ -1,4 +1,4 @@
-// How `cluster node` starts to be ready, and how it ends.
+// How `cluster node` becomes ready, and how it exits.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { Server } from 'node:http';
 import { tmpdir } from 'node:os';

@@ -46,7 +46,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-it('`add` gives a node a vote, and `remove` takes it away', async () => {
+it('`add` makes a node a voter, and `remove` takes its vote away', async () => {
   const added = cluster('add', 'b', '--data', dataOf('a'));
   const [a] = nodes as [ClusterNetworkManager];
   await (await start('b', [])).joinCluster(`127.0.0.1:${a.gossipAddress.port}`);
@@ -77,7 +77,7 @@ it('`status` shows a row for each node', async () => {
   expect(code).toBe(0);
 });
 
-it('`sql` prints a table or JSON, with whole numbers and bytes as they are', async () => {
+it('`sql` prints a table or JSON, with integers and bytes unchanged', async () => {
   const on = ['--data', dataOf('a')];
   await cluster('sql', 'CREATE TABLE t (n INTEGER, b BLOB, s TEXT)', ...on);
   const insert = "INSERT INTO t VALUES (9007199254740993, x'00ff', 'né')";
@@ -98,7 +98,7 @@ it('`sql` prints a table or JSON, with whole numbers and bytes as they are', asy
   expect(wrong.err).toContain('nowhere');
 });
 
-it('a command says in one line that no node runs there', async () => {
+it('a command reports in one line that no node is running there', async () => {
   const { code, err } = await cluster('status', '--data', join(folder, 'nothing'));
   expect(code).toBe(1);
   expect(err).toMatch(/^MANAGER_CONNECT_FAILED: No node is running on [^\n]+\n$/);
@@ -116,7 +116,7 @@ it('`config` says where each setting comes from, and hides keys', async () => {
   expect(JSON.parse((await cluster('config', '--schema')).out)).toHaveProperty('properties.voters');
 });
 
-it('`node` is a database until it is told to end, also one that is added later', async () => {
+it('`node` serves a database until it is stopped, also a node that is added later', async () => {
   const data = dataOf('c');
   const [{ gossipAddress }] = nodes as [ClusterNetworkManager];
   const others = ['--voters', 'a,b', '--join', `127.0.0.1:${gossipAddress.port}`];
@@ -129,7 +129,7 @@ it('`node` is a database until it is told to end, also one that is added later',
   expect(await ended).toMatchObject({ code: 0 });
 });
 
-it('`import` loads a script, also with long bytes', async () => {
+it('`import` loads a script, also with large blobs', async () => {
   const file = join(folder, 'dump.sql');
   const photo = `X'${'ff'.repeat(50_000)}'`;
   writeFileSync(
@@ -150,7 +150,7 @@ it('`import` loads a script, also with long bytes', async () => {
   expect(JSON.parse(out)).toMatchObject({ rows: [[50_000]] });
 });
 
-it('`node` ends with exit code 3 when another process has its name', async () => {
+it('`node` exits with 3 when another process has its name', async () => {
   const [{ gossipAddress: seed }] = nodes as [ClusterNetworkManager];
   const join = `127.0.0.1:${seed.port}`;
   const data = dataOf('d');
@@ -167,7 +167,7 @@ it('`node` ends with exit code 3 when another process has its name', async () =>
   expect(code).toBe(3);
 });
 
-it('`remove --bar` shuts a node out for good, and `revoke` a client', async () => {
+it('`remove --bar` bans a node permanently, and `revoke` a client', async () => {
   const [a, b] = nodes as [ClusterNetworkManager, ClusterNetworkManager];
   await a.query('CREATE TABLE IF NOT EXISTS secrets (text)');
   expect(await cluster('remove', 'b', '--bar', '--data', dataOf('a'))).toMatchObject({ code: 0, err: '' });

@@ -18,7 +18,7 @@ const path = (from: string, peer: string, more: Partial<NodePath> = {}): NodePat
   ...more,
 });
 
-it('`paths` prints who reaches whom, how well, and who does not', () => {
+it('`paths` prints which nodes reach each other, how well, and which do not', () => {
   const text = matrixText({
     nodes: ['n1', 'n2', 'n3'],
     paths: [

@@ -3,7 +3,7 @@ import { renderJson, renderTable } from '../src/node/table.ts';
 
 const hostile = 'a\u001b[2J\n| forged\u009b1A\u202e';
 
-it('shows what a row and a column are named, and has no terminal obey it', () => {
+it('shows row and column names, and escapes terminal control characters in them', () => {
   expect(renderTable(['n', hostile], [[1, hostile]]).split('\n')).toEqual([
     'n  a\\u001b[2J\\u000a| forged\\u009b1A\\u202e',
     `-  ${'-'.repeat(38)}`,

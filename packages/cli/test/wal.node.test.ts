@@ -43,7 +43,7 @@ async function wal(...args: string[]): Promise<{ code: number; said: string; rep
   return { code, said: err, report: JSON.parse(out) };
 }
 
-it('says of a sound log that it is, and cuts nothing off it', async () => {
+it('reports an intact log as intact, and truncates nothing', async () => {
   await fill();
   for (const args of [[], ['--cut']]) {
     const { code, said, report } = await wal(...args);
@@ -55,7 +55,7 @@ it('says of a sound log that it is, and cuts nothing off it', async () => {
   await toPromise<void>((done) => log.close(done));
 });
 
-it('says of a damaged log where, exits with 1, changes nothing, and with --cut makes it open again', async () => {
+it('reports where a log is corrupt, exits with 1, changes nothing, and with --cut makes it open again', async () => {
   await fill();
   damage();
   await expect(open()).rejects.toMatchObject({ code: 'RAFT_LOG_DAMAGED' });

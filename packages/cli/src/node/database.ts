@@ -1,4 +1,4 @@
-/** What a node needs to be a database: a folder, SQLite in it, and a port for its probes. */
+/** What a node needs to be a database: a data directory with SQLite in it, and a port for its probes. */
 import { join, resolve } from 'node:path';
 import type { CreateOptions } from '@cluster/manager/node';
 
@@ -27,7 +27,7 @@ export async function withDatabase(settings: CreateOptions): Promise<CreateOptio
   };
 }
 
-/** All pods of a StatefulSet have the same list. One that is not in it waits for `cluster add`, and is no gateway for ever. */
+/** All pods of a StatefulSet have the same list. One that is not in it waits for `cluster add`, and does not stay a gateway forever. */
 async function votersOf(settings: CreateOptions): Promise<Pick<CreateOptions, 'voters'>> {
   const { voters } = settings;
   if (voters === undefined || 'expect' in voters) return {};

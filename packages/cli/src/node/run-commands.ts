@@ -67,9 +67,9 @@ export async function runProcess(
   // There is nowhere to report this.
   process.stderr.on('error', () => undefined);
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    // A command that listens too decides for itself.
+    // A command with its own listener handles the error itself.
     if (process.stdout.listenerCount('error') > 1) return;
-    // A reader that has seen enough (`| head`) is no error.
+    // A reader that closes the pipe early (`| head`) is not an error.
     if (error.code === 'EPIPE') process.exit(process.exitCode);
     process.stderr.write(`${failureOf(error, '').line}\n`);
     process.exit(1);

@@ -1,11 +1,11 @@
-/** The last gate before a terminal: whatever a command prints, only its own line breaks and colours are obeyed there. */
+/** Sanitizes terminal output: whatever a command prints, the terminal interprets only the command's own line breaks and colours. */
 import { printable } from '@cluster/core';
 import type { Context } from './context.ts';
 
 // oxlint-disable-next-line no-control-regex -- the colours of picocolors
 const colours = /(\u001b\[\d+m)/;
 
-/** @param isColoured colours are kept, else they are shown like any other control character. */
+/** @param isColoured whether colour codes are kept; otherwise they are escaped like any other control character. */
 export const safeLine = (line: string, isColoured: boolean): string =>
   isColoured
     ? line
@@ -20,7 +20,7 @@ const safeText = (text: string, isColoured: boolean): string =>
     .map((line) => safeLine(line, isColoured))
     .join('\n');
 
-/** A line of its own, whatever a path or a name in it holds: `` line`${file} is written` ``. */
+/** A single line, whatever an interpolated path or name contains: `` line`${file} is written` ``. */
 export const line = (parts: TemplateStringsArray, ...values: readonly unknown[]): string =>
   `${printable(String.raw({ raw: parts }, ...values))}\n`;
 

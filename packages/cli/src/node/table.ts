@@ -1,8 +1,8 @@
-/** Tables and results of statements as a terminal shows them: a name or a value in them is never obeyed there. */
+/** Tables and statement results for a terminal: control characters in names and values are escaped. */
 import { printable } from '@cluster/core';
 import type { SqlValue } from '@cluster/manager';
 
-/** One line; what would be obeyed is written as an escape of JSON, so the values stay as they are. */
+/** One line; control characters are written as JSON escapes, so the values are unchanged. */
 export const renderJson = (result: object): string => `${printable(JSON.stringify(result, plain))}\n`;
 
 /** JSON has no 64-bit integers, infinity or bytes. */

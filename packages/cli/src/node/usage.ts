@@ -10,7 +10,7 @@ export const usageError = (what: string, command = ''): ClusterError =>
     advice: `Run \`cluster ${command === '' ? '' : `${command} `}--help\` for usage.`,
   });
 
-/** Parses an option that is an integer of a range. */
+/** Parses an option that is an integer within a range. */
 export const integer =
   (low: number, high: number) =>
   (text: string): number => {
@@ -21,7 +21,7 @@ export const integer =
     return value;
   };
 
-/** Parses an option that is a list of integers of a range, separated by commas. */
+/** Parses an option that is a comma-separated list of integers within a range. */
 export const integers = (low: number, high: number): ((text: string) => readonly number[]) => {
   const one = integer(low, high);
   return (text) => text.split(',').map((part) => one(part.trim()));
@@ -31,7 +31,7 @@ export const integers = (low: number, high: number): ((text: string) => readonly
 export const words = (text: string): readonly string[] =>
   text === 'none' ? [] : text.split(',').map((part) => part.trim());
 
-/** @throws ClusterError `CLI_USAGE` when one of them is not among those there are. */
+/** @throws ClusterError `CLI_USAGE` if a value is not one of the choices. */
 export function chosenFrom(
   all: readonly string[],
   chosen: readonly string[],
@@ -44,11 +44,11 @@ export function chosenFrom(
 
 export interface Failure {
   readonly exitCode: number;
-  /** Nothing to say when it has been said already, as with `--help`. */
+  /** Empty if the message has been printed already, as with `--help`. */
   readonly line: string;
 }
 
-/** 0 after help, 2 for a wrong call (also one that a package finds wrong), 1 for all else. One line, no stack trace. */
+/** 0 after help, 2 for a usage error (also one that a package detects), 1 otherwise. One line, no stack trace. */
 export function failureOf(error: unknown, command: string): Failure {
   if (error instanceof CommanderError) {
     if (error.exitCode === 0) return { exitCode: 0, line: '' };
@@ -56,7 +56,7 @@ export function failureOf(error: unknown, command: string): Failure {
     return { exitCode: 2, line: usageError(capital(what), command).line };
   }
   if (ClusterError.is(error)) return { exitCode: error.fault === 'caller' ? 2 : 1, line: error.line };
-  // A package that knows no codes of ours says by RangeError that an argument is not one of those there are.
+  // A package without our error codes reports an invalid choice as a RangeError.
   if (error instanceof RangeError && !isStackOverflow(error)) {
     return { exitCode: 2, line: usageError(capital(error.message), command).line };
   }

@@ -51,7 +51,7 @@ export const certsCommand: MakeCommand = ({ err }, done) =>
         hosts,
         days,
       } = options;
-      // Dated, so that two of them can be told apart while one follows the other.
+      // Dated, so that two CAs can be told apart during a rotation.
       const name = `authority of ${clusterName} ${new Date().toISOString().slice(0, 10)}`;
       const authority = known ?? (await createAuthority({ name }));
       const common = (id: string): IssueOptions => ({
@@ -59,7 +59,7 @@ export const certsCommand: MakeCommand = ({ err }, done) =>
         hosts: hosts === undefined ? (earlier.get(id)?.hosts ?? []) : list(hosts),
         days,
       });
-      // All are made before the first is written: a wrong name leaves nothing behind.
+      // All are issued before the first is written: an invalid name leaves nothing behind.
       const issued = await Promise.all([
         ...nodeIds.map((nodeId) => issueNodeCertificate(authority, { ...common(nodeId), nodeId })),
         ...clientIds.map((clientId) => issueClientCertificate(authority, { ...common(clientId), clientId })),
@@ -143,7 +143,7 @@ async function saveAuthority(folder: string, { cert, key }: CertificateAndKey): 
   }
 }
 
-/** @returns false when there is one already: it stays as it is. */
+/** @returns false if the file already exists: it is left unchanged. */
 async function writeNew(path: string, text: string): Promise<boolean> {
   try {
     await writeFile(path, text, { mode: 0o600, flag: 'wx' });
@@ -157,7 +157,7 @@ async function writeNew(path: string, text: string): Promise<boolean> {
 /** Null if there is no CA yet. A missing key is never regenerated: it may be kept offline, and issued certificates depend on it. */
 async function existing(folder: string): Promise<CertificateAndKey | null> {
   const [certFile, keyFile] = [join(folder, 'authority.crt'), join(folder, 'authority.key')];
-  const [cert, key] = [await readIfThere(certFile), await readIfThere(keyFile)];
+  const [cert, key] = [await readIfExists(certFile), await readIfExists(keyFile)];
   if (cert === null && key === null) return null;
   if (cert !== null && key !== null) return { cert, key };
   const [there, missing] = cert === null ? [keyFile, certFile] : [certFile, keyFile];
@@ -170,7 +170,7 @@ async function existing(folder: string): Promise<CertificateAndKey | null> {
   });
 }
 
-async function readIfThere(path: string): Promise<string | null> {
+async function readIfExists(path: string): Promise<string | null> {
   try {
     return await readTextFile(path);
   } catch (error) {

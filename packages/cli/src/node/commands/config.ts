@@ -41,7 +41,7 @@ export const configCommand: MakeCommand = ({ out }, done) =>
       await sqlPortOptions(sql, true);
       const rows = (await givenSettings(sources)).map(({ key, value, from }) => ({
         key,
-        value: hidden(key, value),
+        value: redacted(key, value),
         from,
       }));
       if (json) out(`${JSON.stringify(rows)}\n`);
@@ -58,12 +58,12 @@ export const configCommand: MakeCommand = ({ out }, done) =>
 const textOf = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value));
 
 /** Redacts keys and passwords. */
-function hidden(key: string, value: unknown): unknown {
+function redacted(key: string, value: unknown): unknown {
   const name = key.split('.').at(-1) ?? key;
   if (['gossipKeys', 'password', 'token', 'tokens'].includes(name)) return '(hidden)';
   if (typeof value === 'string')
     return value.includes('PRIVATE KEY') ? '(hidden)' : value.replace(/\/\/[^/]*@/, '//(hidden)@');
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map((one) => hidden(key, one));
-  return Object.fromEntries(Object.entries(value).map(([inner, one]) => [inner, hidden(inner, one)]));
+  if (Array.isArray(value)) return value.map((one) => redacted(key, one));
+  return Object.fromEntries(Object.entries(value).map(([inner, one]) => [inner, redacted(inner, one)]));
 }

@@ -24,7 +24,7 @@ async function prepare(
 ): Promise<{ readonly settings: CreateOptions; readonly seeds: readonly string[] }> {
   if (hasDatabase) return { settings: await withDatabase(settings), seeds: [] };
   const { join: seeds = [], ...others } = settings;
-  // With a list of voters, a failed join ends the command. Otherwise the node retries until it finds the others.
+  // With a list of voters, a failed join ends the command. Otherwise the node retries until it finds its peers.
   return Array.isArray(settings.voters) ? { settings: others, seeds } : { settings, seeds: [] };
 }
 
@@ -171,7 +171,7 @@ async function run(
   };
   const dumpNow = (): void => void dump();
   process.on('SIGUSR2', dumpNow);
-  // What tools that renew certificates send. Without a handler it would end the process.
+  // The signal that certificate renewal tools send. Without a handler it would end the process.
   const renew = (): void =>
     void manager.rotate().then(
       () => say('info', 'reloaded the certificates'),
@@ -184,7 +184,7 @@ async function run(
   let server: SqlServer | null = null;
   const listening = sql && manager.holdReadiness('the SQL port is not listening yet');
   try {
-    // A start that reads a long log can be ended, too: stop() does it.
+    // A startup that replays a long log can be interrupted too, by stop().
     const started = manager.start();
     if ((await Promise.race([started, told])) === 'to end') {
       started.catch(() => undefined);
@@ -210,7 +210,7 @@ async function run(
     process.off('SIGHUP', renew).off('SIGUSR2', dumpNow);
     await feed;
   }
-  // Only now has TypeScript no doubt that it may have been set.
+  // The cast undoes TypeScript's narrowing: it may have been set meanwhile.
   const problem = failure as { readonly line: string; readonly exitCode: number } | null;
   if (problem !== null) say('error', problem.line);
   return problem?.exitCode ?? (isTraced ? 0 : 1);

@@ -100,18 +100,18 @@ function problems({ id, state, votes, health }: NodeStatus, hasMajority: boolean
   return votes ? [line`voter ${id} is down.${advice}`] : [];
 }
 
-const lookAgainMs = 500;
+const pollMs = 500;
 
-/** A node that has just been started has yet to find the others. They may still know it from before. */
+/** A node that has just started has yet to find its peers. They may still know it from before. */
 async function untilMember(id: string, data: string, timeout: number, say: Context['err']): Promise<void> {
   const { askRunning } = await import('@cluster/manager/node');
-  for (let waitedMs = 0; waitedMs < 1000 * timeout; waitedMs += lookAgainMs) {
+  for (let waitedMs = 0; waitedMs < 1000 * timeout; waitedMs += pollMs) {
     const { nodes } = JSON.parse(
       await askRunning(data, '/status', undefined, { timeoutMs: responseMs }),
     ) as ClusterStatus;
     if (nodes.some((node) => node.id === id && node.health !== null)) return;
     if (waitedMs === 0) say(line`${id} is not a member yet: start it with --join`);
-    await setTimeout(lookAgainMs);
+    await setTimeout(pollMs);
   }
 }
 

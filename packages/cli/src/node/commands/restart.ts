@@ -44,7 +44,7 @@ export const restartCommand: MakeCommand = ({ out, err }, done) =>
     });
 
 async function restartOne(command: string, nodeId: string, epoch: number): Promise<void> {
-  // An id consists of letters, digits, dots, underscores and hyphens, and is given by the environment all the same.
+  // An ID has only letters, digits, dots, underscores and hyphens, but is still passed in an environment variable.
   const env = { ...process.env, NODE: nodeId, EPOCH: String(epoch) };
   const child = spawn(command, { shell: true, stdio: ['ignore', 'inherit', 'inherit'], env });
   const [code] = (await once(child, 'exit')) as [number | null];
