@@ -68,7 +68,7 @@ export interface SessionEngineOptions {
   readonly wallClock?: WallClock;
   /** Tracks which request makes a call, to detect call cycles. */
   readonly running?: AsyncContext<PendingRequest> | undefined;
-  /** Keeps handlers and callers from transferring memory that holds other requests or answers. */
+  /** Keeps handlers and callers from transferring memory that holds other requests or responses. */
   readonly markShared?: MarkShared | undefined;
   readonly tracer: Tracer | undefined;
   /** Receives the errors of `close()` handlers. */
@@ -79,9 +79,12 @@ export interface SessionEngineOptions {
   readonly records: RecordsView;
   readonly lease: NodeLease;
   readonly channel: SessionChannel;
-  /** Runs a function at the end of the current turn of the event loop, so that all messages of one turn are sent together. */
+  /** Runs a function at the end of the current event loop iteration, so that all messages of one iteration are sent together. */
   readonly afterTurn: (run: () => void) => void;
-  /** Runs a function after the present callback, and after the promises that it has settled. Absent: all messages wait for the end of the turn. */
+  /**
+   * Runs a function after the current callback, and after the promises that it has settled. Absent: all messages wait for the end of
+   * the event loop iteration.
+   */
   readonly afterCallback?: ((run: () => void) => void) | undefined;
   readonly limits: SessionLimits;
   /** Default 1,024. Only small simulated clusters have another number. */
@@ -103,13 +106,13 @@ export interface Sender {
   readonly refusal?: ClusterError | null;
 }
 
-/** How many requests of clients may pass through this node at the same time. */
+/** How many client requests this node may forward concurrently. */
 const forwardedMax = 65_536;
 const sweepMs = 1000;
 /** How many slots each sweep checks. With 1,024 slots, each is checked every 16 s. */
 const slotsSwept = 64;
 /** How many sessions are checked before other work runs. They take a few milliseconds. */
-const sweptAtOnce = 2000;
+const sweepBatchSize = 2000;
 
 const none: readonly CallingRequest[] = [];
 
@@ -125,7 +128,7 @@ export class SessionEngine {
   readonly #batched: BatchedRequests;
   readonly #outboxes: EventOutboxes;
   readonly #watches: Cancellable[] = [];
-  /** The nodes whose messages the present callback has handled. */
+  /** The nodes whose messages the current callback has handled. */
   readonly #heard: string[] = [];
   #open: OpenSession | null = null;
   #homes: Homes | null = null;
@@ -307,7 +310,7 @@ export class SessionEngine {
     );
   }
 
-  /** Handles a message of type `sessionCopy`. @returns the answer. @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
+  /** Handles a `sessionCopy` message. @returns the response. @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
   receiveCopies(bytes: Uint8Array, fromNodeId?: string): Uint8Array {
     this.follow();
     if (fromNodeId !== undefined) this.#heardFrom(fromNodeId);
@@ -341,8 +344,9 @@ export class SessionEngine {
   }
 
   /**
-   * A message of a node mostly causes others to it: answers, copies, and the next calls. They leave together when it has been handled, so that they
-   * share one write to the socket. Messages to other nodes wait for the end of the turn, because more may join them.
+   * A message from a node usually causes messages back to it: responses, replication, and the next calls. They are flushed together
+   * once it has been handled, so that they share one socket write. Messages to other nodes wait for the end of the event loop
+   * iteration, because more may join them.
    */
   #heardFrom(nodeId: string): void {
     const { afterCallback } = this.#options;
@@ -370,7 +374,7 @@ export class SessionEngine {
     const { clock, afterTurn } = this.#options;
     const nowSeconds = Math.floor(clock.nowMs() / 1000);
     let left = count;
-    for (let sessions = 0; left > 0 && sessions < sweptAtOnce; left--) {
+    for (let sessions = 0; left > 0 && sessions < sweepBatchSize; left--) {
       sessions += this.slots.sweep(this.#swept, nowSeconds);
       this.#swept = (this.#swept + 1) % this.table.size;
       if (this.#swept === 0) this.slots.sweepSenders();

@@ -10,7 +10,7 @@ export interface SessionLimits {
   readonly copySilenceMs: number;
 }
 
-/** Bytes of one state that `save` returns, and of one answer. */
+/** Maximum bytes of one state that `save` returns, and of one response. */
 export const sessionBytesMax = 64 * 1024;
 /** Requests that may wait for one session. */
 export const waitingMax = 128;
@@ -18,18 +18,22 @@ export const waitingMax = 128;
 export const inFlightMax = 16;
 /** Calls that one process queues, for all sessions together. */
 export const queuedMax = 65_536;
-/** Number of callers whose answers a session stores. */
+/** Number of callers whose responses a session caches. */
 export const callersMax = 64;
-/** Number of answers that a session stores. An answer that its caller has not received keeps all later answers to that caller here, too. */
+/**
+ * Number of responses that a session caches. A response that its caller has not received also retains all later responses to that
+ * caller.
+ */
 export const answersMax = 256;
 /**
- * Bytes of a session's state and answers from which on it accepts no further request. One message carries all of them to the copy, and the
- * transport allows 16 MiB for a message. So there is room for the answers to requests that are waiting already.
+ * The size of a session's state and cached responses at which it accepts no further request. One message carries all of them to the
+ * backup replica, and the transport allows 16 MiB per message. That leaves room for the responses to requests that are already
+ * queued.
  */
 export const memoryBytesMax = 4 * 1024 * 1024;
-/** How long answers are stored for repeated requests. */
+/** How long responses are cached for retries. */
 export const answerSeconds = 60;
-/** How long a request is repeated at most. This is well below the time for which its answer is stored. */
+/** The maximum time for which a request is retried. This is well below the time for which its response is cached. */
 export const repeatMsMax = 30_000;
 /** Bytes of one request. */
 export const requestBytesMax = 1024 * 1024;
@@ -37,7 +41,7 @@ export const requestBytesMax = 1024 * 1024;
 export const eventsMax = 128;
 /** Bytes of one event. */
 export const eventLengthMax = 16 * 1024;
-/** Bytes of the events that a session keeps. Each request sends them to the copy together with the state. */
+/** Bytes of the events that a session retains. Each request sends them to the backup replica together with the state. */
 export const eventBytesMax = 64 * 1024;
 /** The reserved caller ID under which events are stored in the deduplication cache. */
 export const eventsCaller = Number.MAX_SAFE_INTEGER;

@@ -176,7 +176,7 @@ export class SessionService implements Sessions {
     const slot = this.#options.engine.table.slotOf(sessionId);
     await this.#readRecords(deadline);
     const { clock, isAlive } = this.#options;
-    // The node may have called `serve()` just now, so this call waits up to half of its time for the record that says so.
+    // The node may have just called `serve()`, so this call waits up to half of its timeout for the record that shows it.
     const giveUpMs = clock.nowMs() + deadline.leftMs / 2;
     for (;;) {
       const lease = records.get(nodeLeaseRecord, toNodeId);
@@ -196,20 +196,20 @@ export class SessionService implements Sessions {
     }
   }
 
-  /** Writes to the slot's record where the slot should go. The caller reads the outcome there, so an error is ignored here. */
+  /** Writes the desired owner to the slot's record. The caller reads the outcome there, so an error is ignored here. */
   async #requestMigration(
     slot: number,
     { value, revision }: Held<SlotRecord>,
     owner: string,
     leaseRevision: number,
   ): Promise<void> {
-    // The copy stays, or changes places with the owner.
+    // The backup replica stays, or swaps roles with the owner.
     const copy = value.copy === owner || value.copy === null ? value.owner : value.copy;
     const conditions = [
       { key: slotRecord.key(slot), revision },
       { key: nodeLeaseRecord.key(nodeOfLease(owner)), revision: leaseRevision },
     ];
-    // With its home, the slot would be moved back at once.
+    // If it kept its home datacenter, the slot would be moved back immediately.
     const put = [slotRecord.put(slot, { ...value, next: { owner, copy }, home: undefined })];
     await toPromise((done: Done<unknown>) =>
       this.#options.controlStore.commit({ if: conditions, put, remove: [] }, () =>
@@ -218,14 +218,14 @@ export class SessionService implements Sessions {
     );
   }
 
-  /** Resolves when the records have been read once. */
+  /** Resolves when the control store has been read once. */
   async #readRecords(deadline: Deadline<SessionsErrorCode>): Promise<void> {
     const { engine, records } = this.#options;
     engine.follow();
     while (!records.isKnown) await this.#pause(deadline, 'MANAGER_RECORDS_UNAVAILABLE');
   }
 
-  /** Waits until the records may have changed. @throws ClusterError when the time is up, or when this node has stopped. */
+  /** Waits until the control store may have changed. @throws ClusterError on timeout, or when this node has stopped. */
   async #pause(
     deadline: Deadline<SessionsErrorCode>,
     code: SessionsErrorCode = 'MANAGER_SESSION_TIMEOUT',

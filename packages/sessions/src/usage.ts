@@ -1,4 +1,4 @@
-/** How much the sessions of a node take, by the clients that have opened them. An empty name stands for all nodes. */
+/** The resource usage of a node's sessions, by the client that opened them. An empty name stands for all nodes. */
 import { Shares } from '@cluster/core';
 import type { SessionLimits } from './limits.ts';
 import type { Session } from './serving/session.ts';
@@ -17,12 +17,12 @@ export class Usage {
     return this.#sessions.total;
   }
 
-  /** Approximate bytes of all sessions, including copies. */
+  /** Approximate bytes of all sessions, including backup replicas. */
   get bytes(): number {
     return this.#bytes.total;
   }
 
-  /** This node begins or ends to serve a session. */
+  /** This node starts or stops serving a session. */
   served({ opener }: Pick<Session, 'opener'>, change: 1 | -1): void {
     this.#sessions.add(opener, change);
   }
@@ -42,6 +42,6 @@ export class Usage {
   }
 }
 
-/** A client has its share. The programs of the nodes may take what is there. */
+/** A client has a quota. Applications on the nodes may use whatever is available. */
 const hasRoom = (shares: Shares, opener: string, amount: number): boolean =>
   opener === '' ? shares.hasRoom(amount) : shares.fits(opener, amount);

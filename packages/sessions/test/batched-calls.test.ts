@@ -36,7 +36,7 @@ const callOf = (text: string, isSlow: boolean): Call => ({
   ends: [],
 });
 
-/** One caller and one owner. The owner answers a request with its own text after as many milliseconds as the text says. */
+/** One caller and one owner. The owner echoes a request after as many milliseconds as its text says. */
 function pair(change: (answer: Uint8Array) => Uint8Array = (answer) => answer): {
   readonly clock: ManualClock;
   readonly messages: { readonly isBatched: boolean }[];
@@ -82,7 +82,7 @@ function pair(change: (answer: Uint8Array) => Uint8Array = (answer) => answer): 
   };
 }
 
-test('requests of one turn travel in one message, and each gets its own answer', async () => {
+test('requests made in one tick share a message, and each gets its own response', async () => {
   const { clock, messages, call } = pair();
   const ends = ['1', '0', '1.5'].map((text) => call(text));
   await clock.advance(2);
@@ -90,7 +90,7 @@ test('requests of one turn travel in one message, and each gets its own answer',
   expect(messages).toEqual([{ isBatched: true }]);
 });
 
-test('the first answer waits a little for the others, and half as long as it has taken itself', async () => {
+test('the first response waits briefly for the rest of its batch, and half as long as it took itself', async () => {
   const { clock, call } = pair();
   const ends = ['40', '59', '61'].map((text) => call(text));
   await clock.advance(59);
@@ -99,7 +99,7 @@ test('the first answer waits a little for the others, and half as long as it has
   expect(ends).toEqual([['40'], ['59'], ['unfinished']]);
 });
 
-test('a lone request and a few slow ones travel by themselves, and so do those behind an unfinished one', async () => {
+test('a single request and a few slow ones are sent unbatched, as are those behind an unfinished one', async () => {
   const { clock, messages, call } = pair();
   call('0');
   await clock.advance(1);
@@ -122,7 +122,7 @@ test('a lone request and a few slow ones travel by themselves, and so do those b
   expect(messages).toEqual([{ isBatched: true }]);
 });
 
-test('many slow ones travel together, and wait for one another for longer', async () => {
+test('many slow requests are batched, and wait longer for one another', async () => {
   const { clock, messages, call } = pair();
   const ends = Array.from({ length: 50 }, (_, at) => call(String(at < 49 ? 10 + at : 200), true));
   await clock.advance(105);
@@ -132,7 +132,7 @@ test('many slow ones travel together, and wait for one another for longer', asyn
   expect(messages).toEqual([{ isBatched: true }]);
 });
 
-test('one that cannot be taken does not hold up the others', async () => {
+test('a request that cannot be accepted does not block the rest of its batch', async () => {
   const { clock, call } = pair();
   const ends = [call('throw'), call('0')];
   await clock.advance(0);
@@ -143,14 +143,14 @@ test.each([
   ['is cut', (answer: Uint8Array) => answer.subarray(0, -1)],
   ['names a request that was not sent', (answer: Uint8Array) => answer.with(1, 9)],
   ['answers one twice', (answer: Uint8Array) => new Uint8Array([...answer, ...answer])],
-])('an answer that %s ends all its requests in an error', async (_, change) => {
+])('a response that %s fails all its requests', async (_, change) => {
   const { clock, call } = pair(change);
   const ends = [call('0'), call('0')];
   await clock.advance(0);
   expect(ends).toEqual([['MANAGER_MESSAGE_REFUSED'], ['MANAGER_MESSAGE_REFUSED']]);
 });
 
-test('a message that is cut is refused before any of its requests is handled', () => {
+test('a truncated message is rejected before any of its requests is handled', () => {
   const message = new Uint8Array([0x40, 0, 0, 0, 1, 7, 0, 0, 0, 9, 7]);
   const taken: unknown[] = [];
   const take = (one: unknown): void => void taken.push(one);

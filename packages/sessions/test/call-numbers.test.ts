@@ -4,7 +4,7 @@ import { CallNumbers } from '../src/calls/call-numbers.ts';
 const keptMs = 1000;
 const answer = (epoch: number, sentEpoch = epoch) => ({ epoch, sentEpoch, isLost: false });
 
-test('a request says which earlier ones have been answered, and the epoch of the last answer', () => {
+test('a request acknowledges earlier responses, and carries the epoch of the last one', () => {
   const numbers = new CallNumbers({ sessionsMax: 10, keptMs });
   expect([1, 2, 3].map(() => numbers.begin('s', 0))).toEqual([
     { number: 1, floor: 1, epoch: 0 },
@@ -19,12 +19,12 @@ test('a request says which earlier ones have been answered, and the epoch of the
   expect(numbers.begin('s', 0)).toEqual({ number: 6, floor: 6, epoch: 6 });
 });
 
-test('a session is remembered for its time after the last call, also if that was under way meanwhile', () => {
+test('a session is remembered for the retention time after its last call, even if that call was in flight meanwhile', () => {
   const numbers = new CallNumbers({ sessionsMax: 10, keptMs });
   const first = numbers.begin('s', 5000);
   numbers.end('s', first.number, answer(5));
   const second = numbers.begin('s', 5900);
-  // By this call to another session, the process begins to forget.
+  // This call to another session makes the process start forgetting.
   numbers.begin('t', 6000);
   expect(numbers.begin('s', 6000)).toMatchObject({ floor: second.number, epoch: 5 });
   numbers.end('s', second.number, answer(7, 5));
@@ -35,7 +35,7 @@ test('a session is remembered for its time after the last call, also if that was
   expect(numbers.epochOf('s')).toBe(0);
 });
 
-test('sessions that have never answered take no room', () => {
+test('sessions that have never responded use no memory', () => {
   const numbers = new CallNumbers({ sessionsMax: 2, keptMs });
   for (const id of ['a', 'b', 'c', 'd']) numbers.end(id, numbers.begin(id, 0).number, null);
   for (const id of ['a', 'b']) numbers.end(id, numbers.begin(id, 0).number, answer(1));
@@ -51,7 +51,7 @@ test('a session that is called just before it would be forgotten is remembered',
   expect(numbers.begin('s', 7000)).toMatchObject({ floor: number, epoch: 5 });
 });
 
-test.each([1, 5000])('each of %i sessions keeps its epoch, and takes no room once it has ended', (count) => {
+test.each([1, 5000])('each of %i sessions keeps its epoch, and uses no memory once it has ended', (count) => {
   const numbers = new CallNumbers({ sessionsMax: count, keptMs });
   const ids = Array.from({ length: count }, (_, at) => `s${at}`);
   for (const epoch of [3, 4])

@@ -9,7 +9,7 @@ import { SmallCluster } from './small-cluster.ts';
 
 const datacenterOf = (name: string): string => name.slice(0, -1);
 const lookMs = 15_000;
-/** Its slot begins with owner and copy in the east. */
+/** Its slot starts with owner and backup replica in the east. */
 const id = Array.from({ length: 100 }, (_, i) => `s${i}`).find((one) => slotOf(one) % 4 === 0) as string;
 
 interface Options extends Pick<HomePolicy, 'copyAt'> {
@@ -26,7 +26,7 @@ async function start({ copyAt, limits, names = ['east1', 'east2', 'west1', 'west
   let sum = 0;
   return {
     cluster,
-    /** So many calls of each node between two looks. No call may be lost, or run twice. */
+    /** This many calls from each node between two samples. No call may be lost, or run twice. */
     calls: async (looks: number, byNode: Readonly<Record<string, number>>): Promise<void> => {
       for (let look = 0; look < looks; look++) {
         const endMs = cluster.clock.nowMs() + lookMs;
@@ -47,7 +47,7 @@ async function start({ copyAt, limits, names = ['east1', 'east2', 'west1', 'west
   };
 }
 
-test('a session follows its callers after a minute, there and back, and its copy is elsewhere', async () => {
+test('a session follows its callers after a minute, there and back, and its backup replica is elsewhere', async () => {
   const { calls, places } = await start({ copyAt: 'elsewhere' });
   await calls(3, { west1: 10, west2: 10, east1: 5 });
   expect(places()).toEqual(['east', 'east']);
@@ -62,7 +62,7 @@ test.each([
   [undefined, 'west2', 'east'],
   ['home', 'west2', 'west'],
 ] as const)(
-  'with copyAt %s, the copy at %s ends in the %s when the owner moves west',
+  'with copyAt %s, the backup replica at %s ends up in the %s when the owner moves west',
   async (copyAt, copy, place) => {
     const { calls, places, cluster } = await start({ copyAt });
     cluster.want(slotOf(id), 'east1', copy);
@@ -71,7 +71,7 @@ test.each([
   },
 );
 
-test('neither a small lead nor callers that take turns move a session', async () => {
+test('neither a small margin nor alternating callers move a session', async () => {
   const { calls, cluster } = await start();
   const before = cluster.slot(slotOf(id));
   await calls(5, { west1: 13, east1: 7 });
@@ -79,7 +79,7 @@ test('neither a small lead nor callers that take turns move a session', async ()
   expect(cluster.slot(slotOf(id))).toEqual(before);
 });
 
-test('a home lasts while it leads, or nobody calls', async () => {
+test('a home datacenter is kept while it has the most calls, or there are none', async () => {
   const { calls, cluster } = await start();
   await calls(4, { west1: 20 });
   await calls(5, { west1: 11, east1: 9 });
@@ -100,7 +100,7 @@ test.each([
 });
 
 test.each([undefined, 'home', 'elsewhere'] as const)(
-  'the moves of many slots end, evenly in each home (copyAt %s)',
+  'the moves of many slots converge, evenly within each home datacenter (copyAt %s)',
   (copyAt) => {
     const targets = ['east1', 'east2', 'north1', 'west1', 'west2'].map((name) => `${name}.life0001`);
     const homes = ['west', 'west', 'north', 'gone', undefined];

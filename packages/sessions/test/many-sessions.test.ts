@@ -1,4 +1,4 @@
-/** With many sessions a node still answers others in between: what is done in one turn has a bound, and what waits costs next to nothing. */
+/** With many sessions a node stays responsive: the work per event loop iteration is bounded, and what waits costs next to nothing. */
 import { type Done, type Due, DueTimes } from '@cluster/core';
 import { CountingClock, failure, ManualClock } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
@@ -12,7 +12,7 @@ import { SlotTable } from '../src/slots/table.ts';
 import { answerKinds, decodeSessionRequest } from '../src/wire/call-wire.ts';
 import { SmallCluster } from './small-cluster.ts';
 
-/** Counts how often somebody looks at its time. */
+/** Counts how often its deadline is read. */
 class Waiting implements Due {
   static looks = 0;
   readonly #dueMs: number;
@@ -28,7 +28,7 @@ class Waiting implements Due {
   }
 }
 
-test('ten thousand deadlines that pass one after another are not all looked at for each', async () => {
+test('ten thousand deadlines that expire one after another do not each cause a full scan', async () => {
   const clock = new ManualClock();
   const count = 10_000;
   const ended: number[] = [];
@@ -38,12 +38,12 @@ test('ten thousand deadlines that pass one after another are not all looked at f
   await clock.advance(2100);
   expect(ended).toHaveLength(count);
   expect(Waiting.looks).toBeLessThan(count * 300);
-  // Each has its time, and a hundredth of a second more at most.
+  // Each gets its full timeout, and at most a hundredth of a second more.
   expect(Math.min(...ended)).toBeGreaterThanOrEqual(0);
   expect(Math.max(...ended)).toBeLessThanOrEqual(11);
 });
 
-test('deadlines that pass together end a few at a time', async () => {
+test('deadlines that expire together are processed a few at a time', async () => {
   const clock = new ManualClock();
   const byTurn = new Map<number, number>();
   const due = new DueTimes<Due>(clock, () => byTurn.set(clock.nowMs(), (byTurn.get(clock.nowMs()) ?? 0) + 1));
@@ -53,7 +53,7 @@ test('deadlines that pass together end a few at a time', async () => {
   expect([...byTurn.values()].reduce((sum, count) => sum + count, 0)).toBe(1000);
 });
 
-test('a request that arrived fifty thousand times gets as many answers', () => {
+test('a request that arrived fifty thousand times gets as many responses', () => {
   const count = 50_000;
   let answers = 0;
   const reply = (): void => void answers++;
@@ -87,7 +87,7 @@ function source(slot: number, sessions: number): CopySource {
 test.each([
   ['a thousand empty slots', 1000, 0],
   ['slots with ten thousand sessions', 100, 100],
-])('%s are copied in many turns', async (_, slots, sessions) => {
+])('%s are replicated over many event loop iterations', async (_, slots, sessions) => {
   const turns: (() => void)[] = [];
   const waiting: Done<Uint8Array>[] = [];
   let [scanned, bytes] = [0, 0];
@@ -119,7 +119,7 @@ test.each([
   expect(count).toBeGreaterThan(30);
 });
 
-test('calls to an owner that has gone are sent again together, by one timer that ends with the node', async () => {
+test('calls to a lost owner are retried together, by one timer that stops with the node', async () => {
   const clock = new CountingClock();
   const table = new SlotTable(1);
   const messages: number[] = [];
@@ -162,7 +162,7 @@ test('calls to an owner that has gone are sent again together, by one timer that
   expect(clock.waiting.size).toBe(0);
 });
 
-test('sessions that waited for their node to count again go on a few at a time', async () => {
+test('sessions that waited for the node lease to be valid again resume a few at a time', async () => {
   const byTurn = new Map<string, number>();
   let turn = 0;
   const open = (): SessionHandler => ({
@@ -183,7 +183,7 @@ test('sessions that waited for their node to count again go on a few at a time',
   expect([...byTurn.values()]).toEqual([256, 256, 256, 132]);
 });
 
-test('when a request takes long, the others of its message run only if their node still counts', async () => {
+test('after a slow request, the rest of its batch runs only if the node lease is still valid', async () => {
   let busyMs = 0;
   const ran: string[] = [];
   const open = (id: string): SessionHandler => ({

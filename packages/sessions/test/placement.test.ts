@@ -35,7 +35,7 @@ class Slots {
     return { slots, able: this.able, targets, stands: (lease) => !this.dead.has(lease), firstEpoch: 1 };
   }
 
-  /** Writes what is planned, and has every owner do what is wished for. */
+  /** Writes the planned records, and has every owner apply the desired assignment. */
   apply(placements: readonly Placement[]): void {
     for (const { slot, record } of placements) this.records[slot] = record;
     this.records.forEach((record, slot) => {
@@ -61,7 +61,7 @@ class Slots {
 }
 
 describe('placement', () => {
-  test('the first ones are spread evenly, each with its copy at another node', () => {
+  test('initial slots are spread evenly, each with its backup replica on another node', () => {
     const slots = new Slots(1024, leases(5));
     slots.settle();
     expect(Math.max(...slots.count('owner')) - Math.min(...slots.count('owner'))).toBeLessThanOrEqual(1);
@@ -70,7 +70,7 @@ describe('placement', () => {
     expect(placeSlots(slots.input())).toEqual([]);
   });
 
-  test('the copy follows an owner that has ended, and what is lost begins anew', () => {
+  test('the backup replica replaces an expired owner, and lost slots start empty', () => {
     const slots = new Slots(2, [a, b, c]);
     slots.records[0] = { owner: a, copy: b, next: null, epoch: 7, since: 3 };
     slots.records[1] = { owner: a, copy: null, next: null, epoch: 7, since: 3 };
@@ -84,7 +84,7 @@ describe('placement', () => {
     expect(second).toMatchObject({ orphanOf: a, isLost: true, record: { epoch: 8, since: 8, next: null } });
   });
 
-  test('slots that nobody serves come before those that lack a copy', () => {
+  test('slots without an owner come before those without a backup replica', () => {
     const slots = new Slots(300, [a, b, c]);
     slots.settle();
     slots.kill(a);
@@ -93,7 +93,7 @@ describe('placement', () => {
     expect(isOrphan.lastIndexOf(true)).toBeLessThan(isOrphan.indexOf(false));
   });
 
-  test('nothing is taken from an owner that stands: it gets a wish, once', () => {
+  test('a live owner keeps its slots: it gets a move request, once', () => {
     const slots = new Slots(1, [b, c]);
     slots.records[0] = { owner: a, copy: b, next: null, epoch: 1, since: 1 };
     const [move] = placeSlots(slots.input());
@@ -103,12 +103,12 @@ describe('placement', () => {
     });
     slots.records[0] = move?.record;
     expect(placeSlots(slots.input())).toEqual([]);
-    // Whoever was wished for has ended.
+    // The lease in the desired assignment has ended.
     slots.kill(c);
     expect(placeSlots(slots.input())[0]?.record.next).toEqual({ owner: b, copy: null });
   });
 
-  test('a node alone has no copy, and nobody able means no change', () => {
+  test('a single node has no backup replica, and nothing changes without an eligible node', () => {
     const slots = new Slots(4, [a]);
     slots.settle();
     expect(slots.records.every((record) => record?.copy === null)).toBe(true);
@@ -117,7 +117,7 @@ describe('placement', () => {
     expect(placeSlots(slots.input())).toEqual([]);
   });
 
-  test('slots are evened out a few at a time, until that is done', () => {
+  test('slots are rebalanced a few at a time, until they are even', () => {
     const slots = new Slots(300, [a, b]);
     slots.settle();
     slots.able = [a, b, c];
@@ -129,13 +129,13 @@ describe('placement', () => {
     }
     for (const role of ['owner', 'copy'] as const)
       expect(Math.max(...slots.count(role)) - Math.min(...slots.count(role))).toBeLessThanOrEqual(7);
-    // While somebody still has to move, nobody else does.
+    // While one move is pending, no other starts.
     slots.records[0] = { ...(slots.records[0] as SlotRecord), next: { owner: a, copy: b } };
     expect(balanceSlots(slots.input(), 2)).toEqual([]);
   });
 
   test.each([1, 2, 3, 4, 5])(
-    'whatever dies and comes, every slot gets an owner and a copy again (%i)',
+    'whichever nodes die and join, every slot gets an owner and a backup replica again (%i)',
     (seed) => {
       const prng = Prng.fromSeed(seed);
       const slots = new Slots(64, leases(4));
@@ -165,7 +165,7 @@ test.each([
   expect(fitInCommit(placements.slice(0, 20))).toHaveLength(20);
 });
 
-test('one look of the lease controller gives away all slots of an ended lease, however many commits that takes', () => {
+test('one pass of the lease controller reassigns all slots of an expired lease, however many commits that takes', () => {
   const [ended, copy] = leases(2) as [string, string];
   const slots = new Map(
     Array.from({ length: 300 }, (_, slot) => {
@@ -207,7 +207,7 @@ test('one look of the lease controller gives away all slots of an ended lease, h
   expect(written.flat()).toEqual(Array.from({ length: 300 }, () => copy));
 });
 
-test('a rolling restart gives the slots of each node to those that are done, so hardly any slot moves twice', async () => {
+test('a rolling restart moves slots to nodes that have already restarted, so hardly any slot moves twice', async () => {
   const names = ['a', 'b', 'c', 'd', 'e'];
   const cluster = new SmallCluster(names);
   await cluster.controller(20_000);
@@ -270,7 +270,7 @@ test('the time without slots is longer after each crash, and forgotten after an 
   });
 });
 
-test('a node that has crashed gets copies where no other can have them', async () => {
+test('a node that has crashed gets backup replicas if no other node can hold them', async () => {
   const cluster = new SmallCluster(['a', 'b']);
   await cluster.controller(20_000);
   for (let crash = 0; crash < 4; crash++) {

@@ -9,7 +9,7 @@ import { counter, SmallCluster } from './small-cluster.ts';
 
 const slot = slotOf('s');
 
-/** Three nodes; the session `s` is at a, its copy at b. */
+/** Three nodes; the session `s` is on a, and its backup replica on b. */
 async function threeNodes(options?: ConstructorParameters<typeof SmallCluster>[1]): Promise<SmallCluster> {
   const cluster = new SmallCluster(['a', 'b', 'c'], options);
   const [owner, copy] = [cluster.leaseOf('a'), cluster.leaseOf('b')];
@@ -33,7 +33,7 @@ function callsOf(cluster: SmallCluster, name: string): SessionCalls {
   });
 }
 
-test('a request that has ended its session is answered when it is repeated, also by a node that is full', async () => {
+test('a retried request that ended its session gets its response, even from a node that is full', async () => {
   let runs = 0;
   const open: OpenSession = () => ({
     handle: (request, session) => {
@@ -74,14 +74,14 @@ test('a request that has ended its session is answered when it is repeated, also
 test.each([
   ['at once to the node whose message has caused it', 'b', '1'],
   ['at the end of the turn to any other node', 'c', 'no answer yet'],
-])('a copy is sent %s', async (_, from, afterOneTurn) => {
+])('a backup replica is sent %s', async (_, from, afterOneTurn) => {
   const cluster = await threeNodes();
   cluster.turnMs = 100;
   expect(await cluster.ask(from, 's', '1', 150)).toBe(afterOneTurn);
   expect(await cluster.ask(from, 's', '1', 500)).toBe('2');
 });
 
-test('answers stay as they are, and only those of one batch share a buffer', async () => {
+test('responses are not overwritten, and only those of one batch share a buffer', async () => {
   const cluster = await threeNodes({ open: () => ({ handle: (request) => request }) });
   const [owner, copy] = [cluster.leaseOf('b'), cluster.leaseOf('a')];
   for (const id of ['other', 'third'])
@@ -133,15 +133,15 @@ describe('sessions', () => {
     cluster = await threeNodes();
   });
 
-  test('a session answers wherever it is called from, with its state', async () => {
+  test('a session responds from any node, and keeps its state', async () => {
     expect(await cluster.ask('a', 's', '1')).toBe('1');
     expect(await cluster.ask('b', 's', '2')).toBe('3');
     expect(await cluster.ask('c', 's', '3')).toBe('6');
   });
 
-  test('a session goes on at the copy when its owner dies, and no request is lost or runs twice', async () => {
+  test('a session fails over to its backup replica when its owner dies, and no request is lost or runs twice', async () => {
     expect(await cluster.ask('c', 's', '1')).toBe('1');
-    // The copy has this one, and the answer is lost with the owner.
+    // The backup replica has this one, and the response is lost with the owner.
     cluster.cut.add('a>c');
     const unanswered = cluster.call('c', 's', '2');
     await cluster.clock.advance(10);
@@ -160,7 +160,7 @@ describe('sessions', () => {
     expect(cluster.node('b').migrated).toBe(1);
   });
 
-  test('a session says once that its state is lost when owner and copy die together, and begins anew', async () => {
+  test('a session reports its lost state once when owner and backup replica die together, and starts empty', async () => {
     expect(await cluster.ask('c', 's', '5')).toBe('5');
     for (const name of ['a', 'b']) {
       cluster.kill(name);
@@ -169,11 +169,11 @@ describe('sessions', () => {
     await cluster.controller(100);
     expect(await cluster.ask('c', 's', '1')).toBe('MANAGER_SESSION_LOST');
     expect(await cluster.ask('c', 's', '1')).toBe('1');
-    // Whoever never knew it has lost nothing.
+    // A caller that never used it has lost nothing.
     expect(await cluster.ask('c', `other-${slot}`, '1')).toBe('1');
   });
 
-  test('a session waits half a second for a silent copy, and then for another one', async () => {
+  test('a session waits half a second for a silent backup replica, and then for a replacement', async () => {
     expect(await cluster.ask('c', 's', '1')).toBe('1');
     cluster.kill('b');
     const answer = cluster.call('c', 's', '1');
@@ -183,14 +183,14 @@ describe('sessions', () => {
     expect(await answer).toBe('2');
     const [owner, copy] = [cluster.leaseOf('a'), cluster.leaseOf('c')];
     expect(cluster.slot(slot)).toMatchObject({ owner, copy, next: null, epoch: 1 });
-    // The new copy has every answer.
+    // The new backup replica has every response.
     cluster.kill('a');
     for (const name of ['a', 'b']) cluster.node(name).lease.end({ noticed: false });
     await cluster.controller(100);
     expect(await cluster.ask('c', 's', '1')).toBe('3');
   });
 
-  test('a session keeps a copy that answers before another node has all sessions', async () => {
+  test('a session keeps a backup replica that responds before another node has received all sessions', async () => {
     // What goes to c is lost, so c never gets all of them.
     cluster.cut.add('a>b').add('a>c');
     const answer = cluster.call('a', 's', '1');
@@ -205,7 +205,7 @@ describe('sessions', () => {
     expect(await answer).toBe('1');
   });
 
-  test('a session moves while a caller waits for its silent copy, and the request does not run again', async () => {
+  test('a session moves while a caller waits for its silent backup replica, and the request does not run again', async () => {
     cluster.cut.add('a>b');
     const answer = cluster.call('c', 's', '1');
     await cluster.clock.advance(100);
@@ -239,7 +239,7 @@ describe('sessions', () => {
     ]);
   });
 
-  test('a session is called by a client through another node when the first one stops with the request', async () => {
+  test('a client retries a session call through another node when the first one stops mid-request', async () => {
     let finish = (): void => undefined;
     const slow: OpenSession = (id, state) => {
       const inner = counter(id, state);
@@ -283,7 +283,7 @@ describe('sessions', () => {
     expect(await second).toBe('4');
   });
 
-  test('a session ends after an hour without a request, here and at its copy, and begins anew when it is called', async () => {
+  test('a session expires after an idle hour, on the owner and the backup replica, and starts empty at the next call', async () => {
     const closed: string[] = [];
     cluster = await threeNodes({
       open: (id, state) => ({ ...counter(id, state), close: () => void closed.push(id) }),
@@ -296,21 +296,21 @@ describe('sessions', () => {
     expect(cluster.node('b').engine.usage.bytes).toBeGreaterThan(0);
     await cluster.clock.advance(700_000);
     expect(closed).toEqual(['s']);
-    // The copy goes later, whatever the clocks' speeds.
+    // The backup replica expires later, whatever the clock rates.
     await cluster.clock.advance(900_000);
     for (const name of ['a', 'b'])
       expect(cluster.node(name).engine.usage).toMatchObject({ own: 0, bytes: 0 });
     expect(await cluster.ask('b', 's', '1')).toBe('1');
   });
 
-  test('a session is served by nobody whose lease has lapsed', async () => {
+  test('a node whose lease has lapsed serves no session', async () => {
     cluster.node('a').lease.lapse();
     const answer = cluster.call('c', 's', '1');
     await cluster.clock.advance(300);
     cluster.node('a').lease.confirm();
     await cluster.clock.advance(10);
     expect(await answer).toBe('1');
-    // It sleeps for longer than its lease lasts, and learns from the copy's refusal that somebody else has taken over.
+    // It is paused for longer than its lease lasts, and learns from the backup replica's refusal that another node has taken over.
     cluster.node('a').lease.end({ noticed: false });
     await cluster.controller();
     expect(await cluster.ask('c', 's', '1')).toBe('2');
@@ -333,7 +333,7 @@ describe('two nodes', () => {
     await cluster.clock.advance(10);
   }
 
-  test('two nodes that serve sessions answer a request when both have it, and one alone answers at once', async () => {
+  test('two nodes that serve sessions respond once both have the request, and a single node responds immediately', async () => {
     expect(await cluster.ask('caller', 'first', '1')).toBe('1');
     await addSecond();
     const answer = cluster.call('caller', 's', '1');
@@ -351,25 +351,22 @@ describe('two nodes', () => {
   test.each([
     ['has ended', true],
     ['is silent for ten times as long', false],
-  ])(
-    'two nodes that serve sessions become one for the callers when the lease of the other %s',
-    async (_, hasEnded) => {
-      await addSecond();
-      await cluster.controller();
-      cluster.kill('b');
-      const answer = cluster.call('caller', 's', '1');
-      await cluster.clock.advance(3000);
-      expect(await Promise.race([answer, settle().then(() => ended)])).toBe(ended);
-      if (hasEnded) cluster.node('b').lease.end({ noticed: false });
-      await cluster.clock.advance(hasEnded ? 700 : 3000);
-      expect(await answer).toBe('1');
-      expect(cluster.slot(slot).copy).toBeNull();
-      // The next callers do not wait.
-      expect(await cluster.ask('caller', 's', '1')).toBe('2');
-    },
-  );
+  ])('two nodes that serve sessions continue as one when the lease of the other %s', async (_, hasEnded) => {
+    await addSecond();
+    await cluster.controller();
+    cluster.kill('b');
+    const answer = cluster.call('caller', 's', '1');
+    await cluster.clock.advance(3000);
+    expect(await Promise.race([answer, settle().then(() => ended)])).toBe(ended);
+    if (hasEnded) cluster.node('b').lease.end({ noticed: false });
+    await cluster.clock.advance(hasEnded ? 700 : 3000);
+    expect(await answer).toBe('1');
+    expect(cluster.slot(slot).copy).toBeNull();
+    // The next callers do not wait.
+    expect(await cluster.ask('caller', 's', '1')).toBe('2');
+  });
 
-  test('two nodes that serve sessions do not delay callers for long where sessions are stored at one of them only', async () => {
+  test('two nodes that serve sessions do not delay callers for long when sessions are stored on only one of them', async () => {
     expect(await cluster.ask('caller', 's', '1')).toBe('1');
     await addSecond();
     cluster.cut.add('a>b');
@@ -389,7 +386,7 @@ describe('handlers', () => {
     }),
   });
 
-  test('a handler that throws fails the request alone, and the session is as it was last saved', async () => {
+  test('a handler that throws fails only that request, and the session reverts to its last saved state', async () => {
     const cluster = await threeNodes();
     expect(await cluster.ask('c', 's', '1')).toBe('1');
     expect(await cluster.ask('c', 's', 'throw')).toBe('MANAGER_SESSION_FAILED');
@@ -410,7 +407,7 @@ describe('handlers', () => {
       },
     ],
     ['rejects', { handle: () => Promise.reject(new Error('no')) }],
-  ])('a handler that %s is told to the caller, and harms nobody else', async (_, handler) => {
+  ])('a handler that %s is reported to the caller, and affects no other caller', async (_, handler) => {
     const cluster = await threeNodes(echo(handler));
     expect(await cluster.ask('c', 's', 'x')).toBe('MANAGER_SESSION_FAILED');
     expect(cluster.node('a').engine.slots.get(slot)?.activeRequests).toBe(0);
@@ -425,13 +422,13 @@ describe('handlers', () => {
         throw new Error('no');
       },
     ],
-  ])('a handler that does not come because its function %s is told to the caller', async (_, open) => {
+  ])('a handler that cannot be created because its factory %s is reported to the caller', async (_, open) => {
     const cluster = await threeNodes({ open });
     expect(await cluster.ask('c', 's', 'x')).toBe('MANAGER_SESSION_FAILED');
     expect(cluster.node('a').engine.slots.get(slot)?.activeRequests).toBe(0);
   });
 
-  test('a handler that hangs is given up at the deadline, and the next request gets a new one', async () => {
+  test('a handler that hangs is abandoned at the deadline, and the next request gets a new one', async () => {
     let opened = 0;
     const signals: AbortSignal[] = [];
     const open = (): SessionHandler => {
@@ -453,7 +450,7 @@ describe('handlers', () => {
   });
 
   test.each(['a', 'c'])(
-    'is told when its caller at %s gives up, and what waited for it does not run',
+    'is signalled when its caller at %s aborts, and the requests queued behind it do not run',
     async (caller) => {
       const seen: string[] = [];
       const open = (): SessionHandler => ({

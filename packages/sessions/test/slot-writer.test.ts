@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { slotRecord } from '../src/slots/slot-record.ts';
 import { SlotWriter } from '../src/slots/slot-writer.ts';
 
-test('of two changes of a slot in one turn, the first one counts', async () => {
+test('the first of two changes to a slot in one tick wins', async () => {
   const clock = new ManualClock();
   const controlStore = new MemoryStore().controlStore();
   const lease = new FakeLease('a', controlStore, clock);

@@ -1,4 +1,7 @@
-/** Nodes that serve sessions, in one process and virtual time: records in memory, leases as the test says, messages that take a millisecond. */
+/**
+ * Nodes that serve sessions, in one process and virtual time: an in-memory control store, leases that the test controls, and
+ * messages that take a millisecond.
+ */
 import { ClusterError, type Done } from '@cluster/core';
 import {
   failoverRecord,
@@ -19,7 +22,7 @@ import { sessionReconcilers } from '../src/slots/reconcilers.ts';
 import { type SlotRecord, slotRecord } from '../src/slots/slot-record.ts';
 import { answerKinds, decodeFailure } from '../src/wire/call-wire.ts';
 
-/** Counts up by what it is sent, and answers the sum. */
+/** Adds each request to a counter, and responds with the sum. */
 export const counter: OpenSession = (_id, state) => {
   let sum = state === null ? 0 : Number(decode(state));
   return {
@@ -56,13 +59,13 @@ export class SmallCluster {
   readonly nodes = new Map<string, SmallNode>();
   /** Messages between them are lost: `a>b`. */
   readonly cut = new Set<string>();
-  /** How long a turn of the event loop takes. */
+  /** How long an event loop iteration takes. */
   turnMs = 0;
   readonly #numbers = new CallNumbers({ sessionsMax: 1000, keptMs: 3_600_000 });
   readonly #reconcilers: readonly Reconciler[];
   readonly #homes: HomePolicy | undefined;
   readonly #records: RecordsView;
-  /** Told of each further turn that a node asks for. */
+  /** Called for each further event loop iteration that a node requests. */
   readonly #afterTurn: (() => void) | undefined;
 
   constructor(
@@ -130,7 +133,7 @@ export class SmallCluster {
     return node;
   }
 
-  /** Has the lease controller do all that it finds to do. */
+  /** Runs the lease controller until it has nothing left to do. */
   async controller(ms = 0): Promise<void> {
     const context: ControllerContext = {
       records: this.#records,
@@ -168,7 +171,7 @@ export class SmallCluster {
     return slotRecord.decode(entry);
   }
 
-  /** Writes a wish into a slot's record, as `migrate` does. */
+  /** Writes a desired assignment into a slot's record, as `migrate` does. */
   want(slot: number, owner: string, copy: string | null): void {
     const next = { owner: this.leaseOf(owner), copy: copy === null ? null : this.leaseOf(copy) };
     this.put(slot, { ...this.slot(slot), next });
@@ -195,14 +198,14 @@ export class SmallCluster {
     lease.take({ sessions: true });
   }
 
-  /** The node is gone, and nobody has noticed yet. */
+  /** The node is gone, and no other node has noticed yet. */
   kill(name: string): void {
     const node = this.node(name);
     node.isUp = false;
     node.lease.held = false;
   }
 
-  /** Calls a session from a node. Resolves to what it answers, or to the error's code. */
+  /** Calls a session from a node. Resolves to its response, or to the error's code. */
   async call(from: string, sessionId: string, text: string, timeoutMs = 10_000): Promise<string> {
     const { engine } = this.node(from);
     const { number, floor, epoch } = this.#numbers.begin(sessionId, this.clock.nowMs());
@@ -256,7 +259,7 @@ export class SmallCluster {
     });
   }
 
-  /** Copies at once what it borrows, as the transport does. */
+  /** Copies the borrowed bytes immediately, as the transport does. */
   #deliver(
     {
       from,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Usage } from '../src/usage.ts';
 
-it('a client has its share of the sessions and their bytes, and the nodes may take the rest', () => {
+it('a client has a quota of sessions and bytes, and nodes may use the rest', () => {
   const usage = new Usage({ ownMax: 10, bytesMax: 1000 });
   const [greedy, node] = [{ opener: 'client/greedy' }, { opener: '' }];
   for (; usage.hasRoomForSession(greedy.opener); usage.grown(greedy, 100)) usage.served(greedy, 1);

@@ -72,7 +72,7 @@ const copies = (): Uint8Array => {
 };
 
 describe('messages', () => {
-  test('messages about sessions come out as they went in', () => {
+  test('session messages round-trip', () => {
     expect(decodeSessionRequest(encodeSessionRequest(request, request))).toEqual(request);
     const plain = { ...request, actor: null, isRepeated: false, isRouted: false };
     expect(decodeSessionRequest(encodeSessionRequest(plain, plain))).toEqual(plain);
@@ -88,7 +88,7 @@ describe('messages', () => {
     expect(decodeCopyAnswer(encodeCopyAnswer(null))).toBeNull();
   });
 
-  test('messages about sessions of a newer kind come out as they went in, and are refused when they are cut short', () => {
+  test('newer session messages round-trip, and are rejected when truncated', () => {
     const callers = [{ sessionId: 'a', caller: 5, number: 6 }];
     for (const asks of ['answer', 'end', 'events'] as const) {
       const newer = { ...request, extras: { asks, callers, after: asks === 'events' ? 17 : null } };
@@ -101,12 +101,12 @@ describe('messages', () => {
         );
     }
     expect(hasExtras(encodeSessionRequest(request, request))).toBe(false);
-    // Nobody may ask for events as if they were answers.
+    // A caller must not be able to fetch events as if they were cached responses.
     const forged = { ...request, caller: eventsCaller };
     expect(() => decodeSessionRequest(encodeSessionRequest(forged, forged))).toThrow('reserved caller ID');
   });
 
-  test('messages about sessions carry the last events of a session, and no more of them than the limits allow', () => {
+  test('session messages carry the latest events of a session, up to the limits', () => {
     const events = (from: number, count: number, length = 1): NumberedEvent[] =>
       Array.from({ length: count }, (_, i) => ({ number: from + i, body: new Uint8Array(length) }));
     const page = (memory: Uint8Array, after: number | null, until = Infinity): readonly unknown[] => {
@@ -130,7 +130,7 @@ describe('messages', () => {
     expect(page(memory, 1202)).toEqual([1211, true, 4]);
   });
 
-  test('messages about sessions carry a session with its answers, and durations instead of times', () => {
+  test('session messages carry a session with its cached responses, and durations instead of timestamps', () => {
     const { lease, aheadSeconds, sessions } = decodeCopies(copies(), 1000);
     expect(lease).toBe('b.life0001');
     const [copied] = sessions;
@@ -138,12 +138,12 @@ describe('messages', () => {
     const memory = copyMemory(emptyMemory, copied?.memory ?? emptyMemory, aheadSeconds);
     expect(decode(stateIn(memory) ?? encode('none'))).toBe('state');
     expect(decode(answerIn(memory, 1, 1)?.body ?? encode('none'))).toBe('answer 1');
-    // Both answers are of second 95 there, which is 995 here.
+    // Both responses are from second 95 there, which is 995 here.
     expect(withoutAnswersBefore(memory, 995)).toBe(memory);
     expect(answerIn(withoutAnswersBefore(memory, 996), 2, 2)).toBeNull();
   });
 
-  test('messages about sessions are written over what was there before, and never over the memory of a session that has not run', () => {
+  test('session messages reuse the previous buffer, but never overwrite the memory of a session that has not run', () => {
     const sent = session().memory;
     const former = new Uint8Array(sent.length);
     expect(copyMemory(former, sent, 0)).toBe(former);
@@ -153,14 +153,14 @@ describe('messages', () => {
     expect(emptyMemory).toEqual(new Uint8Array(5));
   });
 
-  test('messages about sessions keep every character of a session id', () => {
+  test('session messages keep every character of a session id', () => {
     const sessionId = '\uFEFFid';
     expect(decodeSessionRequest(encodeSessionRequest({ ...request, sessionId }, request))).toMatchObject({
       sessionId,
     });
   });
 
-  test('messages about sessions tell thousands of ids apart, again and again', () => {
+  test('session messages distinguish thousands of ids, repeatedly', () => {
     const ids = Array.from({ length: 5000 }, (_, at) => `client-${at % 2500}-${at.toString(36)}`);
     const read = ids.map(
       (sessionId) => decodeSessionRequest(encodeSessionRequest({ ...request, sessionId }, request)).sessionId,
@@ -168,7 +168,7 @@ describe('messages', () => {
     expect(read).toEqual(ids);
   });
 
-  test('messages about sessions pass on the age of a session that is older than the node', () => {
+  test('session messages carry the age of a session that is older than the node', () => {
     const idle = session();
     idle.version = 2 ** 40;
     const pass = (usedSeconds: number, fromSeconds: number, toSeconds: number) => {
@@ -183,7 +183,7 @@ describe('messages', () => {
     expect(pass(second?.usedSeconds ?? 0, 20, 5000)?.usedSeconds).toBe(4400);
   });
 
-  test('messages about sessions end in one kind of error when they are cut, changed or made up', () => {
+  test('session messages fail with one error type when truncated, altered or random', () => {
     const prng = Prng.fromSeed(7);
     const samples: [Uint8Array, (bytes: Uint8Array) => unknown][] = [
       [new Uint8Array(encodeSessionRequest(request, request)), decodeSessionRequest],
@@ -211,7 +211,7 @@ describe('messages', () => {
   });
 });
 
-test('a new answer is written over the one that its caller has, and over no other', () => {
+test('a new response overwrites only one that its caller has acknowledged', () => {
   const answer = { caller: 7, atSeconds: 5, kind: 1, floor: 1 } as const;
   const first = withAnswer(emptyMemory, encode('one'), { ...answer, number: 1, body: encode('1st') });
   const second = withAnswer(first, encode('two'), { ...answer, number: 2, floor: 2, body: encode('2nd') });
@@ -220,7 +220,7 @@ test('a new answer is written over the one that its caller has, and over no othe
     [stateIn(second), answerIn(second, 7, 2)?.body].map((bytes) => decode(bytes ?? encode('none'))),
   ).toEqual(['two', '2nd']);
   expect(answerIn(second, 7, 1)).toBeNull();
-  // The caller may still ask for the answer to its second request, and another caller for its own.
+  // The caller may still ask for the response to its second request, and another caller for its own.
   for (const { caller, floor } of [
     { caller: 7, floor: 2 },
     { caller: 8, floor: 3 },
@@ -238,7 +238,7 @@ test('a new answer is written over the one that its caller has, and over no othe
   }
 });
 
-test('a session takes no further request before it outgrows the message to its copy', () => {
+test('a session refuses further requests before it outgrows a replication message', () => {
   let memory: Uint8Array = emptyMemory;
   const answer = { caller: 1, floor: 1, atSeconds: 0, kind: 1, body: new Uint8Array(64 * 1024) } as const;
   let number = 0;

@@ -1,13 +1,13 @@
 /**
- * Batches of requests to sessions. All requests that are made in one turn of the event loop go to each node in one message, and one message
- * has their answers. A message for each request would cost more than everything else that is done for it.
+ * Batches session requests. All requests that are made in one event loop iteration go to each node in one message, and one message
+ * carries their responses. A message per request would cost more than everything else that is done for it.
  *
- * Fast requests do not wait long for slow ones. The answer is sent soon after the first request has finished, and leaves out the unfinished ones.
- * Their callers send them again as slow requests. That does no harm, because a request runs only once however often it arrives. A few slow
- * requests are sent one by one. Many, as after a failover, are sent in a batch whose answer waits for longer.
+ * Fast requests do not wait long for slow ones. The response is sent soon after the first request has finished, and omits the
+ * unfinished ones. Their callers resend them as slow requests. That is safe, because a request runs only once however often it
+ * arrives. A few slow requests are sent individually. Many, as after a failover, are sent in a batch whose response waits longer.
  *
- * The message: a mark (1 byte), then the length (4) and bytes of each request. The answer: for each finished request its index in the message
- * (2), and the length (4) and bytes of its answer.
+ * The message: a mark (1 byte), then the length (4) and bytes of each request. The response: for each finished request its index in
+ * the message (2), and the length (4) and bytes of its response.
  */
 import {
   asClusterError,
@@ -32,7 +32,7 @@ import {
 import { isEventChannel } from '../wire/event-channel-wire.ts';
 import { Packer, refused, Unpacker } from '../wire/packing.ts';
 
-/** First byte of a batch. The first byte of a single request is smaller, and that of a question about sessions is larger. */
+/** First byte of a batch. The first byte of a single request is smaller, and that of a listing request is larger. */
 const mark = 0x40;
 /** First byte of a batch of slow requests. */
 const slowMark = 0x41;
@@ -41,16 +41,16 @@ const requestsMax = 256;
 /** Requests with a larger body, or with extras, are sent one by one. */
 const bodyBytesMax = 4096;
 const messageBytesMax = 256 * 1024;
-const answerBytesMax = 1024 * 1024;
-/** The first answer of a batch waits for the others for this time, or for half of the time that it took itself if that is longer. */
-const patienceMs = 2;
-const slowPatienceMs = 100;
+const responseBytesMax = 1024 * 1024;
+/** The first response of a batch waits this long for the rest, or half of the time that it took itself if that is longer. */
+const lingerMs = 2;
+const slowLingerMs = 100;
 /** After an unfinished request, all requests to that node count as slow for this time, because their durations differ. */
 const slowForMs = 100;
 /** Up to this number, slow requests are sent one by one. */
-const aloneMax = 8;
+const unbatchedMax = 8;
 
-/** Sends a message to a node, which gets one answer or an error. The bytes are copied before it returns. */
+/** Sends a message to a node, and completes with one response or an error. The bytes are copied before it returns. */
 export type SendMessage = (
   to: string,
   bytes: Uint8Array,
@@ -59,12 +59,12 @@ export type SendMessage = (
   traceparent?: string,
 ) => void;
 
-/** A request as it is sent this time. */
+/** One attempt of a request. */
 export interface BatchedCall extends SessionAttempt {
   readonly request: SessionRequest;
   /** Number of this attempt. */
   readonly attempt: number;
-  /** The answer will take a while, so other requests should not have to wait for it. */
+  /** The response will take a while, so other requests should not have to wait for it. */
   readonly isSlow: boolean;
   /** The span of the call. A batch belongs to the span of its first call. */
   readonly traceparent?: string | undefined;
@@ -75,7 +75,7 @@ export interface BatchedCallsOptions<T extends BatchedCall> {
   readonly afterTurn: (run: () => void) => void;
   readonly send: SendMessage;
   readonly markShared?: MarkShared | undefined;
-  /** @param answer for `readSessionAnswer`. Null: the request has arrived and is not finished. It has to be sent again for the answer. */
+  /** @param answer for `readSessionAnswer`. Null: the request has arrived and is not finished. It must be resent to get the response. */
   readonly onAnswer: (call: T, attempt: number, answer: Unpacker | null) => void;
   readonly onFailure: (call: T, attempt: number, error: ClusterError) => void;
 }
@@ -90,7 +90,7 @@ interface Batch<T> {
   timeoutMs: number;
 }
 
-/** Sends the calls of one turn to each node in one message. */
+/** Sends the calls of one event loop iteration to each node in one message. */
 export class BatchedCalls<T extends BatchedCall> {
   readonly #options: BatchedCallsOptions<T>;
   #batches: Batch<T>[] = [];
@@ -109,7 +109,7 @@ export class BatchedCalls<T extends BatchedCall> {
       // It must not overtake the calls before it.
       if (request.extras === undefined) this.flush(to);
       const bytes = encodeSessionRequest(request, { epoch, isRepeated, timeoutMs });
-      return this.#sendAlone(to, bytes, timeoutMs, call, attempt);
+      return this.#sendUnbatched(to, bytes, timeoutMs, call, attempt);
     }
     const batch = this.#batchFor(to, call.isSlow || this.#isSlow(to));
     const { message, calls, attempts } = batch;
@@ -140,7 +140,7 @@ export class BatchedCalls<T extends BatchedCall> {
     return false;
   }
 
-  /** Sends now what would be sent to a node at the end of the turn. */
+  /** Sends immediately what would be sent to a node at the end of the event loop iteration. */
   flush(to: string): void {
     const all = this.#batches;
     this.#batches = all.filter((batch) => batch.to !== to);
@@ -157,10 +157,10 @@ export class BatchedCalls<T extends BatchedCall> {
   #sendBatch(batch: Batch<T>): void {
     const { to, isSlow, message, calls, attempts, timeoutMs } = batch;
     const bytes = message.lend();
-    if (calls.length <= (isSlow ? aloneMax : 1)) {
+    if (calls.length <= (isSlow ? unbatchedMax : 1)) {
       const unpacker = new Unpacker(bytes, 1);
       calls.forEach((call, at) =>
-        this.#sendAlone(to, unpacker.bytes(), timeoutMs, call, attempts[at] as number),
+        this.#sendUnbatched(to, unpacker.bytes(), timeoutMs, call, attempts[at] as number),
       );
     } else
       this.#options.send(
@@ -174,7 +174,7 @@ export class BatchedCalls<T extends BatchedCall> {
     this.#packers.push(message);
   }
 
-  #sendAlone(to: string, bytes: Uint8Array, timeoutMs: number, call: T, attempt: number): void {
+  #sendUnbatched(to: string, bytes: Uint8Array, timeoutMs: number, call: T, attempt: number): void {
     const { send, onAnswer, onFailure } = this.#options;
     send(
       to,
@@ -200,7 +200,7 @@ export class BatchedCalls<T extends BatchedCall> {
     try {
       if (!outcome.ok) throw outcome.error;
       this.#options.markShared?.(outcome.value.buffer);
-      answers = readAnswers(outcome.value, calls);
+      answers = readResponses(outcome.value, calls);
     } catch (error) {
       const failure = asClusterError(error);
       return calls.forEach((call, at) => onFailure(call, attempts[at] as number, failure));
@@ -214,8 +214,8 @@ export class BatchedCalls<T extends BatchedCall> {
   }
 }
 
-/** The answer to each request; null for an unfinished one. @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
-function readAnswers(bytes: Uint8Array, calls: readonly unknown[]): readonly (Unpacker | null)[] {
+/** The response to each request; null for an unfinished one. @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
+function readResponses(bytes: Uint8Array, calls: readonly unknown[]): readonly (Unpacker | null)[] {
   const answers = calls.map((): Unpacker | null => null);
   for (const unpacker = new Unpacker(bytes); unpacker.left > 0;) {
     const at = unpacker.u16();
@@ -241,8 +241,8 @@ export class BatchedRequests {
 
   /**
    * Handles each request of a batch. `answer` is called once, and may keep the bytes that it gets.
-   * @param handle handles one request. If it throws, the request is left out of the answer. The caller then gets the error when it sends the
-   * request again by itself.
+   * @param handle handles one request. If it throws, the request is omitted from the response. The caller then gets the error when
+   * it resends the request individually.
    * @throws ClusterError `MANAGER_MESSAGE_REFUSED`, before any request is handled.
    */
   receive(
@@ -251,7 +251,7 @@ export class BatchedRequests {
     answer: (bytes: Uint8Array) => void,
   ): void {
     const unpacker = new Unpacker(bytes);
-    const leastPatienceMs = unpacker.u8() === slowMark ? slowPatienceMs : patienceMs;
+    const leastPatienceMs = unpacker.u8() === slowMark ? slowLingerMs : lingerMs;
     const requests: Unpacker[] = [];
     while (unpacker.left > 0) requests.push(unpacker.part());
     if (requests.length === 0 || requests.length > requestsMax)
@@ -294,9 +294,9 @@ export function countAnswers(bytes: Uint8Array): number {
 const idlePackers: Packer[] = [];
 const idlePackersMax = 16;
 
-/** The answers to one batch. */
+/** The responses to one batch. */
 class GatheredAnswers implements Due {
-  /** Until when the first answer waits for the others. */
+  /** Until when the first response waits for the rest. */
   dueMs = 0;
   place = -1;
   readonly #clock: Clock;
@@ -304,7 +304,7 @@ class GatheredAnswers implements Due {
   readonly #answer: (bytes: Uint8Array) => void;
   readonly #message = idlePackers.pop() ?? new Packer();
   readonly #startedMs: number;
-  readonly #leastPatienceMs: number;
+  readonly #minLingerMs: number;
   #left: number;
   #isOver = false;
 
@@ -316,7 +316,7 @@ class GatheredAnswers implements Due {
     answer: (bytes: Uint8Array) => void,
   ) {
     this.#left = count;
-    this.#leastPatienceMs = leastPatienceMs;
+    this.#minLingerMs = leastPatienceMs;
     this.#clock = clock;
     this.#due = due;
     this.#startedMs = clock.nowMs();
@@ -328,7 +328,7 @@ class GatheredAnswers implements Due {
     const message = this.#message.u16(at);
     const from = message.beginPart();
     writeSessionAnswer(message, kind, epoch, body).endPart(from);
-    if (message.length >= answerBytesMax) this.end();
+    if (message.length >= responseBytesMax) this.end();
     else this.leaveOut();
   }
 
@@ -338,11 +338,11 @@ class GatheredAnswers implements Due {
     if (--this.#left === 0) return this.end();
     if (this.dueMs > 0) return;
     const nowMs = this.#clock.nowMs();
-    this.dueMs = nowMs + Math.max(this.#leastPatienceMs, (nowMs - this.#startedMs) / 2);
+    this.dueMs = nowMs + Math.max(this.#minLingerMs, (nowMs - this.#startedMs) / 2);
     this.#due.add(this);
   }
 
-  /** Sends the answers that there are. */
+  /** Sends the responses that are ready. */
   end(): void {
     this.#isOver = true;
     this.#due.delete(this);

@@ -1,9 +1,9 @@
-/** Arguments of calls to sessions, at nodes and at clients, checked before anything happens. */
+/** Validates the arguments of session calls, on nodes and clients, before they have any effect. */
 import { CallChecks, type CallOptions, rules, type ValueRule, waitRules } from '@cluster/core';
 import { requestBytesMax } from '../limits.ts';
 import { sessionIdLengthMax } from '../slots/slot-of.ts';
 
-// UTF-8 replaces half of a surrogate pair by another character, so the owner would look for another session.
+// UTF-8 replaces a lone surrogate with another character, so the owner would look up a different session.
 const isSessionId = (value: unknown): boolean =>
   typeof value === 'string' && value !== '' && value.length <= sessionIdLengthMax && value.isWellFormed();
 const sessionId: ValueRule = {
@@ -36,7 +36,7 @@ export const sessionCalls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
 /** The options of a call that was given none. */
 export const noOptions: CallOptions = {};
 
-/** A fast check that accepts nearly all calls. What it does not accept may be right, too, and has to be checked by the rules. */
+/** A fast check that accepts nearly all calls. What it does not accept may still be valid, and needs the full validation. */
 export function isUsualCall(id: unknown, body: unknown, options: CallOptions): boolean {
   for (const name in options) if (name !== 'timeoutMs') return false;
   return (

@@ -1,8 +1,8 @@
 /**
- * What a process remembers about the sessions that it calls: the number of each request, and the epoch of the last answer.
+ * What a process remembers about the sessions that it calls: the number of each request, and the epoch of the last response.
  *
- * A number is never used twice, so the owner recognizes a repeated request by it. The epoch shows the owner which state the caller knows. If
- * that state was lost meanwhile, the owner tells the caller, instead of continuing with an empty session.
+ * A number is never reused, so the owner recognizes a retry by it. The epoch shows the owner which state the caller knows. If that
+ * state was lost meanwhile, the owner reports that to the caller, instead of continuing with an empty session.
  */
 import { sessionsError } from '../errors.ts';
 
@@ -14,17 +14,17 @@ export interface NumberedCall {
   readonly number: number;
   /** The caller has received the responses to all requests below this number. */
   readonly floor: number;
-  /** The epoch of the last answer from this session. 0: there was none. */
+  /** The epoch of the last response from this session. 0: there was none. */
   readonly epoch: number;
 }
 
-/** The epochs of a session's slot that belong to one answer. */
+/** The slot epochs that belong to one response. */
 export interface AnswerEpochs {
   /** The epoch at which the request was answered. */
   readonly epoch: number;
   /** The epoch that the request carried. No state from this epoch on is lost. */
   readonly sentEpoch: number;
-  /** The answer says that the state of the session is lost. The caller starts again with an empty session. */
+  /** The response reports that the session's state is lost. The caller starts again with an empty session. */
   readonly isLost: boolean;
 }
 
@@ -45,16 +45,16 @@ export interface CallNumbersOptions {
   readonly keptMs: number;
 }
 
-/** A session with requests under way, or one of the few that a process calls. */
+/** A session with requests in flight, or one of the few that a process calls. */
 interface CalledSession {
   epoch: number;
-  /** Number of the oldest request under way. 0: there is none. */
+  /** Number of the oldest request in flight. 0: there is none. */
   first: number;
-  /** Numbers of the others, ascending. Null: there are none, as mostly. */
+  /** Numbers of the later ones, ascending. Null: there are none, which is the usual case. */
   later: number[] | null;
 }
 
-/** While no more sessions are remembered, each keeps its object between its calls. */
+/** Up to this many remembered sessions, each keeps its object between calls. */
 const objectsKept = 4096;
 
 /** Assigns sequence numbers to a process's calls, so that each is applied exactly once. */
@@ -75,7 +75,7 @@ export class CallNumbers {
 
   /** @throws ClusterError `MANAGER_OVERLOADED` */
   begin(sessionId: string, nowMs: number): NumberedCall {
-    // No request takes as long as `keptMs`, so none is under way in the sessions that are dropped.
+    // No request takes as long as `keptMs`, so the dropped sessions have none in flight.
     if (nowMs - this.#rotatedMs >= this.#options.keptMs) {
       this.#earlier = this.#recent;
       this.#recent = new Map();
@@ -134,7 +134,7 @@ export class CallNumbers {
     }
   }
 
-  /** @param answer null: the call ended without an answer that tells the epoch of the session. */
+  /** @param answer null: the call ended without a response that carries the session's epoch. */
   end(sessionId: string, number: number, answer: AnswerEpochs | null): void {
     const recent = this.#recent.get(sessionId);
     const session = recent ?? this.#earlier.get(sessionId);
@@ -150,7 +150,7 @@ export class CallNumbers {
     session.first = 0;
     if (recent === undefined) this.#earlier.delete(sessionId);
     else if (session.epoch > 0 && this.#recent.size <= objectsKept) return;
-    // Without an answer from this session there is nothing to remember.
+    // Without a response from this session there is nothing to remember.
     if (session.epoch > 0) this.#recent.set(sessionId, session.epoch);
     else this.#recent.delete(sessionId);
   }
@@ -158,7 +158,7 @@ export class CallNumbers {
 
 function learnEpoch(session: CalledSession, { epoch, sentEpoch, isLost }: AnswerEpochs): void {
   const known = session.epoch;
-  // Answers may overtake one another. The new epoch replaces the known one only if this answer proves that no state known to this process
-  // was lost. Else the next request carries the older epoch, and the owner tells whether anything was lost since.
+  // Responses may be reordered. The new epoch replaces the known one only if this response proves that no state known to this
+  // process was lost. Otherwise the next request carries the older epoch, and the owner reports whether anything was lost since.
   if (isLost || known === 0 || epoch < known || sentEpoch <= known) session.epoch = epoch;
 }

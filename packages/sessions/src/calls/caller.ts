@@ -1,9 +1,9 @@
 /**
- * Sends requests to the owners of their sessions, for this process and for clients that are connected to it. A request is sent again until an
- * owner answers.
+ * Sends requests to the owners of their sessions, for this process and for clients that are connected to it. A request is retried
+ * until an owner responds.
  *
- * A request keeps its number, so sending it twice does no harm. It is sent again when its slot has moved, and when the connection has failed.
- * It is not sent again because an answer takes long, because the owner may be waiting for its copy.
+ * A request keeps its number, so a retry is safe. It is retried when its slot has moved, and when the connection has failed. A slow
+ * response causes no retry, because the owner may be waiting for its backup replica.
  */
 import {
   asClusterError,
@@ -58,7 +58,7 @@ export interface CallListener {
   readonly signal?: AbortSignal | undefined;
   /** The W3C trace context of the call. */
   readonly traceparent?: string | undefined;
-  /** Whether the caller has ever had an answer from this session. If not, the loss of the state does not concern it. */
+  /** Whether the caller has ever had a response from this session. If not, the loss of the state does not concern it. */
   hasKnown(): boolean;
   /**
    * @param body belongs to the listener.
@@ -68,8 +68,8 @@ export interface CallListener {
   onError(error: ClusterError): void;
 }
 
-/** How long the message may take that tells a session that its caller has given up. */
-const giveUpMs = 1000;
+/** Timeout of the message that cancels a call. */
+const cancelTimeoutMs = 1000;
 const pauseMsMin = 20;
 const pauseMsMax = 200;
 
@@ -83,13 +83,13 @@ export class OutgoingCall implements Due, BatchedCall {
   epoch: number;
   /** An earlier attempt may have run. */
   isRepeated: boolean;
-  /** Number of the latest attempt. From older attempts, only final answers count. */
+  /** Number of the latest attempt. From older attempts, only final responses count. */
   attempt = 0;
   /** The latest attempt may still arrive somewhere. */
   isInFlight = false;
   /** The epoch of the slot when the request was last sent. */
   sentEpoch = 0;
-  /** How long the next pause lasts. It grows with each pause. */
+  /** The next backoff delay. It grows with each retry. */
   pauseMs = pauseMsMin;
   /** The request was unfinished when others from the same message were answered. */
   isSlow = false;
@@ -110,7 +110,7 @@ export class OutgoingCall implements Due, BatchedCall {
   }
 }
 
-/** A call that will be sent again after a pause, unless it is sent earlier for another reason. */
+/** A call that will be retried after a backoff, unless it is resent earlier for another reason. */
 interface Retry extends Due {
   readonly call: OutgoingCall;
   readonly attempt: number;
@@ -125,7 +125,7 @@ export class Caller {
   readonly #batched: BatchedCalls<OutgoingCall>;
   readonly #channels: EventChannels<OutgoingCall>;
   readonly #retries: DueTimes<Retry>;
-  /** The slots whose records have changed in this turn. */
+  /** The slots whose records have changed in this event loop iteration. */
   readonly #changed = new Set<number>();
   #stopped: ClusterError | null = null;
 
@@ -176,19 +176,19 @@ export class Caller {
     const { table, nodeId, receive } = this.#options;
     const owner = table.ownerOf(call.slot);
     const { epoch, isRepeated, request } = call;
-    // Every node understands that a usual request is given up.
+    // Every release understands the cancellation of a plain request.
     const extras = request.extras?.asks === 'events' ? request.extras : undefined;
-    const notice = { isGivenUp: true, timeoutMs: giveUpMs, body: noBytes, extras };
+    const notice = { isGivenUp: true, timeoutMs: cancelTimeoutMs, body: noBytes, extras };
     const givenUp = { ...request, epoch, isRepeated, ...notice };
     if (owner === nodeId)
       return void receive(call.slot, givenUp, request.actor ?? this.#actor, () => undefined);
     const last = new OutgoingCall(call.slot, givenUp, 0, call.listener);
-    // Nobody waits for its answer.
+    // No caller waits for its response.
     last.isOver = true;
-    if (owner !== null) this.#sendTo(owner, last, giveUpMs);
+    if (owner !== null) this.#sendTo(owner, last, cancelTimeoutMs);
   }
 
-  /** Sends now the requests that would be sent to a node at the end of the turn. */
+  /** Sends immediately the requests that would be sent to a node at the end of the event loop iteration. */
   flush(nodeId: string): void {
     this.#batched.flush(nodeId);
   }
@@ -202,7 +202,7 @@ export class Caller {
     this.#channels.stop();
   }
 
-  /** @returns the listener to tell. Null: the call was over already. */
+  /** @returns the listener to notify. Null: the call had already ended. */
   #end(call: OutgoingCall): CallListener | null {
     if (call.isOver) return null;
     call.isOver = true;
@@ -211,7 +211,7 @@ export class Caller {
     return call.listener;
   }
 
-  /** Sends the calls again whose slots have moved. That is left to the timer, because thousands of calls may wait for them. */
+  /** Resends the calls whose slots have moved. That is left to the timer, because thousands of calls may wait for them. */
   #followSlots(): void {
     const { table } = this.#options;
     const moved = this.#due
@@ -237,7 +237,8 @@ export class Caller {
     const timeoutMs = Math.max(1, call.dueMs - nowMs);
     if (owner !== nodeId) return this.#sendTo(owner, call, timeoutMs);
     const { request, epoch, isRepeated } = call;
-    // The body of this answer is a view into the session's memory, so it has to be copied. Not into a shared block: a program may transfer its buffer.
+    // The body of this response is a view into the session's memory, so it has to be copied. Not into a shared block: a program may
+    // transfer its buffer.
     const reply: Reply = (kind, answerEpoch, body) =>
       this.#answered(call, attempt, kind, answerEpoch, new Uint8Array(body));
     const isUnchanged = epoch === request.epoch && attempt === 1 && nowMs + request.timeoutMs === call.dueMs;
@@ -262,7 +263,7 @@ export class Caller {
     if (answer === null) {
       if (attempt !== call.attempt) return;
       if (call.isSlow) return this.#sendLater(call);
-      // Sent again at once, because the answer may be ready by now.
+      // Resent immediately, because the response may be ready by now.
       call.isSlow = true;
       return this.#send(call);
     }
@@ -306,11 +307,11 @@ export class Caller {
             },
           ),
         );
-      // That node would not notice a circle either.
+      // That node would not detect a call cycle either.
       call.request = { ...call.request, extras: undefined };
       return this.#send(call);
     }
-    // The request itself is wrong, for example too large, so every node would refuse it.
+    // The request itself is invalid, for example too large, so every node would refuse it.
     if (error.fault === 'caller') return this.#end(call)?.onError(error);
     if (error.retry === 'safe') call.isInFlight = false;
     this.#sendLater(call);
@@ -321,7 +322,7 @@ export class Caller {
     this.#retries.add({ dueMs, place: -1, call, attempt: call.attempt });
   }
 
-  /** Sends the call again: at once if the slot has moved, else after a pause, because the owner is still the same. */
+  /** Retries the call: immediately if the slot has moved, otherwise after a backoff, because the owner is still the same. */
   #sendLater(call: OutgoingCall): void {
     if (this.#options.table.epochOf(call.slot) > call.sentEpoch) return this.#send(call);
     this.#sendIn(call.pauseMs, call);

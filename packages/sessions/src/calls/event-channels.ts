@@ -1,9 +1,9 @@
 /**
  * Multiplexes all requests for events that this node has at one owner, so that idle listeners cost one long poll per pair of nodes.
  *
- * Each request is sent once, and waits at the owner. The owner responds to the current poll as soon as any request has an answer. If a
- * message fails, the channel is dropped, and its requests are retried on a new one. They name the last event that their listener has, so
- * none is lost or delivered twice.
+ * Each request is sent once, and waits at the owner. The owner responds to the current poll as soon as any request has a response.
+ * If a message fails, the channel is dropped, and its requests are retried on a new one. They name the last event that their
+ * listener has, so none is lost or delivered twice.
  */
 import { asClusterError, type ClusterError, type Outcome } from '@cluster/core';
 import { sessionsError } from '../errors.ts';
@@ -32,7 +32,7 @@ interface Entry<T> {
 interface Channel<T> {
   readonly to: string;
   readonly id: number;
-  /** The requests that wait for an answer, by ticket. */
+  /** The requests that wait for a response, by ticket. */
   readonly entries: Map<number, Entry<T>>;
   /** The requests for the next message. */
   readonly unsent: Packer;
@@ -69,7 +69,7 @@ export class EventChannels<T extends BatchedCall> {
     return true;
   }
 
-  /** Ignores the answer to this call. */
+  /** Ignores the response to this call. */
   forget(call: T): void {
     const entry = this.#entries.get(call);
     entry?.channel.entries.delete(entry.ticket);

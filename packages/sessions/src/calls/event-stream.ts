@@ -1,4 +1,7 @@
-/** The events of a session as a stream. It asks for the next events when its reader is ready for them, so a slow reader holds nobody up. */
+/**
+ * The events of a session as a stream. It requests the next events when its reader is ready for them, so a slow reader blocks no
+ * other.
+ */
 import { type Clock, ClusterError, interruptible, onAbort } from '@cluster/core';
 import { eventPollMs } from '../limits.ts';
 import { answerKinds, decodeFailure, noBytes, type SessionRequest } from '../wire/call-wire.ts';
@@ -40,19 +43,19 @@ interface SharedRequest {
   listeners: number;
 }
 
-/** A listener that got no events at once pauses, because too many others wait at that node. */
+/** A listener that immediately got an empty response pauses, because too many others wait at that node. */
 const pauseMs = 250;
-/** After these errors the next question may succeed. */
-const passing: ReadonlySet<string> = new Set(['MANAGER_SESSION_TIMEOUT', 'MANAGER_OVERLOADED']);
+/** These errors are transient: the next request may succeed. */
+const transientCodes: ReadonlySet<string> = new Set(['MANAGER_SESSION_TIMEOUT', 'MANAGER_OVERLOADED']);
 /** This process has ended the stream itself. */
-const ending: ReadonlySet<string> = new Set(['MANAGER_STOPPED', 'TRANSPORT_CLOSED']);
+const terminalCodes: ReadonlySet<string> = new Set(['MANAGER_STOPPED', 'TRANSPORT_CLOSED']);
 
 /** The session event streams of one process. */
 export class EventStreams {
   readonly #options: EventStreamOptions;
   /** The requests in flight, by position and session. */
   readonly #shared = new Map<string, SharedRequest>();
-  #questions = 0;
+  #requestCount = 0;
 
   constructor(options: EventStreamOptions) {
     this.#options = options;
@@ -84,7 +87,7 @@ export class EventStreams {
       try {
         page = await next;
       } catch (error) {
-        if (ClusterError.is(error) && ending.has(error.code)) return;
+        if (ClusterError.is(error) && terminalCodes.has(error.code)) return;
         throw error;
       }
       if (signal?.aborted === true) return;
@@ -98,7 +101,7 @@ export class EventStreams {
     }
   }
 
-  /** Null: no node could answer. */
+  /** Null: no node could respond. */
   async #ask(
     sessionId: string,
     after: number | null,
@@ -144,7 +147,7 @@ export class EventStreams {
     after: number | null,
     signal: AbortSignal | undefined,
   ): Promise<Uint8Array | null> {
-    const number = ++this.#questions;
+    const number = ++this.#requestCount;
     const request: SessionRequest = {
       sessionId,
       caller: this.#options.caller,
@@ -162,7 +165,7 @@ export class EventStreams {
     return new Promise((resolve, reject) => {
       const fail = (error: unknown): void => {
         stopWaiting();
-        if (ClusterError.is(error) && passing.has(error.code)) resolve(null);
+        if (ClusterError.is(error) && transientCodes.has(error.code)) resolve(null);
         else reject(error);
       };
       let stopWaiting = (): void => undefined;

@@ -1,4 +1,4 @@
-/** The requests of this process to sessions, as promises. Each has a number, and ends with an answer, an error, its deadline or its signal. */
+/** This process's session requests, as promises. Each has a number, and ends with a response, an error, its deadline or its signal. */
 import {
   aborted,
   asClusterError,
@@ -36,7 +36,7 @@ export interface SessionCallsOptions {
   readonly clock: Clock;
   /** Random id of this process, below 2^53. Together with its number, it identifies a request. */
   readonly caller: number;
-  /** The deadline of a call that names none. */
+  /** The default timeout of a call. */
   readonly timeoutMs: number;
   readonly idleMs: number;
   readonly send: SendSessionRequest;
@@ -84,7 +84,7 @@ export class SessionCalls {
     sessionCalls.check('sessions.end', { sessionId }, options);
     const callers = this.#options.callers?.() ?? [];
     await this.#send(sessionId, noBytes, options, { asks: 'end', callers, after: null });
-    // Nothing of it is known any more that could be lost.
+    // No known state of it is left that could be lost.
     this.#numbers.forget(sessionId);
   }
 
@@ -168,14 +168,16 @@ export class SessionCalls {
   }
 }
 
-/** Copies an answer that is a small part of a large buffer. Else a caller that keeps the answer would keep the whole buffer in memory.
- * Such a part always follows a header. `buffer` is read only then, because that is slow for a small array of its own. */
+/**
+ * Copies a response that is a small part of a large buffer. Otherwise a caller that keeps the response would keep the whole buffer
+ * in memory. Such a part always follows a header. `buffer` is read only then, because that is slow for a small standalone array.
+ */
 const withoutLargeBuffer = (answer: Uint8Array): Uint8Array =>
   answer.byteOffset > 0 && answer.buffer.byteLength > answer.length + BlockCopier.blockBytes
     ? new Uint8Array(answer)
     : answer;
 
-/** A call that has no answer yet. It is a class instead of closures to save memory, because there may be many. */
+/** A call that has no response yet. It is a class instead of closures to save memory, because there may be many. */
 class PendingCall implements CallListener {
   readonly signal: AbortSignal | undefined;
   traceparent: string | undefined;

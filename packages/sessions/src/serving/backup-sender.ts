@@ -9,10 +9,10 @@ import type { Clock, Done, Outcome } from '@cluster/core';
 import { type CopiedSlot, CopyMessage, decodeCopyAnswer } from './backup-wire.ts';
 import type { Session } from './session.ts';
 
-/** A slot whose sessions are copied. */
+/** A slot whose sessions are replicated. */
 export interface CopySource extends CopiedSlot {
   readonly sessions: ReadonlyMap<string, Session>;
-  /** Callers of the slot wait until there is a copy. */
+  /** Callers of the slot wait until there is a backup replica. */
   readonly isAwaitingCopy: boolean;
 }
 
@@ -22,7 +22,7 @@ export interface BackupSenderOptions<S extends CopySource = CopySource> {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly afterTurn: (run: () => void) => void;
-  /** How long the lease may confirm nothing while callers wait. After that it counts as silent. */
+  /** How long the lease may acknowledge nothing while callers wait. After that it counts as silent. */
   readonly silenceMs: number;
   /** Must copy the bytes before it returns, because the sender reuses them. */
   readonly send: (bytes: Uint8Array, isUrgent: boolean, done: Done<Uint8Array>) => void;
@@ -34,11 +34,11 @@ export interface BackupSenderOptions<S extends CopySource = CopySource> {
   readonly onSilent: () => void;
 }
 
-/** The progress of one lease in copying one slot. */
+/** The replication progress of one slot to one lease. */
 export class CopyTrack<S extends CopySource> {
   readonly source: S;
   readonly #sender: BackupSender<S>;
-  /** Number of states that the lease has not confirmed. */
+  /** Number of states that the lease has not acknowledged. */
   pending = 0;
   isScanning = false;
   isDropped = false;
@@ -62,12 +62,12 @@ export class CopyTrack<S extends CopySource> {
     return this.pending === 0 && !this.isScanning;
   }
 
-  /** Sends the state that the session has at the end of this turn, or a later one. */
+  /** Sends the state that the session has at the end of this event loop iteration, or a later one. */
   send(session: Session): void {
     this.#sender.send(this, session);
   }
 
-  /** Ends the copying. No further state is sent, and the source gets no further calls. */
+  /** Stops replicating. No further state is sent, and the source gets no further calls. */
   drop(): void {
     this.isDropped = true;
   }
@@ -91,7 +91,7 @@ const urgentMessagesMax = 4;
 const urgentBytes = 256 * 1024;
 const bulkMessagesMax = 2;
 const bulkBytes = 128 * 1024;
-/** How many slots may be completed with one message. Each is then handed over at once, and most of them may be empty. */
+/** How many slots one message may complete. Each is then handed over immediately, and most of them may be empty. */
 const slotsEndedMax = 16;
 const retryMs = 50;
 
@@ -100,15 +100,15 @@ export class BackupSender<S extends CopySource> {
   readonly #message = new CopyMessage();
   readonly #scans: FullCopy<S>[] = [];
   #urgent: SentState<S>[] = [];
-  /** The states of bulk messages that were not confirmed. They are sent again. */
-  #unconfirmed: SentState<S>[] = [];
+  /** The states in unacknowledged bulk messages. They are resent. */
+  #unacknowledged: SentState<S>[] = [];
   #urgentInFlight = 0;
   #bulkInFlight = 0;
   #isFlushing = false;
   #isPausing = false;
   #isStopped = false;
   #isSilent = false;
-  /** The last time at which an urgent message was confirmed, or no urgent state was waiting. */
+  /** The last time at which an urgent message was acknowledged, or no urgent state was waiting. */
   #progressMs = 0;
 
   constructor(options: BackupSenderOptions<S>) {
@@ -163,11 +163,11 @@ export class BackupSender<S extends CopySource> {
     this.flush();
   };
 
-  /** Sends what waits, as far as it may. */
+  /** Sends the queued state, up to the in-flight limits. */
   flush(): void {
     if (this.#isStopped || this.#isPausing) return;
     while (this.#urgent.length > 0 && this.#urgentInFlight < urgentMessagesMax) this.#sendUrgent();
-    while (this.#unconfirmed.length + this.#scans.length > 0 && this.#bulkInFlight < bulkMessagesMax)
+    while (this.#unacknowledged.length + this.#scans.length > 0 && this.#bulkInFlight < bulkMessagesMax)
       if (!this.#sendBulk()) return this.#flushSoon();
   }
 
@@ -183,7 +183,7 @@ export class BackupSender<S extends CopySource> {
     this.#urgentInFlight++;
     this.#options.send(bytes, true, (outcome) => {
       this.#urgentInFlight--;
-      const failed = this.#handleAnswer(sent, outcome);
+      const failed = this.#handleResponse(sent, outcome);
       if (failed === null) {
         this.#progressMs = this.#options.clock.nowMs();
         if (this.#urgent.length > 0) this.#flushSoon();
@@ -203,8 +203,8 @@ export class BackupSender<S extends CopySource> {
     const sent: SentState<S>[] = [];
     let ended = 0;
     this.#message.begin(this.#options.lease, Math.floor(this.#options.clock.nowMs() / 1000));
-    while (this.#unconfirmed.length > 0 && this.#hasRoom(bulkBytes))
-      this.#add(this.#unconfirmed.pop() as SentState<S>, sent);
+    while (this.#unacknowledged.length > 0 && this.#hasRoom(bulkBytes))
+      this.#add(this.#unacknowledged.pop() as SentState<S>, sent);
     while (this.#scans.length > 0 && this.#hasRoom(bulkBytes) && ended < slotsEndedMax)
       if (!this.#addFrom(this.#scans[0] as FullCopy<S>, sent)) ended++;
     const bytes = this.#message.take();
@@ -212,9 +212,9 @@ export class BackupSender<S extends CopySource> {
     this.#bulkInFlight++;
     this.#options.send(bytes, false, (outcome) => {
       this.#bulkInFlight--;
-      const failed = this.#handleAnswer(sent, outcome);
+      const failed = this.#handleResponse(sent, outcome);
       if (failed === null) return this.flush();
-      this.#unconfirmed.push(...failed);
+      this.#unacknowledged.push(...failed);
       this.#pause();
     });
     return true;
@@ -232,7 +232,7 @@ export class BackupSender<S extends CopySource> {
     sent.push(state);
   }
 
-  /** Adds the next session of a slot. False: there are no more, and the source has been told. */
+  /** Adds the next session of a slot. False: there are no more, and the source has been notified. */
   #addFrom({ track, sessions }: FullCopy<S>, sent: SentState<S>[]): boolean {
     const next = track.isDropped ? null : sessions.next();
     if (next !== null && next.done !== true) {
@@ -241,7 +241,7 @@ export class BackupSender<S extends CopySource> {
       return true;
     }
     this.#scans.shift();
-    // Slots whose callers wait for a copy are copied before others.
+    // Slots whose callers wait for a backup replica are replicated first.
     const awaited = this.#scans.findIndex((scan) => scan.track.source.isAwaitingCopy);
     if (awaited > 0) this.#scans.unshift(...this.#scans.splice(awaited, 1));
     track.isScanning = false;
@@ -250,12 +250,16 @@ export class BackupSender<S extends CopySource> {
   }
 
   /** @returns the states that have to be sent again. Null: the message was received. */
-  #handleAnswer(sent: readonly SentState<S>[], outcome: Outcome<Uint8Array>): readonly SentState<S>[] | null {
+  #handleResponse(
+    sent: readonly SentState<S>[],
+    outcome: Outcome<Uint8Array>,
+  ): readonly SentState<S>[] | null {
     const refusedAt = outcome.ok ? tryDecodeCopyAnswer(outcome.value) : null;
     if (refusedAt === null) return sent;
     this.#isSilent = false;
     sent.forEach(({ track, session, version }, at) => {
-      // The other node refuses a state because it knows a newer epoch. This node will learn it soon. Until then the state does not count as copied.
+      // The other node refuses a state because it knows a newer epoch. This node will learn it soon. Until then the state does not
+      // count as replicated.
       if (refusedAt.size > 0 && refusedAt.has(at)) return;
       track.pending--;
       if (!track.isDropped) this.#options.onCopied(track, session, version);
@@ -273,7 +277,7 @@ export class BackupSender<S extends CopySource> {
   }
 }
 
-/** Null also for an unreadable answer. In both cases nothing counts as copied. */
+/** Also null for an unreadable response. In both cases nothing counts as replicated. */
 function tryDecodeCopyAnswer(bytes: Uint8Array): ReadonlySet<number> | null {
   try {
     return decodeCopyAnswer(bytes);

@@ -18,7 +18,7 @@ export interface CopiedSession extends CopiedSlot {
   readonly version: number;
   /** When the last request ended, by the receiver's clock. */
   readonly usedSeconds: number;
-  /** State and answers, see `memory.ts`. This is a view into the message, and its times are by the sender's clock. */
+  /** State and cached responses, see `memory.ts`. This is a view into the message, and its times are by the sender's clock. */
   readonly memory: Uint8Array;
 }
 
@@ -119,7 +119,7 @@ function decodeSession(unpacker: Unpacker, aheadSeconds: number): CopiedSession 
 
 const packer = new Packer();
 
-/** The answer to a message. @param refusedAt indexes of the sessions that were refused. Null: the message was for another lease. */
+/** The response to a message. @param refusedAt indexes of the sessions that were refused. Null: the message was for another lease. */
 export function encodeCopyAnswer(refusedAt: readonly number[] | null): Uint8Array {
   packer.u8(refusedAt === null ? 0 : 1);
   for (const at of refusedAt ?? []) packer.u16(at);

@@ -1,4 +1,7 @@
-/** The owner's end of the event channels (see `calls/event-channels.ts`): collects the answers for each node, and sends them with its poll. */
+/**
+ * The owner's end of the event channels (see `calls/event-channels.ts`): collects the responses for each node, and sends them with
+ * its poll.
+ */
 import type { Clock, TimerHandle } from '@cluster/core';
 import { eventWaitMs } from '../limits.ts';
 import {
@@ -15,7 +18,7 @@ type Respond = (bytes: Uint8Array) => void;
 interface Outbox {
   readonly from: string;
   readonly id: number;
-  /** Encoded answers by ticket, oldest first. */
+  /** Encoded responses by ticket, oldest first. */
   readonly answers: Map<number, Uint8Array>;
   poll: Respond | null;
   /** Ends the held poll, or else closes a channel that is no longer polled. */
@@ -92,7 +95,7 @@ export class EventOutboxes {
     poll(packer.take());
   }
 
-  /** Its requests wait until they time out, and their answers are dropped. */
+  /** Its requests wait until they time out, and their responses are dropped. */
   #close(outbox: Outbox | undefined): void {
     if (outbox === undefined) return;
     this.#byNode.delete(outbox.from);

@@ -1,9 +1,9 @@
 /**
- * Finds the home of each slot that this node owns: the datacenter from which its sessions are called most. The owner only writes the home into
- * the slot's record. The lease controller moves the slot (decision 0035).
+ * Finds the home of each slot that this node owns: the datacenter from which its sessions are called most. The owner only writes the
+ * home into the slot's record. The lease controller moves the slot (decision 0035).
  *
- * A datacenter becomes the home when it makes twice as many calls as any other, and stays it until another one makes as many. Either has to be
- * seen at several looks in a row, so that neither chance nor a burst moves a slot.
+ * A datacenter becomes the home when it makes twice as many calls as any other, and remains so until another one makes as many.
+ * Either must hold for several consecutive samples, so that neither chance nor a burst moves a slot.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 import { nodeOfLease } from '@cluster/leases';
@@ -37,9 +37,9 @@ interface Calls {
   times: number;
 }
 
-const looksInRow = 4;
-const leadTimes = 2;
-/** How full the nodes of a home may get if all slots go there: for a slot that comes, and for one that stays. */
+const consecutiveSamples = 4;
+const leadFactor = 2;
+/** How full the nodes of a home datacenter may get if all slots go there: for an incoming slot, and for one that stays. */
 const fullMax = { coming: 0.5, staying: 0.8 };
 
 export class Homes {
@@ -51,10 +51,10 @@ export class Homes {
 
   constructor(options: HomeOptions & Parts) {
     this.#options = options;
-    this.#timer = this.#lookLater();
+    this.#timer = this.#scheduleSample();
   }
 
-  /** @param node `node/<id>` of the node that has made the call, or passed it on for a client. */
+  /** @param node `node/<id>` of the node that made the call, or forwarded it for a client. */
   count(slot: number, node: string): void {
     if (this.#nodes.size < 2) return;
     let calls = this.#calls.get(slot);
@@ -67,25 +67,25 @@ export class Homes {
     this.#timer.cancel();
   }
 
-  #lookLater(): TimerHandle {
+  #scheduleSample(): TimerHandle {
     const { clock, lookMs = 15_000 } = this.#options;
-    return clock.setTimer(lookMs, () => this.#look());
+    return clock.setTimer(lookMs, () => this.#sample());
   }
 
-  #look(): void {
+  #sample(): void {
     const { datacenterOf, slots } = this.#options;
-    this.#timer = this.#lookLater();
+    this.#timer = this.#scheduleSample();
     this.#nodes.clear();
     for (const lease of slots.serving) add(this.#nodes, datacenterOf(nodeOfLease(lease)), 1);
     this.#nodes.delete('');
     for (const [slot, calls] of this.#calls) {
       const owned = slots.get(slot);
       if (owned === undefined || this.#nodes.size < 2) this.#calls.delete(slot);
-      else this.#judge(owned, calls);
+      else this.#classify(owned, calls);
     }
   }
 
-  #judge(owned: OwnedSlot, calls: Calls): void {
+  #classify(owned: OwnedSlot, calls: Calls): void {
     const { callsMin = 20, datacenterOf, slots } = this.#options;
     if ([...calls.byNode.values()].reduce((sum, count) => sum + count, 0) < callsMin) return;
     const counts = new Map<string, number>();
@@ -93,15 +93,15 @@ export class Homes {
     calls.byNode.clear();
     const [[first, most] = ['', 0], [, second] = ['', 0]] = [...counts].sort((a, b) => b[1] - a[1]);
     const isHome = first === owned.record.home;
-    const leads = isHome ? most > second : most >= leadTimes * second;
+    const leads = isHome ? most > second : most >= leadFactor * second;
     const home =
       leads && this.#fits(owned, first, isHome ? fullMax.staying : fullMax.coming) ? first : undefined;
     calls.times = home === calls.home ? calls.times + 1 : 1;
     calls.home = home;
-    if (calls.times >= looksInRow && home !== owned.record.home) slots.setHome(owned, home);
+    if (calls.times >= consecutiveSamples && home !== owned.record.home) slots.setHome(owned, home);
   }
 
-  /** Ids are hashed, so other slots hold about as much as this one. Each may bring its copy. */
+  /** Ids are hashed, so other slots hold about as much as this one. Each may bring its backup replica. */
   #fits({ sessions }: OwnedSlot, datacenter: string, share: number): boolean {
     const { limits, table } = this.#options;
     let bytes = 0;

@@ -1,7 +1,7 @@
 /**
- * Those who listen to sessions of this node. A listener asks for the events after the last one that it has, and gets the answer when there are
- * some, or after a while without any. Then it asks again, whichever node serves the session by then. So nothing about listeners has to move with a
- * session, and nobody waits for a slow one.
+ * The listeners of this node's sessions. A listener long-polls for the events after the last one that it has, and gets a response
+ * when there are some, or after a while without any. Then it polls again, at whichever node serves the session by then. So no
+ * listener state has to migrate with a session, and a slow listener blocks nothing.
  */
 import { type Clock, type Due, DueTimes } from '@cluster/core';
 import { listenersMax } from '../limits.ts';
@@ -18,7 +18,7 @@ interface Listener extends Due {
   readonly reply: Reply;
 }
 
-/** The part of its time for which a listener waits here. The rest is for the way of the answer. */
+/** The fraction of its timeout for which a listener waits here. The rest is for delivering the response. */
 const waitShare = 0.75;
 
 export class Listeners {
@@ -32,7 +32,7 @@ export class Listeners {
     this.#due = new DueTimes(clock, (listener) => this.#answer(listener));
   }
 
-  /** Answers a listener now or later. */
+  /** Responds to a listener now or later. */
   add(slot: OwnedSlot, request: SessionRequest, from: string, reply: Reply): void {
     const { sessionId, timeoutMs, extras } = request;
     const dueMs = this.#clock.nowMs() + timeoutMs * waitShare;
@@ -46,12 +46,12 @@ export class Listeners {
     addTo(this.#bySlot, slot, listener);
   }
 
-  /** To be called when the copy has new events of a session. */
+  /** Call it when the backup replica has new events of a session. */
   tell(sessionId: string): void {
     for (const listener of this.#bySession.get(sessionId) ?? []) this.#answer(listener);
   }
 
-  /** The listener has given up. */
+  /** The listener has cancelled. */
   remove({ sessionId, caller, number }: SessionRequest): void {
     for (const listener of this.#bySession.get(sessionId) ?? [])
       if (listener.request.caller === caller && listener.request.number === number) this.#delete(listener);
@@ -101,7 +101,7 @@ function deleteFrom<Key>(index: Map<Key, Set<Listener>>, key: Key, listener: Lis
   if (listeners?.delete(listener) === true && listeners.size === 0) index.delete(key);
 }
 
-/** Later events are not at the copy yet. If this node died now, others could get their numbers. */
+/** Later events are not on the backup replica yet. If this node died now, other events could get their numbers. */
 function shownUntil(session: Session | undefined): number {
   const current = session?.queue?.current;
   return current?.hasRun === true ? current.shownUntil : Infinity;

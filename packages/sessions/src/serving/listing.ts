@@ -20,7 +20,7 @@ export interface SessionPage {
   readonly next: ListCursor | null;
 }
 
-/** First byte of these questions. Requests to sessions begin with a smaller one. */
+/** First byte of these requests. Session calls start with a smaller one. */
 const listMark = 0x80;
 const findMark = 0x81;
 const pageBytes = 256 * 1024;
@@ -34,7 +34,7 @@ export const encodeFindRequest = (slot: number, sessionId: string): Uint8Array =
 
 export const isListing = (bytes: Uint8Array): boolean => (bytes[0] ?? 0) >= listMark;
 
-/** Answers either question. @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
+/** Responds to either request. @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
 export function answerListing(bytes: Uint8Array, slots: Pick<Slots, 'get'>): Uint8Array {
   const unpacker = new Unpacker(bytes);
   const mark = unpacker.u8();
@@ -53,7 +53,7 @@ export function answerListing(bytes: Uint8Array, slots: Pick<Slots, 'get'>): Uin
 
 /** @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
 export function decodeFound(bytes: Uint8Array): {
-  /** Whether the node that was asked serves the slot. */
+  /** Whether the queried node serves the slot. */
   readonly isOwner: boolean;
   readonly isFound: boolean;
   readonly epoch: number;

@@ -25,23 +25,23 @@ export class PendingRequest {
   readonly dueMs: number;
   /** When the handler was called. */
   startedMs: number | undefined;
-  /** The answer is in the session's memory. The caller gets it when the copy has it. */
+  /** The response is in the session's memory. The caller gets it once the backup replica has it. */
   hasRun = false;
-  /** The time of the request was up, or the slot has moved. */
+  /** The request has timed out, or the slot has moved. */
   isOver = false;
   /** The session ends when this request succeeds. */
   endsSession = false;
   /** What the handler has emitted. */
   events: NumberedEvent[] | null = null;
-  /** Listeners may know the events up to this one, until the copy has those of this request. */
+  /** Listeners may see the events up to this one, until the backup replica has those of this request. */
   shownUntil = Infinity;
   /** The requests that run inside this one, because it waits for them. */
   inner: InnerRequest[] | null = null;
   /** The result of the handler, while requests inside this one are still running. */
   result: Uint8Array | null = null;
   readonly #reply: Reply;
-  /** Replies to repetitions of this request; null until there is one, because most requests arrive once. */
-  #repliesToRepetitions: Reply[] | null = null;
+  /** Replies to retries of this request; null until there is one, because most requests arrive once. */
+  #retryReplies: Reply[] | null = null;
   #context: CallContext | null = null;
 
   constructor(request: SessionRequest, from: string, dueMs: number, reply: Reply) {
@@ -57,7 +57,7 @@ export class PendingRequest {
     return [...(extras?.callers ?? []), { sessionId, caller, number }];
   }
 
-  /** Creates the second argument of the handler. @param outermost the request that carries out what the handler wants. */
+  /** Creates the second argument of the handler. @param outermost the request that applies the handler's effects. */
   context(
     epoch: number,
     session: Emitter,
@@ -71,12 +71,12 @@ export class PendingRequest {
     return this.request.caller === caller && this.request.number === number;
   }
 
-  /** The same request has arrived again: every copy of it gets the answer, because the caller may wait for any of them. */
+  /** The same request has arrived again: every duplicate gets the response, because the caller may wait for any of them. */
   join(reply: Reply): void {
-    (this.#repliesToRepetitions ??= []).push(reply);
+    (this.#retryReplies ??= []).push(reply);
   }
 
-  /** The caller has given up. The result of the handler is still stored. */
+  /** The caller has cancelled. The handler's result is still stored. */
   giveUp(): void {
     this.#context?.abort();
   }
@@ -89,12 +89,11 @@ export class PendingRequest {
 
   end(kind: AnswerKind, epoch: number, body: Uint8Array = noBytes): void {
     this.#reply(kind, epoch, body);
-    if (this.#repliesToRepetitions !== null)
-      for (const reply of this.#repliesToRepetitions) reply(kind, epoch, body);
+    if (this.#retryReplies !== null) for (const reply of this.#retryReplies) reply(kind, epoch, body);
   }
 }
 
-/** A request that runs inside another one of its session. Its answer is stored together with that of the other. */
+/** A reentrant request, which runs inside another one of its session. Its response is stored together with that of the outer request. */
 export class InnerRequest extends PendingRequest {
   answer: (Pick<StoredAnswer, 'kind' | 'body'> & { readonly epoch: number }) | null = null;
 

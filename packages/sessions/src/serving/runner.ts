@@ -56,13 +56,16 @@ export interface RunnerOptions {
   readonly beginClose?: (() => () => void) | undefined;
   readonly running: RunningRequests;
   readonly limits: SessionLimits;
-  /** What all sessions of this node take. */
+  /** The resource usage of all sessions on this node. */
   readonly usage: Usage;
   readonly open: OpenSession;
   readonly afterTurn: (run: () => void) => void;
   /** Whether this node's lease is valid at this moment. */
   readonly isHeld: (nowMs: number) => boolean;
-  /** Sends a changed session to its copy. @returns false: no other lease can have one, so the caller can get the answer at once. */
+  /**
+   * Sends a changed session to its backup replica. @returns false: no other lease can hold one, so the caller can get the response
+   * immediately.
+   */
   readonly copy: (slot: OwnedSlot, session: Session) => boolean;
   /** Called when no request is running any more in a slot that delays new ones. */
   readonly onQuiet: (slot: OwnedSlot) => void;
@@ -70,10 +73,10 @@ export interface RunnerOptions {
   readonly onMigrated: () => void;
 }
 
-/** How long the requests of a circle of calls wait before one of them is refused. */
-const circleMs = 100;
+/** How long the requests in a call cycle wait before one of them is refused. */
+const cycleMs = 100;
 /** How many stalled sessions continue before other work runs. */
-const resumedAtOnce = 256;
+const resumeBatchSize = 256;
 const freeQueuesMax = 256;
 
 interface Running extends Due {
@@ -89,7 +92,7 @@ export class SessionRunner {
   readonly #listeners: Listeners;
   /** Sessions that wait until this node's lease is held again. */
   readonly #stalled = new Map<Session, OwnedSlot>();
-  /** Used again, because V8 has to note each new object that an old session points to. */
+  /** Reused, because V8 has to record each new object that an old session points to. */
   readonly #freeQueues: RequestQueue[] = [];
 
   constructor(options: RunnerOptions) {
@@ -116,7 +119,7 @@ export class SessionRunner {
       return reply(answerKinds.answered, epoch, noBytes);
     const session = known ?? this.#createSession(slot, request.sessionId, opener);
     if (session === null) return reply(answerKinds.refused, epoch, encodeFailure(full()));
-    // Whoever begins it anew is its opener.
+    // The caller that reopens it becomes its opener.
     if (hasEnded) {
       usage.grown(session, -session.weight);
       session.opener = opener;
@@ -133,7 +136,7 @@ export class SessionRunner {
       (hasEnded && !usage.hasRoomForSession(opener) ? full() : null);
     if (refusal !== null) return reply(answerKinds.refused, epoch, encodeFailure(refusal));
     const dueMs = nowMs + Math.min(request.timeoutMs, repeatMsMax);
-    const circle = circleOf(session, request);
+    const circle = cycleErrorOf(session, request);
     if (circle !== null && session.handler?.reentrant === true) {
       const outer = session.queue?.current as PendingRequest;
       return this.#runInside(slot, session, outer, new InnerRequest(request, from, dueMs, reply));
@@ -142,7 +145,7 @@ export class SessionRunner {
     if (circle !== null) this.#refuseLater(session, pending, epoch, circle);
     const isIdle = session.queue === null;
     const queue = (session.queue ??= this.#freeQueues.pop() ?? new RequestQueue());
-    // Most sessions are idle. Then the request need not go through the list of those that wait.
+    // Most sessions are idle. Then the request can bypass the queue.
     if (isIdle && !slot.isHolding && dueMs > nowMs && this.#options.isHeld(nowMs))
       return this.#run(slot, session, queue, pending, nowMs);
     queue.waiting.push(pending);
@@ -150,12 +153,12 @@ export class SessionRunner {
   }
 
   /**
-   * Refuses a request that waits for itself in a circle of calls. The running request of the session may have made its call without waiting for the
-   * answer. Then it ends soon, and this one can run.
+   * Refuses a request that waits for itself in a call cycle. The session's running request may have made its call without awaiting
+   * the response. Then it ends soon, and this one can run.
    */
   #refuseLater(session: Session, pending: PendingRequest, epoch: number, circle: ClusterError): void {
     const outer = session.queue?.current;
-    this.#options.clock.setTimer(circleMs, () => {
+    this.#options.clock.setTimer(cycleMs, () => {
       const { current = null, waiting = [] } = session.queue ?? {};
       const at = waiting.indexOf(pending);
       if (at < 0 || current !== outer || outer?.hasRun === true) return;
@@ -164,7 +167,7 @@ export class SessionRunner {
     });
   }
 
-  /** The caller has given up a request. If it is running, its handler may end early. If it is waiting, it never begins. */
+  /** The caller has cancelled a request. If it is running, its handler may end early. If it is queued, it never starts. */
   #cancelRequest({ stored, epoch }: OwnedSlot, request: SessionRequest, from: string, reply: Reply): void {
     if (request.extras?.asks === 'events') this.#listeners.remove(request);
     const queue = stored.sessions.get(request.sessionId)?.queue;
@@ -180,17 +183,20 @@ export class SessionRunner {
     reply(answerKinds.answered, epoch, noBytes);
   }
 
-  /** To be called when the copy has the present state of the session, or when no other lease can have it. The caller gets its answer. */
+  /**
+   * Call it when the backup replica has the session's current state, or when no other lease can have it. The caller gets its
+   * response.
+   */
   confirm(slot: OwnedSlot, session: Session): void {
     const pending = session.queue?.current;
     if (!pending?.hasRun) return;
     const { clock, isHeld } = this.#options;
-    // Without a valid lease, the node with the copy may own the slot by now.
+    // Without a valid lease, the node with the backup replica may own the slot by now.
     if (!isHeld(clock.nowMs())) return void this.#stalled.set(session, slot);
     this.#complete(slot, session, pending);
   }
 
-  /** To be called when another lease has the copy of a slot, or none. The states whose callers wait are sent there, too. */
+  /** Call it when a slot's backup replica has moved to another lease, or is gone. The states whose callers wait are sent there, too. */
   copyAgain(slot: OwnedSlot): void {
     if (slot.activeRequests === 0) return;
     for (const session of slot.stored.sessions.values())
@@ -198,11 +204,11 @@ export class SessionRunner {
         this.confirm(slot, session);
   }
 
-  /** To be called when this node's lease is held again. Continues the stalled sessions, a part at a time. */
+  /** Call it when this node's lease is held again. Resumes the stalled sessions in batches. */
   resumeStalled(): void {
     const { clock, isHeld } = this.#options;
     if (!isHeld(clock.nowMs())) return;
-    let left = resumedAtOnce;
+    let left = resumeBatchSize;
     for (const [session, slot] of this.#stalled) {
       if (left-- === 0) return this.#options.afterTurn(() => this.resumeStalled());
       this.#stalled.delete(session);
@@ -217,7 +223,10 @@ export class SessionRunner {
       if (session.queue !== null) this.#runNext(slot, session);
   }
 
-  /** To be called when this lease has lost a slot. Callers are sent to the next owner, which knows every answer that they have received. */
+  /**
+   * Call it when this lease has lost a slot. Callers are redirected to the next owner, which knows every response that they have
+   * received.
+   */
   release(slot: OwnedSlot, epoch: number): void {
     for (const session of slot.stored.sessions.values()) {
       const { queue } = session;
@@ -226,11 +235,11 @@ export class SessionRunner {
       if (queue !== null)
         for (const pending of [...(queue.current?.inner ?? []), queue.current, ...queue.waiting]) {
           pending?.abandon();
-          // The next owner has the answer to a request that has run, unless the state is lost.
+          // The next owner has the response to a request that has run, unless the state is lost.
           pending?.end(answerKinds.moved, epoch, pending.hasRun ? mayHaveRun : noBytes);
         }
       this.#closeHandler(session);
-      // No caller has ever had an answer from this session, so it can be removed.
+      // No caller has ever had a response from this session, so it can be removed.
       if (session.version === 0) this.#removeSession(slot, session);
     }
     this.#listeners.release(slot, epoch);
@@ -250,7 +259,7 @@ export class SessionRunner {
     return longestMs;
   }
 
-  /** Closes sessions that were idle for too long, and removes old answers. */
+  /** Closes sessions that were idle for too long, and evicts old responses. */
   sweep(slot: OwnedSlot, nowSeconds: number): void {
     const { limits, usage } = this.#options;
     for (const session of slot.stored.sessions.values()) {
@@ -326,8 +335,8 @@ export class SessionRunner {
   }
 
   /**
-   * Runs a request while another one of the session waits for it. What it changes is saved with the other one, and is undone if that one fails. Until
-   * then only this node has the answer.
+   * Runs a request while another one of the session waits for it. Its changes are saved with the outer request, and are undone if
+   * that one fails. Until then only this node has the response.
    */
   #runInside(slot: OwnedSlot, session: Session, outer: PendingRequest, inner: InnerRequest): void {
     (outer.inner ??= []).push(inner);
@@ -362,8 +371,8 @@ export class SessionRunner {
     const { slot, session, pending } = running;
     const nowMs = this.#options.clock.nowMs();
     this.#running.delete(running);
-    // It may have waited in a circle.
-    if (nowMs - (pending.startedMs ?? 0) > circleMs) this.#options.running.carryAll();
+    // It may have waited in a call cycle.
+    if (nowMs - (pending.startedMs ?? 0) > cycleMs) this.#options.running.carryAll();
     if (pending.isOver) return;
     if (answer === null && error !== null) this.#fail(slot, session, pending, error);
     else this.#finish(slot, session, pending, answer as Uint8Array, nowMs);
@@ -416,7 +425,10 @@ export class SessionRunner {
     this.#withAnswer(slot, session, pending, state, answerKinds.answered, answer, nowMs);
   }
 
-  /** Closes the session, which will be opened again as it was last saved. The failure is stored as the answer, so a repetition does not run. */
+  /**
+   * Closes the session, which will be reopened from its last saved state. The failure is cached as the response, so a retry does not
+   * run.
+   */
   #fail(slot: OwnedSlot, session: Session, pending: PendingRequest, error: unknown): void {
     this.#closeHandler(session);
     const failure = failureOf(session, error);
@@ -439,7 +451,7 @@ export class SessionRunner {
     this.#fail(slot, session, pending, timedOut(session));
   }
 
-  /** Stores the result of a request in the session's memory, and sends it to the copy. */
+  /** Stores the result of a request in the session's memory, and sends it to the backup replica. */
   #withAnswer(
     slot: OwnedSlot,
     session: Session,
@@ -483,7 +495,7 @@ export class SessionRunner {
     slot.activeRequests--;
     slot.hasAnswered = true;
     if (answer !== null) pending.end(answer.kind, slot.epoch, answer.body);
-    // The copy was silent for longer than answers are stored.
+    // The backup replica was silent for longer than responses are cached.
     else pending.end(answerKinds.failed, slot.epoch, encodeFailure(timedOut(session)));
     if (pending.events !== null) this.#listeners.tell(session.id);
     if (queue.waiting.length > 0) return this.#runNext(slot, session);
@@ -516,8 +528,8 @@ export class SessionRunner {
   }
 }
 
-/** The error of a request that the running request of its own session waits for. Null: it is no such request. */
-function circleOf({ id, queue }: Session, { extras }: SessionRequest): ClusterError | null {
+/** The error for a request that the running request of its own session waits for. Null: there is no such cycle. */
+function cycleErrorOf({ id, queue }: Session, { extras }: SessionRequest): ClusterError | null {
   const current = queue?.current;
   if (extras === undefined || !current || current.hasRun) return null;
   const begin = extras.callers.findIndex(

@@ -1,9 +1,10 @@
 /**
- * Tells the request whose handler makes a call, so that circles of calls are noticed.
+ * Identifies the request whose handler makes a call, so that call cycles are detected.
  *
- * For that, the request is carried through all that its handler waits for. Before Node 24, this slows every promise of the process, and calls of
- * sessions by a quarter. So a node stops it when its handlers have long called no session, and begins again for good at the first sign that they do. Only
- * a circle that begins at a session which is not reentrant can come before such a sign. It waits until its time is up, and a long wait is a sign, too.
+ * For that, the request is propagated in an async context through everything that its handler awaits. Before Node 24, this slows
+ * every promise in the process, and session calls by a quarter. So a node turns it off when its handlers have called no session for
+ * a long time, and turns it on permanently at the first sign that they do. Only a cycle that starts at a non-reentrant session can
+ * precede such a sign. It waits until it times out, and a long wait is a sign, too.
  */
 import type { MarkShared } from '@cluster/core';
 import type { AsyncContext } from '../async-context.ts';
@@ -17,12 +18,12 @@ const requestsWithoutCalls = 1000;
 export class RunningRequests {
   readonly #context: AsyncContext<PendingRequest> | undefined;
   readonly #markShared: MarkShared | undefined;
-  /** So many more requests are carried. */
+  /** How many more requests are propagated. */
   #left = requestsWithoutCalls;
-  /** The request whose handler has not returned yet, if it is not carried. */
+  /** The request whose handler has not returned yet, if it is not propagated. */
   #current: PendingRequest | undefined;
 
-  /** @param context absent: circles are not noticed. */
+  /** @param context absent: call cycles are not detected. */
   constructor(context: AsyncContext<PendingRequest> | undefined, markShared?: MarkShared) {
     this.#context = context;
     this.#markShared = markShared;
@@ -56,7 +57,7 @@ export class RunningRequests {
   /** The request that waits for a call that is made now. */
   caller(): PendingRequest | null {
     const request = this.#context?.getStore() ?? this.#current;
-    // What a handler has left behind, such as a timer, is not waited for.
+    // Work that a handler has left behind, such as a timer, is not awaited.
     if (request === undefined || request.hasRun || request.isOver) return null;
     this.carryAll();
     return request;

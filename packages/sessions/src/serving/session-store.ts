@@ -1,6 +1,6 @@
 /**
- * The sessions stored at a node: those that it serves, and its copies of sessions that other nodes serve. When the node becomes the owner of
- * a slot that it has copied, the sessions are here already.
+ * The sessions stored on a node: those that it serves, and its backup replicas of sessions that other nodes serve. When the node
+ * becomes the owner of a slot that it has backed up, the sessions are already here.
  */
 import type { Held } from '@cluster/leases';
 import { answerSeconds } from '../limits.ts';
@@ -14,9 +14,12 @@ import { SlotSessions } from './slot-sessions.ts';
 export interface CopyReceiver {
   readonly lease: string | null;
   readonly nowSeconds: number;
-  /** The slot's epoch as this node knows it from the records. */
+  /** The slot's epoch as this node knows it from the control store. */
   epochOf(slot: number): number;
-  /** Called before a copy with a newer epoch is stored. Another node owns the slot by now, so this node must stop serving it. */
+  /**
+   * Called before replicated state with a newer epoch is stored. Another node owns the slot by now, so this node must stop serving
+   * it.
+   */
   onNewerEpoch(slot: number, epoch: number): void;
 }
 
@@ -38,7 +41,10 @@ export class SessionStore {
     return (this.#slots[slot] ??= new SlotSessions());
   }
 
-  /** This node serves the slot from now on. The slot begins with the copies that are stored here, unless their state counts as lost. */
+  /**
+   * This node serves the slot from now on. The slot starts from the backup replicas that are stored here, unless their state counts
+   * as lost.
+   */
   own(slot: number, { value: { epoch, since }, revision }: Held<SlotRecord>): void {
     const stored = this.use(slot);
     stored.epoch = epoch;
@@ -46,14 +52,17 @@ export class SessionStore {
     this.#dropStateBefore(stored, since);
   }
 
-  /** Removes a slot that this node neither serves nor copies any more. */
+  /** Removes a slot that this node no longer serves or backs up. */
   drop(slot: number): void {
     for (const session of this.#slots[slot]?.sessions.values() ?? [])
       this.#usage.grown(session, -session.weight);
     this.#slots[slot] = undefined;
   }
 
-  /** Stores the copies in a message. @returns the answer to the message. @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
+  /**
+   * Stores the sessions in a replication message. @returns the response to the message. @throws ClusterError
+   * `MANAGER_MESSAGE_REFUSED`
+   */
   receive(bytes: Uint8Array, own: CopyReceiver): Uint8Array {
     const { lease, aheadSeconds, sessions } = decodeCopies(bytes, own.nowSeconds);
     if (lease !== own.lease) return encodeCopyAnswer(null);
@@ -70,7 +79,10 @@ export class SessionStore {
     for (let slot = 0; slot < this.#slots.length; slot++) this.drop(slot);
   }
 
-  /** Removes copies that their owner has removed. The times here are a fifth longer, so the owner removes them first. */
+  /**
+   * Removes backup replicas of sessions that their owner has removed. The timeouts here are a fifth longer, so the owner removes
+   * them first.
+   */
   sweep(slot: number, nowSeconds: number): void {
     const sessions = this.#slots[slot]?.sessions;
     if (sessions === undefined) return;
@@ -93,7 +105,7 @@ export class SessionStore {
     for (const lost of slot.dropStateBefore(since)) this.#usage.grown(lost, -lost.weight);
   }
 
-  /** Stores one copy. False: the copy comes from an earlier owner of the slot. */
+  /** Stores one replicated session. False: it comes from an earlier owner of the slot. */
   #take(copied: CopiedSession, aheadSeconds: number): boolean {
     const { slot: number, epoch, since, revision, id, opener, version, usedSeconds, memory } = copied;
     const slot = this.use(number);
@@ -103,7 +115,7 @@ export class SessionStore {
     slot.version = Math.max(slot.version, version);
     if (since > slot.since) this.#dropStateBefore(slot, since);
     const known = slot.sessions.get(id);
-    // Messages may overtake one another. A newer state is here already, so the owner may count this one as copied.
+    // Messages may be reordered. A newer state is already here, so the owner may count this one as replicated.
     if (known !== undefined && known.epoch === epoch && known.version > version) return true;
     const session = known ?? new Session(id, opener);
     const weighsTheSame = known?.opener === opener && known.memory.length === memory.length;

@@ -1,4 +1,4 @@
-/** A session as a node stores it, whether the node serves the session or has the copy. */
+/** A session as a node stores it, whether the node is its owner or its backup replica. */
 import type { ClusterError } from '@cluster/core';
 import { sessionsError } from '../errors.ts';
 import type { SessionHandler } from '../handler.ts';
@@ -13,7 +13,7 @@ export class Session {
   version = 0;
   /** The epoch of the slot at the last change. */
   epoch = 0;
-  /** State and answers, see `memory.ts`. */
+  /** State and cached responses, see `memory.ts`. */
   memory: Uint8Array = emptyMemory;
   /** When the last request ended, by this node's clock. `endedSeconds`: the session has ended. */
   usedSeconds = 0;
@@ -28,8 +28,8 @@ export class Session {
   }
 
   /**
-   * The session has ended, and only its last answers are kept, in case a request is repeated. The next request begins it anew. This is told by a
-   * time so long ago that nodes of older releases, too, remove the session.
+   * The session has ended, and only its last responses are kept, in case a request is retried. The next request starts a new
+   * session. This is encoded as a time so long ago that nodes of older releases also remove the session.
    */
   get isEnded(): boolean {
     return this.usedSeconds < endedSeconds / 2;
@@ -44,13 +44,16 @@ export class Session {
 /** The time of the last request of a session that has ended. Times are converted between the clocks of nodes, so it need not be exact. */
 export const endedSeconds = -(2 ** 30);
 
-/** The error of a client that uses a session of another client. Null: it may. @param client empty: a node, which may use every session. */
+/**
+ * The error for a client that uses another client's session. Null: it is allowed. @param client empty: a node, which may use every
+ * session.
+ */
 export const forbidden = ({ id, opener, isEnded }: Session, client: string): ClusterError | null =>
   client === '' || isEnded || opener === client
     ? null
     : sessionsError('MANAGER_SESSION_FORBIDDEN', `Session ${id} was not opened by ${client}.`);
 
-/** The client that sends a request. Empty: a node does. @param from `node/<id>` or `client/<id>`. */
+/** The client that sends a request. Empty if the sender is a node. @param from `node/<id>` or `client/<id>`. */
 export const clientOf = (from: string): string => (from.startsWith('client/') ? from : '');
 
 // Measured with Node.js 20: the object, its entry in the map, its id, and the overhead of the byte array.

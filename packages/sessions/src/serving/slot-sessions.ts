@@ -1,9 +1,9 @@
-/** The sessions of one slot as a node stores them, whether the node owns the slot or has the copy. */
+/** The sessions of one slot as a node stores them, whether the node is the slot's owner or its backup replica. */
 import type { Session } from './session.ts';
 
 export class SlotSessions {
   readonly sessions = new Map<string, Session>();
-  /** The highest epoch of any state here. Copies with a lower epoch are refused. */
+  /** The highest epoch of any state here. Replicated state with a lower epoch is refused. */
   epoch = 0;
   /** State from before this epoch counts as lost, and has been removed here. */
   since = 0;

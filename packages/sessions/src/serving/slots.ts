@@ -1,7 +1,8 @@
 /**
- * The slots that this node's lease owns. The records say which slots the lease takes over and hands over, and which leases get copies.
+ * The slots that this node's lease owns. The control store determines which slots the lease takes over and hands over, and which
+ * leases get backup replicas.
  *
- * The machine of each slot decides, and this class carries out its effects. Requests do not pass through the machine, see `runner.ts`.
+ * Each slot's state machine decides, and this class executes its effects. Requests do not pass through the machine, see `runner.ts`.
  */
 import {
   type Clock,
@@ -47,7 +48,7 @@ export interface SlotsOptions {
   readonly store: SessionStore;
   readonly table: SlotTable;
   readonly open: OpenSession;
-  /** Sends a message with copies to a node. */
+  /** Sends a replication message to a node. */
   readonly sendCopies: (nodeId: string, ...message: Parameters<BackupSenderOptions['send']>) => void;
   /** The known revision of a lease's record. Null: the lease has ended. */
   readonly revisionOf: (lease: string) => number | null;
@@ -58,17 +59,17 @@ export interface SlotsOptions {
 // New requests wait while a slot is handed over. So a handover is deferred while a request has been running for longer than `longRunMs`, but for
 // `deferMs` at most.
 const longRunMs = 100;
-const patienceMs = 250;
+const handoverWaitMs = 250;
 const deferMs = 10_000;
 const recheckMs = 50;
-/** After a failover, empty slots get their copies this much later, so that the commits for callers come first. */
+/** After a failover, empty slots get their backup replicas this much later, so that the commits for callers come first. */
 const emptyDeferMs = 500;
 /**
- * How long callers wait for a copy while another lease could have it, in multiples of the time after which a copy counts as silent. Then the owner
- * answers alone. The wait is short if sessions with earlier answers are stored only here, because they would be lost with this node in any case,
- * and their callers may have waited for a failover already.
+ * How long callers wait for a backup replica while another lease could hold it, in multiples of the time after which a backup counts
+ * as silent. Then the owner responds without one. The wait is short if sessions with earlier responses are stored only here, because
+ * they would be lost with this node in any case, and their callers may already have waited for a failover.
  */
-const copyPatience = { usual: 10, onlyHere: 2 };
+const backupWaitFactor = { usual: 10, onlyHere: 2 };
 /** For how long the requests of one message rely on one check of this node's lease. */
 const heldForMs = 1;
 
@@ -81,9 +82,9 @@ export class Slots {
   readonly #owned: (OwnedSlot | undefined)[] = [];
   readonly #senders = new Map<string, BackupSender<OwnedSlot>>();
   readonly #rechecks = new Map<number, TimerHandle>();
-  /** The slots whose callers wait for a copy. */
-  readonly #awaitingCopy: DueTimes<OwnedSlot>;
-  /** The leases that may have copies, this one included. */
+  /** The slots whose callers wait for a backup replica. */
+  readonly #awaitingBackup: DueTimes<OwnedSlot>;
+  /** The leases that may hold backup replicas, including this one. */
   #serving: readonly string[] = [];
   /** Above 0 while one message is being handled, see `together`. */
   #together = 0;
@@ -112,9 +113,9 @@ export class Slots {
       revisionOf,
       onDecided: (change, now, isRefused) => this.#changeDecided(change, now, isRefused),
     });
-    this.#awaitingCopy = new DueTimes(clock, (owned) => {
+    this.#awaitingBackup = new DueTimes(clock, (owned) => {
       owned.isAlone = true;
-      this.#answerAlone(owned);
+      this.#respondWithoutBackup(owned);
     });
     this.#runner = new SessionRunner({
       clock,
@@ -127,7 +128,7 @@ export class Slots {
       open,
       afterTurn,
       isHeld: (nowMs) => this.#isHeld(nowMs),
-      copy: (slot, session) => this.#copy(slot, session),
+      copy: (slot, session) => this.#replicate(slot, session),
       onQuiet: (slot) => this.#advance(slot),
       onMigrated: options.onMigrated,
     });
@@ -172,8 +173,9 @@ export class Slots {
   }
 
   /**
-   * Handles everything that has come in one message. To check whether this node's lease is valid takes nearly as long as to handle a request, so
-   * one check serves all requests of the next `heldForMs`. Later ones need another, for example after a handler that has computed for long.
+   * Handles everything that arrived in one message. Checking whether this node's lease is valid takes nearly as long as handling a
+   * request, so one check serves all requests of the next `heldForMs`. Later ones need another, for example after a long-running
+   * handler.
    */
   together(handle: () => void): void {
     this.beginTogether();
@@ -192,7 +194,7 @@ export class Slots {
     if (--this.#together === 0) this.#heldUntilMs = -Infinity;
   }
 
-  /** Sends now the copies for a node that would be sent at the end of the turn. */
+  /** Sends immediately the replication messages for a node that would be sent at the end of the event loop iteration. */
   flush(nodeId: string): void {
     for (const sender of this.#senders.values()) if (sender.nodeId === nodeId) sender.flush();
   }
@@ -214,7 +216,7 @@ export class Slots {
     }
     const track = owned?.copy;
     if (owned !== undefined) this.#applyRecord(owned, now);
-    // A copy with a newer epoch has arrived here, so the slot has another owner, and its newer record will follow.
+    // Replicated state with a newer epoch has arrived here, so the slot has another owner, and its newer record will follow.
     else if ((this.#options.store.get(slot)?.epoch ?? 0) > now.value.epoch) return;
     else this.#dispatch(slot, { type: 'OWNED' });
     // Dispatched before anything else happens to the slot. It tells a handover that its commit has happened already, or never will.
@@ -222,18 +224,18 @@ export class Slots {
     if (owned !== undefined && owned.copy !== track) this.#runner.copyAgain(owned);
   }
 
-  /** To be called when other leases may serve sessions than before. */
+  /** Call it when the set of leases that may serve sessions has changed. */
   setServing(leases: readonly string[]): void {
     this.#serving = leases;
     if (this.#isAnotherServing) return;
-    for (const owned of this.#owned) if (owned?.isAwaitingCopy === true) this.#answerAlone(owned);
+    for (const owned of this.#owned) if (owned?.isAwaitingCopy === true) this.#respondWithoutBackup(owned);
   }
 
   get serving(): readonly string[] {
     return this.#serving;
   }
 
-  /** Writes into the record from where a slot is called most, unless the slot is being changed. */
+  /** Writes the slot's home datacenter into its record, unless the slot is being changed. */
   setHome({ slot, record, revision, isChangingCopy }: OwnedSlot, home: string | undefined): void {
     if (record.next === null && !isChangingCopy)
       this.#writer.write({ slot, revision, record: { ...record, home }, needs: [] });
@@ -243,7 +245,10 @@ export class Slots {
     return this.#serving.some((lease) => lease !== this.#options.lease.id);
   }
 
-  /** To be called when a copy with a newer epoch arrives. This node stops serving the slot, and learns the new owner from the records later. */
+  /**
+   * Call it when replicated state with a newer epoch arrives. This node stops serving the slot, and learns the new owner from the
+   * control store later.
+   */
   supersede(slot: number, epoch: number): void {
     const owned = this.#owned[slot];
     if (owned !== undefined && epoch > owned.epoch) this.#dispatch(slot, { type: 'MOVED' });
@@ -266,11 +271,11 @@ export class Slots {
     for (const owned of this.#owned) if (owned !== undefined) this.#dispatch(owned.slot, { type: 'MOVED' });
     for (const sender of this.#senders.values()) sender.stop();
     this.#senders.clear();
-    // The records assign copies to a lease, too, so the copies of an ended lease are worthless.
+    // Backup replicas are assigned to a lease, too, so those of an ended lease are worthless.
     this.#options.store.clear();
   }
 
-  /** Removes old sessions and answers of one slot that is served or copied here. @returns the number of sessions checked. */
+  /** Removes old sessions and responses of one slot that is served or backed up here. @returns the number of sessions checked. */
   sweep(slot: number, nowSeconds: number): number {
     const { store } = this.#options;
     const count = store.get(slot)?.sessions.size ?? 0;
@@ -283,7 +288,7 @@ export class Slots {
     return count;
   }
 
-  /** Stops the senders to leases that get no copies of any slot any more. */
+  /** Stops the senders to leases that no longer back up any slot. */
   sweepSenders(): void {
     const named = new Set(
       this.#owned.flatMap((owned) => [owned?.copy?.lease, ...(owned?.next ?? []).map(({ lease }) => lease)]),
@@ -302,7 +307,7 @@ export class Slots {
     this.#runner.stop();
     for (const timer of this.#rechecks.values()) timer.cancel();
     this.#rechecks.clear();
-    this.#awaitingCopy.clear();
+    this.#awaitingBackup.clear();
   }
 
   #dispatch(slot: number, event: SlotEvent): void {
@@ -317,9 +322,9 @@ export class Slots {
       case 'release':
         return this.#release(owned);
       case 'copyToNext':
-        return this.#copyToNext(owned);
+        return this.#replicateToNext(owned);
       case 'stopCopying':
-        return this.#copyTo(owned, []);
+        return this.#replicateTo(owned, []);
       case 'holdRequests':
         owned.isHolding = true;
         return this.#advance(owned);
@@ -329,7 +334,7 @@ export class Slots {
       case 'commitHandover':
         return this.#commitHandover(owned);
       case 'commitAlone':
-        return this.#commitAlone(owned);
+        return this.#commitWithoutBackup(owned);
     }
   }
 
@@ -342,7 +347,7 @@ export class Slots {
     owned.nextSinceMs = this.#options.clock.nowMs();
     this.#owned[slot] = owned;
     for (const session of owned.stored.open()) usage.served(session, 1);
-    // The last owner has made sure that the copy has every state.
+    // The previous owner has made sure that the backup replica has every state.
     if (copy !== null) owned.copy = this.#senderTo(copy).follow(owned, false);
   }
 
@@ -350,16 +355,16 @@ export class Slots {
     const { slot } = owned;
     const { usage, table } = this.#options;
     this.#owned[slot] = undefined;
-    this.#awaitingCopy.delete(owned);
-    this.#copyTo(owned, []);
+    this.#awaitingBackup.delete(owned);
+    this.#replicateTo(owned, []);
     owned.copy?.drop();
     this.#runner.release(owned, table.epochOf(slot));
     for (const session of owned.stored.open()) usage.served(session, -1);
   }
 
   /**
-   * Removes the sessions of a slot that this lease neither serves nor copies. Copies from an owner that knows a newer record stay, because that
-   * record may assign the slot to this lease, and will arrive soon.
+   * Removes the sessions of a slot that this lease neither serves nor backs up. State from an owner that knows a newer record stays,
+   * because that record may assign the slot to this lease, and will arrive soon.
    */
   #dropUnlessNamed(slot: number): void {
     const { store, table, lease } = this.#options;
@@ -376,27 +381,27 @@ export class Slots {
     owned.setRecord(value, revision);
     owned.isChangingCopy = false;
     if (value.copy === (owned.copy?.lease ?? null)) return;
-    this.#awaitingCopy.delete(owned);
+    this.#awaitingBackup.delete(owned);
     if (value.copy !== null) owned.isAlone = false;
     owned.replacement = null;
     owned.copy?.drop();
-    // A lease that becomes the copy has already got every state as one of the leases in `next`.
+    // A lease that becomes the backup replica has already received every state as one of the leases in `next`.
     owned.copy = owned.next.find(({ lease }) => lease === value.copy) ?? null;
     owned.next = owned.next.filter((track) => track !== owned.copy);
     if (value.copy !== null) owned.copy ??= this.#senderTo(value.copy).follow(owned, true);
   }
 
-  #copyToNext(owned: OwnedSlot): void {
+  #replicateToNext(owned: OwnedSlot): void {
     const { next, copy } = owned.record;
     const wanted = new Set([next?.owner ?? null, next?.copy ?? null]);
-    // This lease has every state, and the present copy gets every state in any case.
+    // This lease has every state, and the current backup replica gets every state in any case.
     for (const lease of [null, this.#options.lease.id, copy]) wanted.delete(lease);
-    this.#copyTo(owned, [...wanted] as string[]);
+    this.#replicateTo(owned, [...wanted] as string[]);
     this.#advance(owned);
   }
 
-  /** Sends the slot to these leases, in addition to its copy. */
-  #copyTo(owned: OwnedSlot, leases: readonly string[]): void {
+  /** Replicates the slot to these leases, in addition to its backup replica. */
+  #replicateTo(owned: OwnedSlot, leases: readonly string[]): void {
     for (const track of owned.next) if (!leases.includes(track.lease)) track.drop();
     owned.next = leases.map(
       (lease) =>
@@ -411,19 +416,22 @@ export class Slots {
     const state = this.#core.state(slot);
     if (state === 'owned.holding' && owned.isQuiet) return this.#dispatch(slot, { type: 'QUIET' });
     if (state !== 'owned.copying' || !owned.isNearlyCopied) return;
-    // New requests need not wait for a lease that does not answer. Its next answer leads here again.
+    // New requests need not wait for an unresponsive lease. Its next response calls this again.
     if (owned.next.some((track) => track.isSilent && !track.isUpToDate)) return;
     const nowMs = this.#options.clock.nowMs();
     const { record, sessions, nextSinceMs } = owned;
     const isTakenOver = record.copy === null && record.epoch > record.since;
     if (isTakenOver && sessions.size === 0 && nowMs - nextSinceMs < emptyDeferMs) return this.#recheck(owned);
-    // Without a copy no caller gets an answer, so nobody is delayed by the handover.
+    // Without a backup replica no caller gets a response, so the handover delays no caller.
     if (owned.isAwaitingCopy)
-      return this.#dispatch(slot, { type: 'COPIED', patienceMs: Math.max(patienceMs, owned.dueMs - nowMs) });
+      return this.#dispatch(slot, {
+        type: 'COPIED',
+        patienceMs: Math.max(handoverWaitMs, owned.dueMs - nowMs),
+      });
     const mayDefer = nowMs - nextSinceMs < deferMs;
     if (mayDefer && owned.runningRequests > 0 && this.#runner.longestRunMs(owned) > longRunMs)
       return this.#recheck(owned);
-    this.#dispatch(slot, { type: 'COPIED', patienceMs: mayDefer ? patienceMs : deferMs * 6 });
+    this.#dispatch(slot, { type: 'COPIED', patienceMs: mayDefer ? handoverWaitMs : deferMs * 6 });
   }
 
   #recheck(owned: OwnedSlot): void {
@@ -450,14 +458,17 @@ export class Slots {
     this.#writer.write(owned.handover);
   }
 
-  #commitAlone(owned: OwnedSlot): void {
+  #commitWithoutBackup(owned: OwnedSlot): void {
     if (owned.isChangingCopy) return;
     owned.isChangingCopy = true;
     const { record, revision, slot } = owned;
     this.#writer.write({ slot, revision, record: { ...record, copy: null }, needs: [] });
   }
 
-  /** Assigns another lease as the copy if the lease that should have it is silent. The silent lease stays in the record until that copy is complete. */
+  /**
+   * Assigns the backup replica to another lease if the one that should hold it is silent. The silent lease stays in the record until
+   * the new replica is complete.
+   */
   #replaceSilent(owned: OwnedSlot): void {
     const { record, revision, slot } = owned;
     const { owner, copy } = record.next ?? record;
@@ -481,10 +492,10 @@ export class Slots {
   }
 
   /**
-   * The copy has answered before its replacement was complete, so it stays. Otherwise each short pause of a node would have its copies sent to other
-   * nodes, and that work could lead to the next pause.
+   * The backup replica has responded before its replacement was complete, so it stays. Otherwise each short pause of a node would
+   * move its replicas to other nodes, and that work could cause the next pause.
    */
-  #keepCopy(owned: OwnedSlot): void {
+  #keepBackup(owned: OwnedSlot): void {
     const { record, revision, slot, replacement } = owned;
     if (owned.isChangingCopy || this.#core.state(slot) === 'owned.handing') return;
     owned.replacement = null;
@@ -513,38 +524,41 @@ export class Slots {
     });
   }
 
-  /** Sends a changed session to the copy and to the leases in `next`. False: no other lease can have a copy, so callers need not wait. */
-  #copy(owned: OwnedSlot, session: Session): boolean {
+  /**
+   * Sends a changed session to the backup replica and to the leases in `next`. False: no other lease can hold a backup, so callers
+   * need not wait.
+   */
+  #replicate(owned: OwnedSlot, session: Session): boolean {
     for (const track of owned.next) track.send(session);
     if (owned.copy !== null) owned.copy.send(session);
     else if (owned.isAlone || !this.#isAnotherServing) return false;
-    else this.#awaitCopy(owned);
+    else this.#awaitBackup(owned);
     return true;
   }
 
-  #copied(track: CopyTrack<OwnedSlot>, session: Session, version: number): void {
+  #replicated(track: CopyTrack<OwnedSlot>, session: Session, version: number): void {
     const owned = track.source;
     if (track === owned.copy) {
-      if (owned.isAwaitingCopy) this.#awaitingCopy.delete(owned);
+      if (owned.isAwaitingCopy) this.#awaitingBackup.delete(owned);
       if (session.version === version) this.#runner.confirm(owned, session);
     }
     if (!owned.isWanted) return;
     this.#advance(owned);
-    if (track === owned.copy && owned.replacement !== null) this.#keepCopy(owned);
+    if (track === owned.copy && owned.replacement !== null) this.#keepBackup(owned);
   }
 
-  /** Callers wait for a copy from now on, for a limited time. */
-  #awaitCopy(owned: OwnedSlot): void {
+  /** Callers wait for a backup replica from now on, for a limited time. */
+  #awaitBackup(owned: OwnedSlot): void {
     if (owned.isAwaitingCopy) return;
     const { clock, limits } = this.#options;
     const isOnlyHere = owned.copy === null && owned.hasAnswered;
-    const { usual, onlyHere } = copyPatience;
+    const { usual, onlyHere } = backupWaitFactor;
     owned.dueMs = clock.nowMs() + limits.copySilenceMs * (isOnlyHere ? onlyHere : usual);
-    this.#awaitingCopy.add(owned);
+    this.#awaitingBackup.add(owned);
   }
 
-  /** Callers get their answers without a copy, because no other lease can have one, or because they have waited for too long. */
-  #answerAlone(owned: OwnedSlot): void {
+  /** Callers get their responses without a backup replica, because no other lease can hold one, or because they have waited too long. */
+  #respondWithoutBackup(owned: OwnedSlot): void {
     if (owned.copy === null) this.#runner.copyAgain(owned);
     else this.#dispatch(owned.slot, { type: 'COPY_SILENT' });
   }
@@ -562,23 +576,23 @@ export class Slots {
         silenceMs: limits.copySilenceMs,
         send: (bytes, isUrgent, done) =>
           sendCopies(nodeId, bytes, isUrgent, (outcome) => this.together(() => done(outcome))),
-        onCopied: (track, session, version) => this.#copied(track, session, version),
+        onCopied: (track, session, version) => this.#replicated(track, session, version),
         onScanned: (owned) => this.#advance(owned),
-        onSilent: () => this.#copyIsSilent(lease),
+        onSilent: () => this.#backupIsSilent(lease),
       });
       this.#senders.set(lease, sender);
     }
     return sender;
   }
 
-  /** A lease that has a copy, or should get one, does not answer while callers wait for it. */
-  #copyIsSilent(lease: string): void {
+  /** A lease that holds a backup replica, or should get one, does not respond while callers wait for it. */
+  #backupIsSilent(lease: string): void {
     for (const owned of this.#owned) {
       if (owned === undefined || owned.activeRequests === 0) continue;
       const isCopy = owned.copy?.lease === lease;
-      if (isCopy && (owned.isAlone || !this.#isAnotherServing)) this.#answerAlone(owned);
+      if (isCopy && (owned.isAlone || !this.#isAnotherServing)) this.#respondWithoutBackup(owned);
       else if (isCopy || owned.next.some((track) => track.lease === lease)) {
-        if (isCopy) this.#awaitCopy(owned);
+        if (isCopy) this.#awaitBackup(owned);
         this.#replaceSilent(owned);
       }
     }

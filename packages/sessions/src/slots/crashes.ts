@@ -1,6 +1,6 @@
 /**
- * Nodes that have crashed lately. The sessions of a node wait for its failover, so one that crashes again and again would make more and more
- * sessions wait. It gets no further ones for a while, and for longer after each crash.
+ * Crash-loop backoff. The sessions of a crashed node wait for its failover, so a node that crashes repeatedly would make more and
+ * more sessions wait. It gets no further ones for a while, and for longer after each crash.
  */
 import { failoverRecord, nodeOfLease, type RecordsView } from '@cluster/leases';
 
@@ -10,8 +10,8 @@ const growth = 4;
 
 /**
  * @param firstMs how long a node gets no slots after its first crash.
- * @param nowMs the time of day.
- * @returns for how much longer each node gets none. Nodes that may get slots are missing.
+ * @param nowMs the wall-clock time.
+ * @returns for how much longer each node gets none. Nodes that may get slots are omitted.
  */
 export function pausesAfterCrashes(
   records: Pick<RecordsView, 'all'>,

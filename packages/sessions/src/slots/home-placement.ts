@@ -17,7 +17,7 @@ export interface HomePolicy {
   readonly copyAt?: 'home' | 'elsewhere' | undefined;
 }
 
-/** The next moves. There are none while other moves are under way. */
+/** The next moves. There are none while other moves are in progress. */
 export function moveSlots(input: PlacementInput, policy: HomePolicy, movesMax: number): readonly Placement[] {
   const { slots, targets } = input;
   if (slots.some((held) => held !== undefined && held.value.next !== null)) return [];
@@ -45,7 +45,7 @@ export function moveSlots(input: PlacementInput, policy: HomePolicy, movesMax: n
   return moves;
 }
 
-/** Null: owner and copy are where they belong. */
+/** Null: owner and backup replica are where they belong. */
 function wanted(
   slot: number,
   { value: { owner, copy, home }, revision }: Held<SlotRecord>,
@@ -54,7 +54,8 @@ function wanted(
 ): SlotRecord['next'] {
   if (copy === null) return null;
   const placeOf = (lease: string): string => datacenterOf(nodeOfLease(lease));
-  // Owner and copy have the state already. Others take turns, so that one which the owner cannot reach is not chosen for ever.
+  // Owner and backup replica already have the state. Other leases are tried in rotation, so that one which the owner cannot reach is
+  // not chosen forever.
   const oneOf = (holders: readonly string[], fits: (lease: string) => boolean): string | undefined => {
     const others = targets.filter(fits);
     return holders.find(fits) ?? others[(slot + revision) % others.length];

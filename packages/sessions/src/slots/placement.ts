@@ -1,10 +1,10 @@
 /**
- * Assigns slots to leases: compares the records of the slots with the leases that can serve them, and returns the records to write. All functions
- * are pure.
+ * Assigns slots to leases: compares the slot records with the leases that can serve them, and returns the records to write. All
+ * functions are pure.
  *
- * When the lease of an owner has ended, the lease with the copy becomes the owner. If that lease has ended too, the state is lost, and another lease
- * begins with an empty slot. While the owner's lease stands, only the owner may give the slot away. Then the lease controller writes only `next`, the
- * assignment that it wants.
+ * When an owner's lease has ended, the lease with the backup replica becomes the owner. If that lease has ended too, the state is
+ * lost, and another lease starts with an empty slot. While the owner's lease is valid, only the owner may hand the slot over. Then
+ * the lease controller writes only `next`, the desired assignment.
  */
 import { type Held, recordLimits } from '@cluster/leases';
 import type { SlotRecord } from './slot-record.ts';
@@ -16,7 +16,7 @@ export interface PlacementInput {
   readonly able: readonly string[];
   /** The leases among them that may get further slots, in any order. */
   readonly targets: readonly string[];
-  /** Whether a lease has not ended. A lease that stands but is not in `able` has to give its slots away. */
+  /** Whether a lease has not ended. A valid lease that is not in `able` has to hand over its slots. */
   readonly stands: (lease: string) => boolean;
   /** The epoch of a slot that gets its first owner now. */
   readonly firstEpoch: number;
@@ -27,14 +27,14 @@ export interface Placement {
   /** The revision of the record that this one replaces. 0: there is none. */
   readonly revision: number;
   readonly record: SlotRecord;
-  /** The ended lease that owned the slot until now. Null: the present owner's lease stands, or there was no owner. */
+  /** The ended lease that owned the slot until now. Null: the current owner's lease is valid, or there was no owner. */
   readonly orphanOf: string | null;
   readonly isLost: boolean;
 }
 
 type Assignment = NonNullable<SlotRecord['next']>;
 
-/** How many slots each lease owns and copies once every wanted assignment has been carried out. */
+/** How many slots each lease owns and backs up once every desired assignment has been applied. */
 class Load {
   readonly owned: Map<string, number>;
   readonly copied: Map<string, number>;
@@ -77,8 +77,9 @@ class Load {
 }
 
 /**
- * The records to write so that every slot has an owner and, if there are two able leases, a copy. Slots of ended leases come first, because callers
- * wait for them. The result is empty if every slot is well assigned, or will be when its `next` has been carried out.
+ * The records to write so that every slot has an owner and, if there are two eligible leases, a backup replica. Slots of ended
+ * leases come first, because callers wait for them. The result is empty if every slot is well assigned, or will be once its `next`
+ * has been applied.
  */
 export function placeSlots(input: PlacementInput): readonly Placement[] {
   const { slots, able, stands } = input;
@@ -104,7 +105,7 @@ export function placeSlots(input: PlacementInput): readonly Placement[] {
     };
     if (!stands(owner)) {
       if (copy !== null && stands(copy)) {
-        // Callers wait until another lease has a copy, so the same commit assigns one.
+        // Callers wait until another lease has a backup replica, so the same commit assigns one.
         const record = { ...value, owner: copy, copy: null, epoch: epoch + 1 };
         return written({ ...record, next: assignmentFor(record) });
       }
@@ -121,12 +122,12 @@ export function placeSlots(input: PlacementInput): readonly Placement[] {
     return isSame(assignment, next) ? null : written({ ...value, next: assignment });
   }
 
-  /** The wanted assignment of a slot whose owner stands. Null: the slot can stay as it is. */
+  /** The desired assignment of a slot whose owner's lease is valid. Null: the slot can stay as it is. */
   function assignmentFor({ owner, copy }: SlotRecord): Assignment | null {
     const copyIsAble = copy !== null && isAble.has(copy);
     const nextOwner = isAble.has(owner) ? owner : load.least('owned');
     if (nextOwner === null) return null;
-    // The present copy has the state already. If it stays the copy, only the next owner needs the state.
+    // The current backup replica already has the state. If it stays the backup, only the next owner needs the state.
     const nextCopy = copyIsAble && copy !== nextOwner ? copy : load.least('copied', nextOwner);
     return nextOwner === owner && nextCopy === copy ? null : { owner: nextOwner, copy: nextCopy };
   }
@@ -145,7 +146,7 @@ export function fitInCommit(placements: readonly Placement[]): readonly Placemen
   return end < 0 ? placements : placements.slice(0, end);
 }
 
-/** Moves that make the numbers of slots of the targets more equal. There are none while other moves are under way. */
+/** Moves that even out the slot counts of the targets. There are none while other moves are in progress. */
 export function balanceSlots(input: PlacementInput, movesMax: number): readonly Placement[] {
   const { slots, targets } = input;
   if (targets.length < 2 || slots.some((held) => held !== undefined && held.value.next !== null)) return [];
@@ -179,7 +180,7 @@ export function balanceSlots(input: PlacementInput, movesMax: number): readonly 
     const [copyFrom, copyTo] = [load.most('copied'), load.least('copied')] as [string, string];
     const isMoved =
       (load.spread('owned') > spreadMax &&
-        // Prefers a slot that the new owner copies already. The two leases then swap their roles, and no state has to be sent.
+        // Prefers a slot that the new owner already backs up. The two leases then swap their roles, and no state has to be sent.
         (move(
           ({ owner, copy }) => owner === from && copy === to,
           ({ owner }) => ({ owner: to, copy: owner }),
@@ -201,7 +202,7 @@ export function balanceSlots(input: PlacementInput, movesMax: number): readonly 
 function begin({ firstEpoch }: PlacementInput, load: Load, slot: number): Placement | null {
   const owner = load.least('owned');
   if (owner === null) return null;
-  // The slot has no state yet, so the copy is complete from the beginning.
+  // The slot has no state yet, so the backup replica is complete from the start.
   const copy = load.least('copied', owner);
   const record = { owner, copy, next: null, epoch: firstEpoch, since: firstEpoch };
   return { slot, revision: 0, record, orphanOf: null, isLost: false };

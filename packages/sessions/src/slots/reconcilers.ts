@@ -1,4 +1,7 @@
-/** The lease controller's reconcilers for sessions: every slot gets an owner and a copy, and then the slots are distributed evenly. */
+/**
+ * The lease controller's reconcilers for sessions: every slot gets an owner and a backup replica, and then the slots are distributed
+ * evenly.
+ */
 import type { Clock, WallClock } from '@cluster/core';
 import {
   type Reconciler,
@@ -18,11 +21,14 @@ import { slotCount, slotRecord } from './slot-record.ts';
 /** Ports and settings of the slot reconcilers. */
 export interface SlotReconcilerOptions {
   readonly clock: Clock;
-  /** Tells how long ago a node has crashed. Absent: crashes do not matter. */
+  /** Measures how long ago a node crashed. Absent: crashes are ignored. */
   readonly wallClock?: WallClock;
   /** The minimum age of a lease before slots are moved to it, so that a node which comes and goes causes no moves. */
   readonly settleMs: number;
-  /** How long the first distribution of slots waits for more nodes at most. It begins earlier if no node has come for a third of this time. */
+  /**
+   * The maximum time that the initial slot assignment waits for more nodes. It starts earlier if no node has joined for a third of
+   * this time.
+   */
   readonly gatherMs: number;
   /** Default 1,024. Only small simulated clusters have another number. */
   readonly slotCount?: number;
@@ -64,16 +70,16 @@ class LeaseAges {
       this.#since.set(lease, sinceMs);
       const pauseMs = pauses.get(nodeOfLease(lease)) ?? 0;
       const leftMs = Math.max(sinceMs + settleMs - nowMs, pauseMs);
-      // The others do not wait for one that has a long pause.
+      // The other leases do not wait for one with a long backoff.
       againMs = Math.max(againMs, Math.min(leftMs, settleMs));
-      // Whoever restarts the nodes has seen that this one stays up. The slots of the next node can go to it, and need not move once more.
+      // The rolling restart has seen that this node stays up. The slots of the next node can go to it, and need not move again.
       return leftMs <= 0 || restart?.done.includes(nodeOfLease(lease)) === true;
     });
     const reliable = all.filter((lease) => !pauses.has(nodeOfLease(lease)));
     return { all, reliable, settled, againMs };
   }
 
-  /** For how much longer the first distribution of slots waits. */
+  /** For how much longer the initial slot assignment waits. */
   gatherMs(): number {
     const { gatherMs, clock } = this.#options;
     const since = [...this.#since.values()];
@@ -94,22 +100,22 @@ export function sessionReconcilers(options: SlotReconcilerOptions): readonly Rec
         const { all, reliable, settled, againMs } = leaseAges.serving(records);
         // When nodes are replaced, the new ones get the slots of the old ones. Else these would go to other old ones first, and move again.
         const useful = settled.length > 1 && !isAnyLeaving(records, all) ? settled : reliable;
-        // A copy needs a second node, even if that one has crashed.
+        // A backup replica needs a second node, even one that has crashed.
         const targets = useful.length > 1 ? useful : all;
         const input = inputOf(records, count, all, targets);
         if (all.length > 0 && input.slots.every((held) => held === undefined)) {
           const gatherMs = leaseAges.gatherMs();
           if (gatherMs > 0) return done({ ok: true, value: { left: endedIn(records), againMs: gatherMs } });
         }
-        commitInTurn(context, placeSlots(input), endedIn(records), againMs, done);
+        commitSequentially(context, placeSlots(input), endedIn(records), againMs, done);
       },
     },
     {
       step: 'load',
       reconcile: (context, done) => {
         const { settled, againMs } = leaseAges.serving(context.records);
-        // A node that is still to be restarted would have to give the slots away again. The end of the restart, or of the lease that carries it
-        // out, changes the records, and so leads to another pass.
+        // A node that is still to be restarted would have to hand the slots over again. The end of the restart, or of its
+        // coordinator's lease, changes the control store, and so triggers another pass.
         const by = restartUnderWay(context.records)?.by ?? null;
         if (context.records.stands(by)) return done({ ok: true, value: { left: new Set() } });
         const input = inputOf(context.records, count, settled, settled);
@@ -137,7 +143,7 @@ function inputOf(
   };
 }
 
-/** Whether a node that has not died gives its slots away. */
+/** Whether a live node is handing over its slots. */
 const isAnyLeaving = (records: RecordsView, serving: readonly string[]): boolean =>
   [...records.all(slotRecord).values()].some(
     ({ value: { owner } }) => !serving.includes(owner) && records.stands(owner),
@@ -152,7 +158,7 @@ function endedIn(records: RecordsView): ReadonlySet<string> {
   return new Set([...named].filter((lease) => !records.stands(lease)));
 }
 
-/** Whether callers wait for the placement, because the slot has no owner or no copy. */
+/** Whether callers wait for the placement, because the slot has no owner or no backup replica. */
 const isAwaited = ({ orphanOf, revision, record }: Placement): boolean =>
   orphanOf !== null || revision === 0 || record.copy === null;
 
@@ -160,7 +166,7 @@ const isAwaited = ({ orphanOf, revision, record }: Placement): boolean =>
  * Commits placements as long as callers wait for any of them. The others wait for the next pass. They are less urgent, and the records may have
  * changed by then.
  */
-function commitInTurn(
+function commitSequentially(
   context: ControllerContext,
   placements: readonly Placement[],
   left: ReadonlySet<string>,
@@ -170,7 +176,7 @@ function commitInTurn(
   const first = fitInCommit(placements);
   const others = placements.slice(first.length);
   commit(context, first, left, againMs, (outcome) => {
-    if (outcome.ok && others.some(isAwaited)) commitInTurn(context, others, left, againMs, done);
+    if (outcome.ok && others.some(isAwaited)) commitSequentially(context, others, left, againMs, done);
     else done(outcome);
   });
 }

@@ -1,4 +1,7 @@
-/** The leases that may own slots and get copies. The lease controller assigns slots to them, and owners answer alone only if there is no other. */
+/**
+ * The leases that may own slots and hold backup replicas. The lease controller assigns slots to them, and an owner responds without
+ * a backup only if there is no other.
+ */
 import { nodeLeaseRecord, type RecordsView, type RestartRecord, restartRecord } from '@cluster/leases';
 
 type Records = Pick<RecordsView, 'get' | 'all'>;

@@ -18,7 +18,7 @@ export const slotRecord = new RecordKind(
     copy: leaseId.nullable(),
     /** The desired owner and backup replica. Null if no migration is pending. */
     next: z.looseObject({ owner: leaseId, copy: leaseId.nullable() }).nullable(),
-    /** The epoch from which on no state of the slot was lost. */
+    /** The epoch since which no state of the slot was lost. */
     since: epoch,
     /** The datacenter from which the slot is called most. Absent: none stands out. Nodes of older releases keep it, and do not act on it. */
     home: z.string().optional(),

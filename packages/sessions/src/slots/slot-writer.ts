@@ -1,9 +1,9 @@
 /**
- * Commits changes of slots that this lease owns. Changes share commits, because after a failover, and when a node is drained, there are hundreds of
- * them: while one commit is under way, further changes are collected for the next.
+ * Commits changes to the slots that this lease owns. Changes are batched, because after a failover, and when a node is drained,
+ * there are hundreds of them: while one commit is in flight, further changes are collected for the next.
  *
- * The conditions of a commit are the record of each slot, this node's lease, and the leases that get a slot or a copy. After a refusal, each slot gets
- * its record as it is now. Revisions are never used again, so a refusal is final.
+ * The conditions of a commit are the record of each slot, this node's lease, and the leases that get a slot or a backup replica.
+ * After a refusal, each slot gets its current record. Revisions are never reused, so a refusal is final.
  */
 import type { Clock } from '@cluster/core';
 import {
@@ -38,13 +38,13 @@ export interface SlotWriterOptions {
 }
 
 const pauseMs = 100;
-/** How many commits may be under way. Those that are repeated, because they got no answer, do not count. */
+/** How many commits may be in flight. Those that are retried because they got no response do not count. */
 const commitsMax = 2;
 
 export class SlotWriter {
   readonly #options: SlotWriterOptions;
   #waiting: SlotChange[] = [];
-  #underWay = 0;
+  #inFlight = 0;
   #isStopped = false;
 
   constructor(options: SlotWriterOptions) {
@@ -61,7 +61,7 @@ export class SlotWriter {
   }
 
   #flush(): void {
-    while (this.#waiting.length > 0 && this.#underWay < commitsMax)
+    while (this.#waiting.length > 0 && this.#inFlight < commitsMax)
       this.#commit(this.#waiting.splice(0, countForCommit(this.#waiting)));
   }
 
@@ -71,12 +71,12 @@ export class SlotWriter {
     const commit = this.#commitOf(changes);
     // One of the leases has ended. Nothing was sent, so the present record is the outcome.
     if (commit === null) return this.#refuse(changes);
-    this.#underWay++;
+    this.#inFlight++;
     lease.commit(commit, (outcome) => {
-      this.#underWay--;
+      this.#inFlight--;
       if (this.#isStopped) return;
       if (this.#waiting.length > 0) this.#options.afterTurn(() => this.#flush());
-      // The commit may have happened, or may still happen. Only repeating the same commit tells for certain.
+      // The commit may have been applied, or may still be. Only retrying the same commit gives a definite outcome.
       if (!outcome.ok) return void clock.setTimer(pauseMs, () => this.#commit(changes));
       const { result, revision } = outcome.value;
       if (result !== 'committed') return this.#refuse(changes);

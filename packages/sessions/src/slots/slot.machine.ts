@@ -23,7 +23,7 @@ export type SlotEvent =
   | { readonly type: 'QUIET' }
   /** The handover was refused, and the record is as it was. */
   | { readonly type: 'REFUSED' }
-  /** Callers have waited for a silent copy for too long, or no other lease can have the copy. */
+  /** Callers have waited too long for a silent backup replica, or no other lease can hold one. */
   | { readonly type: 'COPY_SILENT' };
 
 /** Whether this node serves a slot of the sessions. */

@@ -13,7 +13,7 @@ export class SlotTable {
   /** How many slots there are. */
   readonly size: number;
   readonly #slots: (Held<SlotRecord> | undefined)[] = [];
-  /** The node of each slot's owner, and its epoch. Every call needs them, and the records are seldom in the processor's cache. */
+  /** The node of each slot's owner, and its epoch. Every call needs them, and the records are seldom in the CPU cache. */
   readonly #owners: string[] = [];
   readonly #epochs: number[] = [];
   readonly #listeners: SlotListener[] = [];

@@ -1,8 +1,8 @@
 /**
- * Requests to sessions, and their answers, as bytes.
+ * The wire format of session requests and responses.
  *
- * The process that makes a request, its caller, numbers it. The request keeps caller and number wherever it is sent and however often, so
- * the session runs it only once.
+ * The process that makes a request, its caller, numbers it. The request keeps caller and number wherever and however often it is
+ * sent, so the session runs it only once.
  */
 import { ClusterError, decodeJson, encodeJson, failureOf, failureSchema } from '@cluster/core';
 import { eventsCaller, repeatMsMax } from '../limits.ts';
@@ -22,7 +22,7 @@ export interface RequestExtras {
   readonly asks: 'answer' | 'end' | 'events';
   /** The requests whose handlers wait for this one, the outermost first. */
   readonly callers: readonly CallingRequest[];
-  /** Number of the last event that the caller has. Null: it wants those from now on. */
+  /** Number of the last event that the caller has. Null: it wants only new events. */
   readonly after: number | null;
 }
 
@@ -31,11 +31,11 @@ export interface SessionRequest {
   readonly sessionId: string;
   readonly caller: number;
   readonly number: number;
-  /** The caller has the answers to all its requests to this session below this number. */
+  /** The caller has the responses to all its requests to this session below this number. */
   readonly floor: number;
   /**
-   * The epoch of the caller's last answer from this session. Before the first answer: the epoch of the slot when the request was first sent.
-   * 0: the caller does not know the epoch yet.
+   * The epoch of the caller's last response from this session. Before the first response: the epoch of the slot when the request was
+   * first sent. 0: the caller does not know the epoch yet.
    */
   readonly epoch: number;
   /** The request was sent before, and may have arrived. */
@@ -52,19 +52,19 @@ export interface SessionRequest {
   readonly extras?: RequestExtras | undefined;
 }
 
-/** The outcome of a request. The number is the first byte of the answer. */
+/** The outcome of a request. The number is the first byte of the response. */
 export const answerKinds = {
   /** The request ran. The body is what the handler returned. */
   answered: 1,
   /** The request was begun and failed, and the session is as it was before. The body is the error. */
   failed: 2,
-  /** Another node serves the session. The request did not run, unless the body says so. The answer has the epoch of the slot. */
+  /** Another node serves the session. The request did not run, unless the body says so. The response has the epoch of the slot. */
   moved: 3,
   /** The state that the caller knew is lost. The request did not run, unless the body says that an earlier attempt may have run. */
   lost: 4,
   /** The request did not run. The body is the error that says why. */
   refused: 5,
-  /** The request did not run, because the caller has to know the epoch first. The answer has it. */
+  /** The request did not run, because the caller has to know the epoch first. The response has it. */
   epoch: 6,
 } as const;
 /** The outcome of a request to a session. */
@@ -85,7 +85,7 @@ export const sessionCodecHash = 'sessions-3';
 
 /** An empty body. */
 export const noBytes = new Uint8Array(0);
-/** Body of the answers `moved` and `lost` if the request may have run. If the state is lost, so is the proof. */
+/** Body of the responses `moved` and `lost` if the request may have run. If the state is lost, so is the proof. */
 export const mayHaveRun = new Uint8Array(1);
 
 const flags = { isRepeated: 1, isRouted: 2, hasActor: 4, isGivenUp: 8 } as const;
@@ -191,7 +191,7 @@ export function readSessionRequest(unpacker: Unpacker): SessionRequest {
   };
 }
 
-/** Writes an answer as the last part of a message. */
+/** Writes a response as the last part of a message. */
 export const writeSessionAnswer = (into: Packer, kind: AnswerKind, epoch: number, body: Uint8Array): Packer =>
   into.u8(kind).number(epoch).rest(body);
 

@@ -1,10 +1,11 @@
 /**
- * The events that a session has emitted, for its listeners. They are a part of its memory, so the copy gets them together with the state, and the
- * next owner has them. Each has the form of an answer to the caller `eventsCaller`, because nodes of older releases can store that. They are the
- * last entries, oldest first. Their `floor` is the number of the session's first event.
+ * The events that a session has emitted, for its listeners. They are part of its memory, so the backup replica gets them together
+ * with the state, and the next owner has them. Each is encoded as a response to the caller `eventsCaller`, because nodes of older
+ * releases can store that. They are the last entries, oldest first. Their `floor` is the number of the session's first event.
  *
- * Numbers rise by one. A session that begins anew begins with the time of day in milliseconds, which is higher than any number that it has used
- * before, as long as it emits fewer than a thousand events a second. So a listener that comes back never takes a new event for an old one.
+ * Numbers are consecutive. A new session starts at the wall-clock time in milliseconds, which is higher than any number that it has
+ * used before, as long as it emits fewer than a thousand events a second. So a listener that reconnects never mistakes a new event
+ * for an old one.
  */
 import { eventBytesMax, eventsCaller, eventsMax } from '../limits.ts';
 import { answerKinds } from './call-wire.ts';
@@ -73,8 +74,8 @@ export function withEvents(
 
 /**
  * Writes the events that a listener lacks.
- * @param after the last event that it has. Null: it wants only events from now on.
- * @param until later events are not at the copy yet, and might still be replaced by others.
+ * @param after the last event that it has. Null: it wants only new events.
+ * @param until later events are not on the backup replica yet, and might still be replaced by others.
  */
 export function encodeEventPage(memory: Uint8Array, after: number | null, until: number): Uint8Array {
   const known = eventsIn(memory).filter(({ number }) => number <= until);

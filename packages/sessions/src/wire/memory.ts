@@ -1,26 +1,27 @@
 /**
- * The memory of a session: the state that was saved last, and the answers of the last minute. A repeated request gets its stored answer instead of
- * running again.
+ * The memory of a session: its last saved state, and the responses of the last minute (the deduplication cache). A retried request
+ * gets its cached response instead of running again.
  *
- * The memory is one array of bytes. There are hundreds of thousands of sessions, most of them small, and each changes with every request. As
- * objects they would take three times the space, and garbage collection would take longer than the requests. The same bytes are sent to the copy.
+ * The memory is one byte array. There are hundreds of thousands of sessions, most of them small, and each changes with every
+ * request. As objects they would take three times the space, and garbage collection would take longer than the requests. The same
+ * bytes are sent to the backup replica.
  *
- * The form: 1 byte, whether there is state; its length (4) and bytes; then the answers, newest first. An answer: caller (8), number (8),
- * floor (8), the second at which it was given (4), kind (1), length (4), body. Events of the session follow, in the form of answers, see
- * `event-history.ts`.
+ * The layout: 1 byte, whether there is state; its length (4) and bytes; then the responses, newest first. A response: caller (8),
+ * number (8), floor (8), the second at which it was given (4), kind (1), length (4), body. The session's events follow, encoded as
+ * responses, see `event-history.ts`.
  */
 import { answersMax, callersMax, eventsCaller, memoryBytesMax } from '../limits.ts';
 import type { answerKinds } from './call-wire.ts';
 import { Packer, readNumber, readU32, refused, writeNumber, writeU32 } from './packing.ts';
 
-/** The answer to one request. Each caller numbers its requests across all sessions. */
+/** The response to one request. Each caller numbers its requests across all sessions. */
 export interface StoredAnswer {
   /** Random, one for each process that calls. */
   readonly caller: number;
   readonly number: number;
-  /** The caller has the answers to all its requests to this session below this number. */
+  /** The caller has the responses to all its requests to this session below this number. */
   readonly floor: number;
-  /** When the request was answered, by the clock of the node that stores the answer. */
+  /** When the request was answered, by the clock of the node that stores the response. */
   readonly atSeconds: number;
   /** `failed`: the handler failed, and the request has not changed the state. */
   readonly kind: typeof answerKinds.answered | typeof answerKinds.failed;
@@ -28,16 +29,16 @@ export interface StoredAnswer {
 }
 
 const headBytes = 5;
-/** Bytes of an answer without its body. */
+/** Bytes of a response without its body. */
 export const answerHeadBytes = 33;
 const packer = new Packer();
 
 /** The memory of a session that has not run any request. */
 export const emptyMemory = new Uint8Array(headBytes);
 
-/** Where the answers begin. */
+/** The offset of the first response. */
 export const firstAnswer = (memory: Uint8Array): number => headBytes + readU32(memory, 1);
-/** Where the answer after the one at `at` begins. */
+/** The offset of the response after the one at `at`. */
 export const nextAnswer = (memory: Uint8Array, at: number): number =>
   at + answerHeadBytes + readU32(memory, at + 29);
 
@@ -45,10 +46,10 @@ export const nextAnswer = (memory: Uint8Array, at: number): number =>
 export const stateIn = (memory: Uint8Array): Uint8Array | null =>
   memory[0] === 0 ? null : memory.subarray(headBytes, firstAnswer(memory));
 
-/** Whether there is any answer or event. */
+/** Whether there is any response or event. */
 export const hasAnswers = (memory: Uint8Array): boolean => firstAnswer(memory) < memory.length;
 
-/** Whether the entry among the answers is an event of the session. */
+/** Whether the entry among the responses is an event of the session. */
 export const isEvent = (memory: Uint8Array, at: number): boolean => readNumber(memory, at) === eventsCaller;
 
 /** The number of bytes of the saved state. */
@@ -68,14 +69,14 @@ export function answerIn(
   return null;
 }
 
-/** Whether the caller has confirmed that it has the answer to this request. Then this is a late repetition, whose answer nobody needs. */
+/** Whether the caller has acknowledged the response to this request. Then this is a late duplicate, whose response is not needed. */
 export function isAcknowledgedIn(memory: Uint8Array, caller: number, number: number): boolean {
   for (let at = firstAnswer(memory); at < memory.length; at = nextAnswer(memory, at))
     if (readNumber(memory, at + 16) > number && readNumber(memory, at) === caller) return true;
   return false;
 }
 
-/** Whether there is room for another answer to this caller. */
+/** Whether there is room for another response to this caller. */
 export function hasRoomFor(memory: Uint8Array, caller: number): boolean {
   const first = firstAnswer(memory);
   if (first === memory.length || nextAnswer(memory, first) === memory.length) return true;
@@ -88,7 +89,10 @@ export function hasRoomFor(memory: Uint8Array, caller: number): boolean {
   return callers.size <= callersMax && count < answersMax && memory.length < memoryBytesMax;
 }
 
-/** The memory with a new state and a new answer, in the same array if the length has not changed. Answers that the caller has are removed. */
+/**
+ * The memory with a new state and a new response, in the same array if the length has not changed. Responses that the caller has
+ * acknowledged are removed.
+ */
 export function withAnswer(memory: Uint8Array, state: Uint8Array | null, answer: StoredAnswer): Uint8Array {
   if (overwrite(memory, state, answer)) return memory;
   const { caller, number, floor, atSeconds, kind, body } = answer;
@@ -108,8 +112,8 @@ export function withAnswer(memory: Uint8Array, state: Uint8Array | null, answer:
 }
 
 /**
- * Writes a new state and answer over the present ones. False: the memory has not changed, because it has a different number of answers, other
- * lengths, or an answer that its caller may not have yet.
+ * Overwrites the current state and response in place. False: the memory has not changed, because it has a different number of
+ * responses, other lengths, or a response that its caller may not have yet.
  */
 function overwrite(
   memory: Uint8Array,
@@ -134,7 +138,7 @@ function overwrite(
 }
 
 /**
- * The memory without answers from before that second. If there are none, this is the same array.
+ * The memory without responses from before that second. If there are none, this is the same array.
  * @param withEvents events of that time are removed, too.
  */
 export function withoutAnswersBefore(memory: Uint8Array, seconds: number, withEvents = false): Uint8Array {

@@ -38,18 +38,18 @@ export function writeNumber(bytes: Uint8Array, at: number, value: number): void 
 export function readNumber(bytes: Uint8Array, at: number): number {
   const high = readU32(bytes, at);
   const low = readU32(bytes, at + 4);
-  // V8 would take the sum for a fraction, which needs an object of its own.
+  // V8 would treat the sum as a double, which needs its own heap object.
   return high === 0 ? low : high * two32 + low;
 }
 
 /**
- * Short ASCII texts that were read lately, two for each hash. Most messages name the same sessions and leases again. To create a string costs more
- * than to read the rest of a request, and a Map finds a string that it has as a key faster than an equal one.
+ * An intern cache of recently read short ASCII strings, two per hash. Most messages name the same sessions and leases again.
+ * Creating a string costs more than reading the rest of a request, and a Map finds an identical string key faster than an equal one.
  */
 const recentTexts: string[] = Array.from({ length: 4096 }, () => '');
 const recentLengthMax = 64;
 
-/** Null: the text has characters that are not ASCII. */
+/** Null: the string has non-ASCII characters. */
 function readAscii(bytes: Uint8Array, start: number, end: number): string | null {
   let hash = 0x811c9dc5;
   for (let at = start; at < end; at++) {
@@ -193,7 +193,7 @@ export class Packer {
   }
 }
 
-/** Reads messages. Every read checks the length, so wrong bytes of a peer always lead to the same kind of error. */
+/** Reads messages. Every read checks the length, so invalid bytes from a peer always cause the same kind of error. */
 export class Unpacker {
   readonly #bytes: Uint8Array;
   readonly #end: number;
