@@ -71,7 +71,7 @@ export interface CoordinationOptions {
 /** The newest control store format that this version can read. */
 export const formatVersion = 1;
 
-/** The records are read every so many heartbeats, even if nothing else needs them. */
+/** The control store is read once per this many heartbeats, even if nothing else needs it. */
 const heartbeatsPerRead = 8;
 
 /** Combines the control store, this node's lease and the lease controller. */
@@ -85,8 +85,8 @@ export class Coordination {
   readonly #options: CoordinationOptions;
   readonly #stopping = new AbortController();
   #timer: TimerHandle | null = null;
-  /** How many heartbeats were given to other nodes to pass on. They take turns. */
-  #passed = 0;
+  /** How many heartbeats were relayed through other nodes, which are chosen round-robin. */
+  #relayedHeartbeats = 0;
   #inUse = false;
   /** Another node has told this one that coordination is in use. */
   #woken = false;
@@ -112,12 +112,12 @@ export class Coordination {
       heartbeat: (to, lease, done) =>
         to === nodeId
           ? this.controller.heartbeat(lease, done)
-          : this.#ask(to, { type: 'beat', life: lease }, options.timings.ttlMs, done),
+          : this.#request(to, { type: 'beat', life: lease }, options.timings.ttlMs, done),
       passHeartbeat: (to, lease, done) => {
         const others = options.others().filter((node) => node !== to);
-        const next = others[++this.#passed % others.length];
+        const next = others[++this.#relayedHeartbeats % others.length];
         if (next !== undefined && to !== nodeId)
-          this.#ask(next, { type: 'pass', life: lease, to }, options.timings.ttlMs, done);
+          this.#request(next, { type: 'pass', life: lease, to }, options.timings.ttlMs, done);
       },
     });
     this.leases = new Leases({ ...shared, lease: this.lease });
@@ -173,7 +173,7 @@ export class Coordination {
             outcome.ok ? answer(outcome.value) : fail(outcome.error),
           );
         case 'pass':
-          return this.#ask(question.to, { type: 'beat', life: question.life }, timings.ttlMs, (outcome) =>
+          return this.#request(question.to, { type: 'beat', life: question.life }, timings.ttlMs, (outcome) =>
             outcome.ok ? answer(outcome.value) : fail(outcome.error),
           );
         case 'wake':
@@ -210,7 +210,7 @@ export class Coordination {
     this.controlStore.stop(() => undefined);
   }
 
-  /** The records have been replaced. Nothing that this node owned by the old ones counts, so it starts over with the new ones. */
+  /** The control store has been replaced. Everything that this node owned in the old one is void, so it starts over with the new one. */
   #forget(isExpected: boolean): void {
     this.#options.logger.log(
       isExpected ? 'info' : 'warn',
@@ -219,7 +219,7 @@ export class Coordination {
     this.controller.want(false);
     const { records } = this;
     const hadOthers = [...records.all(nodeLeaseRecord).keys()].some((node) => node !== this.#options.nodeId);
-    // A node that was alone until it joined can take part at once.
+    // A node that was alone until it joined can take part immediately.
     const wasAlone = isExpected && !hadOthers && (records.isKnown || !this.#inUse);
     this.lease.forget(wasAlone);
     this.records.restart();
@@ -230,13 +230,13 @@ export class Coordination {
     const { clock, others, timings } = this.#options;
     this.#inUse = true;
     let heartbeats = 0;
-    // A node that was told by another one tells nobody, because the other one tells all nodes.
+    // A node that was woken by another does not notify its peers, because that node notifies all of them.
     if (!this.#woken) for (const node of others()) this.#wake(node);
     const tick = (): void => {
       if (this.#stopping.signal.aborted) return;
       this.#timer = clock.setTimer(timings.heartbeatMs, tick);
       this.#updateElection();
-      // Only a read shows that the records have been replaced. A watch does not.
+      // Only a read shows that the control store has been replaced. A watch does not.
       if (++heartbeats % heartbeatsPerRead === 0) this.controlStore.read([], () => undefined);
     };
     tick();
@@ -249,10 +249,10 @@ export class Coordination {
 
   #versionOf(node: string, done: Done<number>): void {
     if (node === this.#options.nodeId) done({ ok: true, value: formatVersion });
-    else this.#ask(node, { type: 'version' }, this.#options.timings.callMs, done);
+    else this.#request(node, { type: 'version' }, this.#options.timings.callMs, done);
   }
 
-  #ask<T extends 'beat' | 'pass' | 'version'>(
+  #request<T extends 'beat' | 'pass' | 'version'>(
     to: string,
     question: Question & { readonly type: T },
     timeoutMs: number,
@@ -270,7 +270,10 @@ export class Coordination {
     });
   }
 
-  /** Makes this node the lease controller, or ends its term. There is a lease controller only while a lease stands or a failover is unfinished. */
+  /**
+   * Makes this node the lease controller, or ends its term. There is a lease controller only while a lease is active or a failover
+   * is unfinished.
+   */
   #updateElection(): void {
     if (this.#stopping.signal.aborted) return;
     const { records } = this;

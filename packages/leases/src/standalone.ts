@@ -53,7 +53,7 @@ export class StandaloneLeases extends Leases {
     };
     const lease: LeaseKeeper = new LeaseKeeper({
       ...shared,
-      // The keeper asks whoever leads the store. Here that is the process itself.
+      // The keeper sends heartbeats to the store's leader. Here that is the process itself.
       controlStore: {
         read: (spans, done) => controlStore.read(spans, done),
         commit: (commit, done) => controlStore.commit(commit, done),

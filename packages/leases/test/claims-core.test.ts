@@ -3,7 +3,7 @@ import { ClaimsCore, type ClaimsEffect, type ClaimsInput } from '../src/locks/cl
 
 type Event = ClaimsInput['type'];
 
-/** What the core wants done when these happen to one claim, and the state after that. */
+/** The core's effects when these events happen to one claim, and the resulting state. */
 function outcomeOf(events: readonly Event[]): { readonly done: readonly string[]; readonly state: string } {
   const core = new ClaimsCore();
   const done: string[] = [];

@@ -1,4 +1,4 @@
-/** Nodes with coordination as shipped, on one map of records and a clock that the test moves. */
+/** Nodes with the real coordination code, on one record map and a manual clock. */
 import { type Done, type Logger, silentLogger } from '@cluster/core';
 import { failure, ManualClock } from '@cluster/sim/testing';
 import type { Reconciler } from '../src/controller/reconciler.ts';
@@ -14,13 +14,13 @@ export class TestCluster {
   readonly timings = leaseTimings();
   readonly nodes = new Map<string, Coordination>();
   readonly news: FailoverNews[] = [];
-  /** Nodes that nobody reaches. */
+  /** Nodes that no other node can reach. */
   readonly cut = new Set<string>();
   /** Pairs of nodes that do not reach each other, as `a b`. */
   readonly broken = new Set<string>();
   /** Nodes that do not reach the control store. */
   readonly away = new Set<string>();
-  /** Of the clocks that tell the time of day. */
+  /** Offset of the wall clocks. */
   wallAheadMs = 0;
   leader = 'a';
   #ids = 0;
@@ -35,7 +35,7 @@ export class TestCluster {
     }: {
       reconcilers?: Reconciler[];
       logger?: Logger;
-      /** How long answers to its reads are on their way. What it watches comes at once. */
+      /** The latency of its read responses. Watch events arrive immediately. */
       readMs?: number;
       /** The same for its commits. */
       commitMs?: number;

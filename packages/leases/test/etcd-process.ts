@@ -1,4 +1,4 @@
-/** An etcd of Debian's on loopback, for tests. */
+/** Debian's etcd on loopback, for tests. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer } from 'node:net';
@@ -18,7 +18,7 @@ export interface EtcdCluster {
   stop(): Promise<void>;
 }
 
-/** Free ones: asked for together, so that no two are the same. */
+/** Free ports, requested together so that they are distinct. */
 async function freePorts(count: number): Promise<readonly number[]> {
   const servers = Array.from({ length: count }, () => createServer());
   const ports = await Promise.all(

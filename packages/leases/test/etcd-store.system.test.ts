@@ -65,7 +65,7 @@ async function etcd(): Promise<StoreHarness> {
   };
 }
 
-describe.skipIf(!hasEtcd && !isCi)('the records in etcd', () => {
+describe.skipIf(!hasEtcd && !isCi)('the control store in etcd', () => {
   storeConformance(etcd);
 });
 
@@ -94,7 +94,7 @@ async function storeOn(...gateways: RequestListener[]): Promise<EtcdStore & Asyn
   });
 }
 
-test('a server that says that it cannot answer is left for the next one', async () => {
+test('fails over to the next server when one reports that it is unavailable', async () => {
   await using store = await storeOn(
     (_, response) => {
       response.statusCode = 503;
@@ -106,7 +106,7 @@ test('a server that says that it cannot answer is left for the next one', async 
   await expect(commit(store)).resolves.toMatchObject({ committed: true });
 });
 
-test('a watch leaves a server that hangs, and tells what has changed', async () => {
+test('a watch fails over from a hung server, and reports what has changed', async () => {
   const created = { result: { header: { revision: '4' }, created: true } };
   const kv = { key: btoa('cluster/test/slot/1'), value: btoa('x'), mod_revision: '5' };
   const changed = { result: { header: { revision: '5' }, events: [{ kv }] } };
@@ -135,7 +135,7 @@ function storeWith(answer: (path: string) => EtcdAnswer): EtcdStore {
 }
 
 test.each(['etcdserver: mvcc: database space exceeded', 'etcdserver: too many requests'])(
-  '"%s" is no fault of the caller, who may ask again',
+  '"%s" is not the caller\'s error, and may be retried',
   async (message) => {
     const store = storeWith(() => ({ status: 429, body: { code: 8, message } }));
     await expect(commit(store)).rejects.toMatchObject({
@@ -146,7 +146,7 @@ test.each(['etcdserver: mvcc: database space exceeded', 'etcdserver: too many re
   },
 );
 
-test('records from a backup are refused, though etcd has a higher revision than before', async () => {
+test('a store restored from a backup is rejected, although etcd has a higher revision than before', async () => {
   let [revision, commits] = [100, 20];
   const guard = new RestoreGuard(
     storeWith(() => {
@@ -166,7 +166,7 @@ test('records from a backup are refused, though etcd has a higher revision than 
 });
 
 test.skipIf(!hasEtcd && !isCi)(
-  'processes that share an etcd and nothing else hold leases by name',
+  'processes that share only an etcd hold distributed locks',
   async () => {
     const cluster = await startEtcd(1);
     const open = (nodeId: string): StandaloneLeases => {
@@ -195,7 +195,7 @@ test.skipIf(!hasEtcd && !isCi)(
 );
 
 test.skipIf(!hasEtcd && !isCi)(
-  'an etcd with roles wants a password, and forgets its tokens',
+  'an etcd with roles requires a password, and forgets its tokens',
   async () => {
     const cluster = await startEtcd(1);
     const url = cluster.servers[0]?.url ?? '';
@@ -249,7 +249,7 @@ test.skipIf(!hasEtcd && !isCi)(
   60_000,
 );
 
-test('a server that cannot be reached is an error that says so, and nothing has happened', async () => {
+test('an unreachable server gives an error that says so, and nothing is applied', async () => {
   const http = etcdHttps({ endpoints: ['http://127.0.0.1:1'] });
   const store = new EtcdStore({ http, clock: systemClock, timings: leaseTimings(), clusterName: 'test' });
   await expect(commit(store)).rejects.toMatchObject({
@@ -259,7 +259,7 @@ test('a server that cannot be reached is an error that says so, and nothing has 
   store.stop(() => undefined);
 });
 
-test('a token that is older than a change of the roles is replaced', async () => {
+test('a token that predates a role change is replaced', async () => {
   let logins = 0;
   const http: EtcdHttp = {
     post: (path, _body, { Authorization: token }, _timeoutMs, done) => {
@@ -285,7 +285,7 @@ test('a token that is older than a change of the roles is replaced', async () =>
   expect(logins).toBe(2);
 });
 
-test('a refused password is told once, without the password', async () => {
+test('a rejected password is reported once, without the password', async () => {
   const told: string[] = [];
   const refused = { status: 400, body: { code: 3, message: 'authentication failed, invalid password' } };
   const http: EtcdHttp = {

@@ -1,4 +1,4 @@
-/** A lease without heartbeats: the test says when it lapses and when it ends. Its record is a real one, so conditions on it are real. */
+/** A lease without heartbeats: the test decides when it lapses and when it ends. Its record is real, so conditions on it are real. */
 import type { Clock, Done } from '@cluster/core';
 import type { NodeLease, NodeLeaseChange, LeaseNeed } from '../src/node-lease/node-lease.ts';
 import type { Cancellable, Commit, ControlStore, Put } from '../src/store/control-store.ts';
@@ -25,7 +25,7 @@ export class FakeLease implements NodeLease {
     return this.held;
   }
 
-  /** Begins the next lease at once; the last one has ended by that. */
+  /** Begins the next lease immediately, which ends the previous one. */
   take(need: LeaseNeed = {}): string {
     const id = `${this.#node}.life${String(++this.#count).padStart(4, '0')}`;
     const { sessions = false, participants = [] } = need;

@@ -11,7 +11,7 @@ afterEach(() => {
   for (const { stop } of clusters.splice(0)) stop();
 });
 
-/** Nodes whose first one is the lease controller, with leases by name at each. */
+/** Nodes with distributed locks. The first is the lease controller. */
 function nodesWithLeases(...names: string[]) {
   const cluster = new TestCluster();
   for (const name of names) cluster.add(name);
@@ -21,7 +21,7 @@ function nodesWithLeases(...names: string[]) {
     },
   });
   const at = (name: string): Leases => (cluster.nodes.get(name) as Coordination).leases;
-  /** What the call comes to within this time. Null: it still waits. */
+  /** The outcome of the call within this time. Null: it is still pending. */
   const within = async <T>(ms: number, call: Promise<T>): Promise<T | null> => {
     let result: { readonly value: T } | { readonly error: unknown } | null = null;
     call.then(
@@ -62,7 +62,7 @@ describe('many locks', () => {
     expect(read.mock.calls.filter(([spans]) => spans.includes('lease/hot/'))).toEqual([]);
   });
 
-  it('reach the control store a part at a time', async () => {
+  it('reach the control store in batches', async () => {
     const cluster = new TestCluster();
     const { leases } = cluster.add('a', { commitMs: 10, readMs: 10 });
     clusters.push({ stop: () => cluster.kill('a') });
@@ -75,7 +75,7 @@ describe('many locks', () => {
   });
 });
 
-describe('leases by name', () => {
+describe('distributed locks', () => {
   it('cause no work for the lease controller', async () => {
     const { cluster, at, held, within } = nodesWithLeases('a', 'b');
     let passes = 0;
@@ -93,7 +93,7 @@ describe('leases by name', () => {
     expect(passes).toBe(before);
   });
 
-  it('a name has one holder at a time, in the order in which callers asked, and a higher fence for each', async () => {
+  it('a lock has one holder at a time, in request order, each with a higher fencing token', async () => {
     const { at, held, within, claims } = nodesWithLeases('a', 'b', 'c');
     const first = await held(at('b').acquire('report'));
     const second = at('c').acquire('report');
@@ -117,7 +117,7 @@ describe('leases by name', () => {
     expect(claims()).toEqual([]);
   });
 
-  it('a name goes to the next caller when the node of its holder is gone, after the holder has stopped counting on it', async () => {
+  it("a lock passes to the next waiter when its holder's node is gone, after the holder has stopped relying on it", async () => {
     const { cluster, at, held, within } = nodesWithLeases('a', 'b', 'c');
     const lease = await held(at('b').acquire('report'));
     const next = at('c').acquire('report');
@@ -137,7 +137,7 @@ describe('leases by name', () => {
     expect(lease.isHeld()).toBe(false);
   });
 
-  it('a name leaves nothing behind at a node that is gone, though nobody asks for it again', async () => {
+  it('a lock of a node that is gone is cleaned up, even if it is never requested again', async () => {
     const { cluster, at, held, claims } = nodesWithLeases('a', 'b');
     await held(at('b').acquire('report'));
     await held(at('a').acquire('other'));
@@ -146,7 +146,7 @@ describe('leases by name', () => {
     expect(claims()).toEqual(['lease/other']);
   });
 
-  it('a name is lost by a process that was suspended, as soon as the process asks', async () => {
+  it('a suspended process loses its lock as soon as it checks it', async () => {
     const { cluster, at, held } = nodesWithLeases('a', 'b');
     const lease = await held(at('b').acquire('report'));
     cluster.wallAheadMs += 60_000;
@@ -154,7 +154,7 @@ describe('leases by name', () => {
     expect(lease.signal.aborted).toBe(true);
   });
 
-  it('says when the records did not answer, and not that others hold the name', async () => {
+  it('reports that the control store did not respond, not that the lock is held', async () => {
     const { cluster, at, within } = nodesWithLeases('a', 'b');
     cluster.cut.add('b');
     cluster.away.add('b');
@@ -164,7 +164,7 @@ describe('leases by name', () => {
     });
   });
 
-  it('a name is not waited for by a caller that has given up, and that leaves the line', async () => {
+  it('a caller that cancels stops waiting and leaves the queue', async () => {
     const { at, held, within, claims } = nodesWithLeases('a', 'b', 'c');
     const lease = await held(at('a').acquire('report'));
     const stop = new AbortController();
@@ -182,7 +182,7 @@ describe('leases by name', () => {
     expect((await held(next)).isHeld()).toBe(true);
   });
 
-  it('a name is refused to tryAcquire while somebody holds it, also within one process', async () => {
+  it('tryAcquire fails while the lock is held, also within one process', async () => {
     const { at, held, within, claims } = nodesWithLeases('a', 'b');
     const lease = await held(at('a').tryAcquire('report'));
     expect(await within(500, at('a').tryAcquire('report'))).toBeNull();
@@ -194,7 +194,7 @@ describe('leases by name', () => {
     expect(got?.filter((one) => one !== null)).toHaveLength(1);
   });
 
-  it('a name is any well-formed text of up to 128 characters', async () => {
+  it('a lock name is any well-formed string of up to 128 characters', async () => {
     const { at, held, within } = nodesWithLeases('a');
     const names = [
       'a/b',
@@ -217,7 +217,7 @@ describe('leases by name', () => {
       await expect(at('a').acquire(name)).rejects.toMatchObject({ code: 'MANAGER_ARGUMENT_INVALID' });
   });
 
-  it('a name is told to watchers, of which a slow one gets the latest holder', async () => {
+  it("watchers are notified of a lock's holder, and a slow one gets the latest", async () => {
     const { cluster, at, held, within } = nodesWithLeases('a', 'b', 'c');
     const watch = at('c').watch('report');
     expect((await within(500, watch.next()))?.value).toBeNull();
@@ -237,7 +237,7 @@ describe('leases by name', () => {
     cluster.clock.nowMs();
   });
 
-  it('a name costs nothing while nobody asks, however many are held, and hundreds of callers wait in order', async () => {
+  it('held locks cost nothing while idle, however many there are, and hundreds of callers wait in order', async () => {
     const { cluster, at, held, within } = nodesWithLeases('a', 'b');
     const order: number[] = [];
     const all = Array.from({ length: 300 }, async (_, at_) => {
@@ -255,7 +255,7 @@ describe('leases by name', () => {
     expect(cluster.store.records.revision).toBe(before);
   });
 
-  it('a name has no holder during an outage of the store, and a new one after it', async () => {
+  it('a lock has no holder during a store outage, and a new one after it', async () => {
     const { cluster, at, held, within } = nodesWithLeases('a', 'b');
     const lease = await held(at('b').acquire('report'));
     cluster.store.isUp = false;
@@ -267,7 +267,7 @@ describe('leases by name', () => {
     expect((await held(next, 5000)).fence).toBeGreaterThan(lease.fence);
   });
 
-  it('a name ends with a node that leaves in order, whose waiting callers are told', async () => {
+  it("a lock is released when its node leaves gracefully, and that node's waiters are notified", async () => {
     const { cluster, at, held, within } = nodesWithLeases('a', 'b');
     const lease = await held(at('b').acquire('report'));
     const next = at('a').acquire('report');
@@ -280,7 +280,7 @@ describe('leases by name', () => {
     await expect(within(100, waiting)).rejects.toMatchObject({ code: 'MANAGER_STOPPED' });
     expect(nodeLeaseRecord.key('b')).toBe('life/b');
   });
-  it('a name that was released while the store was away is free when the store is back', async () => {
+  it('a lock released while the store was down is free when the store is back', async () => {
     const { cluster, at, held, within } = nodesWithLeases('a', 'b');
     const lease = await held(at('b').acquire('report'));
     cluster.store.isUp = false;
@@ -297,7 +297,7 @@ describe('leases by name', () => {
     await released;
   });
 
-  it('a name that is held anew is not lost when its former lease is released once more', async () => {
+  it('a reacquired lock is not lost when its previous lease is released again', async () => {
     const { at, held, within } = nodesWithLeases('a');
     const former = await held(at('a').acquire('report'));
     await within(100, former.release());
@@ -307,7 +307,7 @@ describe('leases by name', () => {
     expect(await within(100, at('a').tryAcquire('report'))).toBeNull();
   });
 
-  it('a caller that gives up while the store is away is told at once, and blocks nobody later', async () => {
+  it('a caller that cancels while the store is down returns immediately, and blocks no later caller', async () => {
     const { cluster, at, held, within, claims } = nodesWithLeases('a', 'b');
     await held(at('b').acquire('other'));
     cluster.store.isUp = false;
@@ -322,7 +322,7 @@ describe('leases by name', () => {
     expect(claims()).toHaveLength(2);
   });
 
-  it('a caller whose node was cut off while it waited gets back in line by itself', async () => {
+  it('a waiter whose node was partitioned rejoins the queue automatically', async () => {
     const { cluster, at, held, within } = nodesWithLeases('a', 'b', 'c');
     const lease = await held(at('a').acquire('report'));
     const waiting = at('b').acquire('report');
@@ -342,7 +342,7 @@ describe('leases by name', () => {
   it.each([
     ['after its removal', 100],
     ['before its node has heard of the removal', 5],
-  ])('a claim that a repeated commit writes once more %s blocks nobody for long', async (_, afterMs) => {
+  ])('a claim that a retried commit writes again %s does not block others for long', async (_, afterMs) => {
     const { cluster, at, held, within } = nodesWithLeases('a');
     cluster.add('b', { commitMs: 10 });
     const lease = await held(at('b').acquire('report'));

@@ -21,8 +21,8 @@ async function cluster(...names: string[]): Promise<TestCluster> {
   return made;
 }
 
-describe('the lease of a node', () => {
-  test('a lease is taken by nobody who needs none, and nobody follows the records for it', async () => {
+describe('the node lease', () => {
+  test('a node that needs no lease takes none, and does not watch the control store', async () => {
     const made = new TestCluster();
     for (const name of ['a', 'b']) made.add(name);
     await made.clock.advance(60_000);
@@ -47,7 +47,7 @@ describe('the lease of a node', () => {
     expect(store.records.revision).toBe(revision);
   });
 
-  test('a lease ends 4.4 s after the last heartbeat, and its holder has stopped counting on it before', async () => {
+  test('a lease ends 4.4 s after the last heartbeat, and its holder stops relying on it earlier', async () => {
     const made = await cluster('a', 'b');
     const { clock, cut, nodes, store } = made;
     const lease = nodes.get('b')?.lease;
@@ -74,7 +74,7 @@ describe('the lease of a node', () => {
     expect(made.told()).toContain('b FailoverCompleted');
   });
 
-  test('a lease goes on while another node reaches both its holder and the lease controller', async () => {
+  test('a lease stays valid while another node reaches both its holder and the lease controller', async () => {
     const made = await cluster('a', 'b', 'c', 'd');
     const lease = made.nodes.get('b')?.lease;
     const changes: string[] = [];
@@ -87,7 +87,7 @@ describe('the lease of a node', () => {
     expect(changes.slice(0, 2)).toEqual(['lapsed', 'ended']);
   });
 
-  test('a lease does not count at a node that has stopped', async () => {
+  test('a lease is not valid at a stopped node', async () => {
     const made = await cluster('a', 'b');
     const lease = made.nodes.get('b')?.lease;
     expect(lease?.isHeld()).toBe(true);
@@ -95,7 +95,7 @@ describe('the lease of a node', () => {
     expect(lease?.isHeld()).toBe(false);
   });
 
-  test('a lease does not count after a suspend, until a heartbeat is confirmed', async () => {
+  test('a lease is not valid after a suspend, until a heartbeat is confirmed', async () => {
     const made = await cluster('a', 'b');
     const lease = made.nodes.get('b')?.lease;
     expect(lease?.isHeld()).toBe(true);
@@ -105,7 +105,7 @@ describe('the lease of a node', () => {
     expect(lease?.isHeld()).toBe(true);
   });
 
-  test('a lease survives an outage of the store: it lapses, and is the same afterwards', async () => {
+  test('a lease survives a store outage: it lapses, and is the same afterwards', async () => {
     const { clock, nodes, store } = await cluster('a', 'b');
     const ids = (): (string | null)[] => [...nodes.values()].map(({ lease }) => lease.id);
     const before = ids();
@@ -118,7 +118,7 @@ describe('the lease of a node', () => {
     expect(ids()).toEqual(before);
   });
 
-  test('a lease of a restarted node begins when the last one has ended, which an orderly end makes at once', async () => {
+  test("a restarted node's lease begins when the previous one has ended, which is immediate after a graceful stop", async () => {
     const made = await cluster('a', 'b');
     const { clock, nodes, cut } = made;
     made.kill('b');
@@ -142,7 +142,7 @@ describe('the lease of a node', () => {
     ).toEqual([false, true]);
   });
 
-  test('a lease says in its record what it is needed for', async () => {
+  test('a lease record lists what the lease is needed for', async () => {
     const { clock, nodes, store } = await cluster('a');
     const record = (): unknown =>
       nodeLeaseRecord.decode(store.records.get('life/a') ?? { key: '', value: '' });
@@ -154,7 +154,7 @@ describe('the lease of a node', () => {
     expect(record()).toMatchObject({ sessions: true, participants: [], ended: false });
   });
 
-  test('a lease says in its record what it is needed for, also when the store was away for long', async () => {
+  test('a lease record lists what the lease is needed for, also after a long store outage', async () => {
     const { clock, nodes, store } = await cluster('a');
     store.isUp = false;
     nodes.get('a')?.lease.need({ participants: ['billing'] });
@@ -166,7 +166,7 @@ describe('the lease of a node', () => {
     });
   });
 
-  test('a lease is not taken by a node that cannot read the records of newer ones', async () => {
+  test('a node that cannot read the record format of newer nodes takes no lease', async () => {
     const made = new TestCluster();
     made.store.records.commit(1, {
       if: [],
@@ -180,8 +180,8 @@ describe('the lease of a node', () => {
   });
 });
 
-describe('restored records', () => {
-  test('records that are older than what was seen of them begin anew once an operator has removed them all', async () => {
+describe('a restored control store', () => {
+  test('a store that is older than last seen starts over once an operator has removed all its records', async () => {
     const { clock, nodes, store } = await cluster('a', 'b');
     const ids = (): unknown[] => [...nodes.values()].map(({ lease }) => lease.id);
     const before = ids();
@@ -192,7 +192,7 @@ describe('restored records', () => {
     expect(ids().filter((id) => before.includes(id))).toEqual([]);
   });
 
-  test('records that are older than what was seen of them are refused while they are the same history, and followed when they are another', async () => {
+  test('a store that is older than last seen is rejected with the same history, and followed with a different one', async () => {
     const made = await cluster('a', 'b');
     const { clock, nodes, store } = made;
     const old = store.records.image();
@@ -225,7 +225,7 @@ test.each([
   ['at once where it was alone', ['a'], [0, 500]],
   ['when no other node can trust a lease of the old records any more', ['a', 'b'], [4400, 5000]],
 ])(
-  'a node that joins a cluster with other records takes a lease there %s',
+  'a node that joins a cluster with a different control store takes a lease there %s',
   async (_, names, [least, most]) => {
     const { clock, nodes, store } = await cluster(...names);
     const { controlStore, lease } = nodes.get('a') as Coordination;
@@ -241,7 +241,7 @@ test.each([
   },
 );
 
-test('an answer of the store that a node has left says nothing about the next one', () => {
+test("a response from a node's previous store does not affect its next store", () => {
   const stores = [new MemoryStore(), new MemoryStore()].map((store) => store.controlStore());
   const commit = { if: [], put: [{ key: 'slot/1', value: '{}' }], remove: [] };
   for (let i = 0; i < 5; i++) stores[0]?.commit(commit, () => undefined);
@@ -262,7 +262,7 @@ test('an answer of the store that a node has left says nothing about the next on
 });
 
 describe('the lease controller', () => {
-  test('a lease controller that was paused reads the heartbeats that have arrived meanwhile before it ends a lease', () => {
+  test('a paused lease controller reads pending heartbeats before it ends a lease', () => {
     const core = new LeaseControllerCore(leaseTimings());
     const ended: string[] = [];
     const handle = (atMs: number, ...inputs: Parameters<LeaseControllerCore['handle']>[0][]): void => {
@@ -285,7 +285,7 @@ describe('the lease controller', () => {
     expect(ended).toEqual([c]);
   });
 
-  test('a lease controller is followed by the next, which ends nobody who has just sent it nothing', async () => {
+  test('a new lease controller does not end the leases of nodes that have not yet sent it a heartbeat', async () => {
     const made = await cluster('a', 'b', 'c');
     const { clock, nodes } = made;
     const ids = [...nodes.values()].map(({ lease }) => lease.id);
@@ -297,7 +297,7 @@ describe('the lease controller', () => {
     expect(made.news).toEqual([]);
   });
 
-  test('a lease controller that dies has its lease ended by the next, once', async () => {
+  test('a crashed lease controller has its lease ended once by its successor', async () => {
     const made = await cluster('b', 'a', 'c');
     made.kill('a');
     made.leader = 'b';
@@ -330,7 +330,7 @@ describe('the lease controller', () => {
     expect(store.records.read([failoverRecord.prefix]).entries).toHaveLength(101);
   });
 
-  test('a lease controller raises the format once every member of the log can read it', async () => {
+  test('a lease controller raises the format once every Raft group member can read it', async () => {
     const made = await cluster('a', 'b');
     await made.clock.advance(6000);
     const format = formatRecord.decode(made.store.records.get('format') ?? { key: '', value: '' });
@@ -338,7 +338,7 @@ describe('the lease controller', () => {
   });
 });
 
-test('a node that has stopped asks nobody any more, whatever reaches it', async () => {
+test('a stopped node sends no more requests, whatever it receives', async () => {
   const { clock, nodes, store } = await cluster('a', 'b');
   const b = nodes.get('b');
   const ends: string[] = [];
@@ -357,7 +357,7 @@ test('a node that has stopped asks nobody any more, whatever reaches it', async 
   expect(b?.records.revision).toBe(revision);
 });
 
-test('a lease controller that has stopped refuses a heartbeat at once, instead of leaving it unanswered', async () => {
+test('a stopped lease controller rejects a heartbeat immediately, instead of leaving it unanswered', async () => {
   const { nodes } = await cluster('a');
   const { controller, lease } = nodes.get('a') as Coordination;
   const answers: Outcome<boolean>[] = [];
@@ -366,7 +366,7 @@ test('a lease controller that has stopped refuses a heartbeat at once, instead o
   expect(answers).toEqual([{ ok: true, value: false }]);
 });
 
-test('a lease controller that stops while it looks at the records does not look again', async () => {
+test('a lease controller that stops during a pass over the records starts no further pass', async () => {
   const made = new TestCluster();
   const scans: Done<PassReport>[] = [];
   const reconciler: Reconciler = { step: 'load', reconcile: (_context, done) => void scans.push(done) };

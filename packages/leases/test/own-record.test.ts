@@ -26,8 +26,8 @@ function setUp() {
   return { store, clock, lease, commit, results, kinds };
 }
 
-describe('commits of an owner', () => {
-  test('a commit by one who owns a lease is taken while the lease stands, and refused for the conditions of the caller', () => {
+describe('commits of a lease holder', () => {
+  test("a commit is accepted while the lease is valid, and rejected if the caller's conditions fail", () => {
     const { lease, commit, kinds } = setUp();
     lease.take();
     commit(write('slot/1', [{ key: 'slot/1', revision: 0 }]));
@@ -35,7 +35,7 @@ describe('commits of an owner', () => {
     expect(kinds()).toEqual(['committed', 'refused']);
   });
 
-  test('a commit by one who owns a lease writes nothing once the lease has ended, though nobody has told its holder', () => {
+  test('a commit writes nothing once the lease has ended, even if its holder has not been notified', () => {
     const { store, lease, commit, kinds } = setUp();
     lease.take();
     lease.end({ noticed: false });
@@ -44,7 +44,7 @@ describe('commits of an owner', () => {
     expect(store.records.get('slot/1')).toBeUndefined();
   });
 
-  test('a commit by one who owns a lease goes on when the lease was only rewritten, and what rests on the older revision is refused', () => {
+  test('a commit proceeds if the lease was only rewritten, and one conditional on the older revision is rejected', () => {
     const { store, lease, commit, kinds } = setUp();
     lease.take();
     const before = store.records.get('life/a')?.revision ?? 0;
@@ -55,7 +55,7 @@ describe('commits of an owner', () => {
     expect(store.records.commit(99, write('slot/4', [{ key: 'life/a', revision: before }]))).toBe('refused');
   });
 
-  test('a commit by one who owns a lease is repeated while the store does not answer, up to its time', async () => {
+  test('a commit is retried while the store does not respond, until its timeout', async () => {
     const { store, clock, lease, commit, kinds } = setUp();
     lease.take();
     store.isUp = false;
@@ -69,7 +69,7 @@ describe('commits of an owner', () => {
   });
 });
 
-test('a commit that is repeated after its owner has ended the lease himself writes nothing', async () => {
+test('a commit that is retried after the holder has ended its own lease writes nothing', async () => {
   const { store, clock, lease, commit, kinds } = setUp();
   lease.take();
   store.isUp = false;
@@ -83,7 +83,7 @@ test('a commit that is repeated after its owner has ended the lease himself writ
 });
 
 describe('the view', () => {
-  test('the view of the records follows every change, over a reset and an outage', async () => {
+  test('the control store view follows every change, across a reset and an outage', async () => {
     const { store, clock, lease } = setUp();
     const unreadable: string[] = [];
     const onUnreadable = ({ message }: Error): void => void unreadable.push(message);
@@ -115,7 +115,7 @@ describe('the view', () => {
     expect(view.get(nodeLeaseRecord, 'a')?.value.id).toBe(second);
   });
 
-  test('the view of the records ends when its holder stops, and leaves no timer behind', () => {
+  test('the control store view ends when its holder stops, and leaves no timer behind', () => {
     const store = new MemoryStore();
     const clock = new CountingClock();
     const entry = { key: 'life/a', value: '1', revision: 1 };

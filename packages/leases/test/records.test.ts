@@ -11,7 +11,7 @@ const keysOf = (news: News | null): readonly string[] =>
   news?.type === 'changes' ? news.changes.map(({ key }) => key) : [String(news?.type)];
 
 describe('records', () => {
-  test('the map of records writes all of a commit or nothing', () => {
+  test('the record map applies a commit atomically', () => {
     const records = new Records();
     expect(records.commit(1, put({ 'slot/1': 'a', 'slot/2': 'b' }, { 'slot/1': 0 }))).toBe('committed');
     expect(records.commit(2, put({ 'slot/3': 'c' }, { 'slot/1': 1, 'slot/2': 0 }))).toBe('refused');
@@ -24,7 +24,7 @@ describe('records', () => {
     });
   });
 
-  test('a prefix takes its own kind only, and a key only itself', () => {
+  test('a prefix matches only its own kind of record, and a key only itself', () => {
     const records = new Records();
     records.commit(1, put({ 'slot/1': 'a', 'slot/12': 'b', slots: 'c', 'tx/1': 'd' }));
     const keys = (...spans: string[]): readonly string[] => records.read(spans).entries.map(({ key }) => key);
@@ -32,7 +32,7 @@ describe('records', () => {
     expect(keys('slot/1', 'slots', 'slot/1')).toEqual(['slot/1', 'slots']);
   });
 
-  test('the map of records tells what changed since a revision, whole commits at a time and without transactions', () => {
+  test('the record map returns the changes since a revision, in complete commits and without transaction records', () => {
     const records = new Records();
     records.commit(1, put({ 'slot/1': 'a', 'slot/2': 'a' }));
     records.commit(2, put({ 'tx/1': 'x' }));
@@ -46,7 +46,7 @@ describe('records', () => {
     expect(records.since(3)).toBeNull();
   });
 
-  test('who asks for changes that are forgotten has to read again, and nobody gets half a commit', () => {
+  test('a request for compacted changes requires a re-read, and never returns a partial commit', () => {
     const records = new Records(8);
     for (let revision = 1; revision <= 20; revision++)
       records.commit(revision, put({ 'slot/1': 'a', 'slot/2': 'a', 'slot/3': 'a' }));
@@ -57,7 +57,7 @@ describe('records', () => {
     expect(answers.at(-1)).toMatchObject({ type: 'changes', revision: 20 });
   });
 
-  test('an image carries everything; who watched from before it reads again', () => {
+  test('a snapshot carries everything; a watcher from before it has to re-read', () => {
     const records = new Records();
     records.commit(1, put({ 'slot/1': 'a', 'tx/1': 'x' }));
     records.commit(2, put({ 'slot/1': 'b' }));
@@ -69,7 +69,7 @@ describe('records', () => {
     expect(copy.since(2)).toBeNull();
   });
 
-  test('at its bound it takes what makes it smaller, and nothing else', () => {
+  test('at its size limit, the map accepts only commits that shrink it', () => {
     const records = new Records();
     const large = 'x'.repeat(64 * 1024 - 16);
     let revision = 0;

@@ -25,7 +25,7 @@ function open(nodeId: string): StandaloneLeases {
   return leases;
 }
 
-/** What the call comes to, and after which time. */
+/** The outcome of the call, and how long it took. */
 async function ended<T>(call: Promise<T>): Promise<{ readonly value: T; readonly tookMs: number }> {
   const beganMs = clock.nowMs();
   const values: T[] = [];
@@ -35,7 +35,7 @@ async function ended<T>(call: Promise<T>): Promise<{ readonly value: T; readonly
   return { value: values[0] as T, tookMs: clock.nowMs() - beganMs };
 }
 
-it('a process keeps its name by rewriting its lease, and others wait', async () => {
+it('a process keeps its lock by rewriting its lease, and others wait', async () => {
   const { value: lease } = await ended(open('one').acquire('report'));
   const next = open('two').acquire('report');
   await clock.advance(60_000);
@@ -44,7 +44,7 @@ it('a process keeps its name by rewriting its lease, and others wait', async () 
   expect((await ended(next)).value.fence).toBeGreaterThan(lease.fence);
 });
 
-it('a name goes to the next process between 4 and 6 s after its holder has died', async () => {
+it('a lock passes to the next process between 4 and 6 s after its holder has died', async () => {
   const one = open('one');
   await ended(one.acquire('report'));
   const next = open('two').acquire('report');
@@ -55,7 +55,7 @@ it('a name goes to the next process between 4 and 6 s after its holder has died'
   expect(tookMs).toBeLessThan(6000);
 });
 
-it('a process that was restarted at once gets its name when the lease of the former one has ended', async () => {
+it("a process that is restarted immediately gets its lock when its predecessor's lease has ended", async () => {
   const former = open('one');
   const { value: lease } = await ended(former.acquire('report'));
   former.stop();

@@ -1,4 +1,4 @@
-/** What every store of the records does. Both run it: the cluster's own Raft group in virtual time, and a real etcd. */
+/** Conformance tests for every control store. Both run them: the cluster's own Raft group in virtual time, and a real etcd. */
 import type { Done } from '@cluster/core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Commit, CommitResult, ControlStore, News, Snapshot } from '../src/store/control-store.ts';
@@ -10,9 +10,9 @@ export interface StoreHarness {
   settle<T>(start: (done: Done<T>) => void): Promise<T>;
   /** Lets time pass until it holds. */
   until(holds: () => boolean): Promise<void>;
-  /** The server that the second node is connected to dies without a word, and comes back later. */
+  /** The server that the second node is connected to dies silently, and comes back later. */
   killServer(): Promise<void>;
-  /** The store forgets its oldest changes. */
+  /** The store compacts its oldest changes. */
   forget(): Promise<void>;
   stop(): Promise<void>;
 }
@@ -38,7 +38,7 @@ export function storeConformance(start: () => Promise<StoreHarness>): void {
     Object.fromEntries(entries.map(({ key, value }) => [key, value]));
 
   describe('commits', () => {
-    test('a commit writes all of it or nothing', async () => {
+    test('a commit is atomic', async () => {
       const first = await commit(put({ 'slot/1': 'a', 'slot/2': 'b' }, [{ key: 'slot/1', revision: 0 }]));
       expect(first.committed).toBe(true);
       const second = await commit(
@@ -51,7 +51,7 @@ export function storeConformance(start: () => Promise<StoreHarness>): void {
       expect(valuesOf(await read(['slot/'], 1))).toEqual({ 'slot/1': 'a', 'slot/2': 'b' });
     });
 
-    test('a commit is refused for good once what it rests on has changed', async () => {
+    test('a commit is rejected permanently once a record in its conditions has changed', async () => {
       const { entries } = await read(['slot/1']);
       const rests = entries.map(({ key, revision }) => ({ key, revision }));
       expect(await commit(put({ 'slot/1': 'b' }, rests), 1)).toMatchObject({ committed: true });
@@ -61,13 +61,13 @@ export function storeConformance(start: () => Promise<StoreHarness>): void {
       expect(await commit(put({ 'slot/1': 'late' }, rests))).toMatchObject({ committed: false });
     });
 
-    test('a commit removes, and takes text of every kind', async () => {
+    test('a commit deletes keys, and accepts any string', async () => {
       const text = 'ü€😀 "quoted" \\ \n\u0000';
       await commit({ if: [], put: [{ key: 'slot/3', value: text }], remove: ['slot/1', 'slot/nobody'] });
       expect(valuesOf(await read(['slot/'], 1))).toEqual({ 'slot/2': 'b', 'slot/3': text });
     });
 
-    test('a commit beyond a bound is refused and changes nothing', async () => {
+    test('a commit beyond a limit is rejected and changes nothing', async () => {
       const many = Object.fromEntries(Array.from({ length: 101 }, (_, i) => [`slot/${i}`, 'x']));
       await expect(commit(put(many), 1)).rejects.toMatchObject({ code: 'MANAGER_RECORDS_LIMIT' });
       await expect(commit(put({ 'slot/9': 'x'.repeat(65 * 1024) }))).rejects.toMatchObject({
@@ -79,7 +79,7 @@ export function storeConformance(start: () => Promise<StoreHarness>): void {
   });
 
   describe('reads', () => {
-    test('a read sees what was committed before it, at every node, with revisions that conditions take', async () => {
+    test('a read sees earlier commits, at every node, with revisions that conditions accept', async () => {
       const { revision } = await commit(put({ steward: 'x', 'life/a': 'y' }));
       const seen = await read(['steward', 'life/'], 1);
       expect(seen.entries).toEqual([
@@ -89,7 +89,7 @@ export function storeConformance(start: () => Promise<StoreHarness>): void {
       expect(seen.revision).toBeGreaterThanOrEqual(revision);
     });
 
-    test('a read shows one revision, whatever is written meanwhile', async () => {
+    test('a read shows one revision, despite concurrent writes', async () => {
       await commit(put({ 'slot/1': '0', 'slot/2': '0' }));
       const writes = Array.from({ length: 10 }, (_, i) => put({ 'slot/1': `${i}`, 'slot/2': `${i}` }));
       const [reads] = await Promise.all([
@@ -101,7 +101,7 @@ export function storeConformance(start: () => Promise<StoreHarness>): void {
   });
 
   describe('watches', () => {
-    test('a watch tells every change once and in order, though its server dies', async () => {
+    test('a watch delivers every change once and in order, even if its server dies', async () => {
       const { revision } = await read(['slot/']);
       const told: string[] = [];
       const revisions: number[] = [];
@@ -128,7 +128,7 @@ export function storeConformance(start: () => Promise<StoreHarness>): void {
       expect(told.at(-1)).toBe('slot/5 null');
     }, 60_000);
 
-    test('a watch ends with a reset where the changes asked for are forgotten', async () => {
+    test('a watch ends with a reset if the requested changes are compacted', async () => {
       const { revision } = await read(['slot/']);
       await harness.forget();
       const told: string[] = [];
@@ -139,7 +139,7 @@ export function storeConformance(start: () => Promise<StoreHarness>): void {
     }, 60_000);
   });
 
-  /** Repeats what got no answer. */
+  /** Retries a call that got no response. */
   async function surely<T>(start: (done: Done<T>) => void): Promise<T> {
     for (;;) {
       try {

@@ -1,4 +1,4 @@
-/** What the tests of the packages above need. It is not published. */
+/** Test helpers for the packages that depend on this one. Not published. */
 export { TestCluster } from './cluster.ts';
 export { type EtcdCluster, hasEtcd, startEtcd } from './etcd-process.ts';
 export { FakeLease } from './fake-lease.ts';

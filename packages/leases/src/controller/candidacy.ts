@@ -22,9 +22,9 @@ export interface CandidacyOptions {
 /** Decides whether this node should be the lease controller when the control store is etcd. */
 export class Candidacy {
   readonly #options: CandidacyOptions;
-  /** Since when no lease controller is able to serve. */
+  /** Since when no lease controller has been able to serve. */
   #vacantSinceMs: number | null = null;
-  /** The lease controller that last said that it does not reach the store, by its term, and when it said so. */
+  /** The term of the lease controller that last reported the control store as unreachable, and when it did. */
   #unableController: { readonly term: string; readonly atMs: number } | null = null;
 
   constructor(options: CandidacyOptions) {

@@ -3,7 +3,10 @@ import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type ElectionEvent =
-  /** This node should be the lease controller, because it leads the group of the records, or because the last lease controller is gone. */
+  /**
+   * This node should be the lease controller, because it leads the control store's Raft group, or because the last lease controller
+   * is gone.
+   */
   | { readonly type: 'WANTED' }
   | { readonly type: 'UNWANTED' }
   /** The record `steward` names this term. */

@@ -10,7 +10,7 @@ import type { FailoverStep } from '../store/keys.ts';
 export type FailoverMachineEvent =
   /** No slot depends on the ended lease any more. */
   | { readonly type: 'NONE_ORPHANED' }
-  /** Every participant has carried out what the dead coordinator had decided. */
+  /** Every participant has applied the decisions of the failed coordinator. */
   | { readonly type: 'ALL_ACKNOWLEDGED' }
   /** The slots are evenly distributed. */
   | { readonly type: 'EVEN' };

@@ -1,6 +1,6 @@
 /**
- * Raises the format version of the records once every member of the main database's log can read the new format. Transactions wait for
- * that, because they put entries into the log that replicas of an older release cannot apply.
+ * Raises the control store's format version once every member of the main database's Raft group can read the new format.
+ * Transactions wait for that, because they put entries into the Raft log that replicas of an older release cannot apply.
  */
 import type { Done } from '@cluster/core';
 import { formatRecord } from '../store/keys.ts';
@@ -9,7 +9,7 @@ import type { Reconciler, PassReport, ControllerContext } from './reconciler.ts'
 
 export interface FormatReconcilerOptions {
   readonly version: number;
-  /** Members of the main database's log. Null: this node does not know them. */
+  /** Members of the main database's Raft group. Null if unknown. */
   readonly members: () => readonly string[] | null;
   /** Asks a node for the newest format that it can read. Nodes of an older release answer with an error. */
   readonly versionOf: (node: string, done: Done<number>) => void;
@@ -20,9 +20,9 @@ const againMs = 1000;
 export class FormatReconciler implements Reconciler {
   readonly step = 'load';
   readonly #options: FormatReconcilerOptions;
-  /** Members that can all read the new format, as they answered when they were last asked. */
+  /** Members that can all read the new format, according to their last responses. */
   #upgraded: readonly string[] = [];
-  #isAsking = false;
+  #isRequestInFlight = false;
 
   constructor(options: FormatReconcilerOptions) {
     this.#options = options;
@@ -37,8 +37,8 @@ export class FormatReconciler implements Reconciler {
     const asked = members();
     if (asked === null) return finish(false);
     if (asked.some((node) => !this.#upgraded.includes(node))) {
-      // The pass does not wait for the answers, because a member that is away must not delay a failover.
-      if (!this.#isAsking) this.#ask(asked);
+      // The pass does not wait for the responses, because a member that is down must not delay a failover.
+      if (!this.#isRequestInFlight) this.#requestVersions(asked);
       return finish(false);
     }
     const put = formatRecord.put('', { ...format.value, version });
@@ -46,11 +46,11 @@ export class FormatReconciler implements Reconciler {
     context.commit(change, (outcome) => finish(outcome.ok && outcome.value.result === 'committed'));
   }
 
-  #ask(nodes: readonly string[]): void {
+  #requestVersions(nodes: readonly string[]): void {
     const { version, versionOf } = this.#options;
-    this.#isAsking = true;
+    this.#isRequestInFlight = true;
     commonVersion(nodes, versionOf, (common) => {
-      this.#isAsking = false;
+      this.#isRequestInFlight = false;
       this.#upgraded = common >= version ? nodes : [];
     });
   }

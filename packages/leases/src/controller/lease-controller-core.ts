@@ -1,8 +1,8 @@
 /**
- * The pure core of the lease controller: its term, its opinion of each lease, and the step of each failover.
+ * The pure core of the lease controller: its term, the state of each lease, and the step of each failover.
  *
- * A heartbeat only updates the time in a map, and is no event of a machine, because heartbeats are many. One timer finds the leases that were silent for
- * too long.
+ * Heartbeats are frequent, so each only updates a timestamp in a map, and is not a state machine event. One timer finds the leases
+ * that were silent for too long.
  */
 import {
   type InstanceCheckpoint,
@@ -37,9 +37,9 @@ export type LeaseControllerInput =
   | { readonly type: 'STORE_SLOW' }
   | { readonly type: 'END_COMMITTED'; readonly life: string }
   | { readonly type: 'END_REFUSED'; readonly life: string }
-  /** A pass begins. `leases`: the ended leases whose failover is unfinished in the records. */
+  /** A pass begins. `leases`: the ended leases whose failover is unfinished in the control store. */
   | { readonly type: 'FAILOVERS'; readonly lives: readonly string[] }
-  /** The reconcilers of this step have looked through records from after the end of these leases, and have nothing left to do for them. */
+  /** The reconcilers of this step have processed a revision from after the end of these leases, and have nothing left to do for them. */
   | {
       readonly type: 'SCANNED';
       readonly step: Exclude<FailoverStep, 'done'>;
@@ -96,9 +96,9 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
   );
   /** When the last heartbeat of each lease arrived, in ms. */
   #lastHeartbeats = new Map<string, number>();
-  /** The leases that were silent for too long at the last search. */
+  /** The leases that were silent for too long at the last scan. */
   #silent: ReadonlySet<string> = new Set();
-  /** When the next search for silent leases is due. Null: none is planned. */
+  /** When the next scan for silent leases is due. Null: none is scheduled. */
   #dueMs: number | null = null;
 
   constructor(timings: LeaseTimings) {
@@ -144,7 +144,7 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
   handle(input: LeaseControllerInput | TimerInput, nowMs: number, out: Sink<LeaseControllerEffect>): void {
     if (!this.#election.started) this.#election.start(undefined, nowMs, out);
     if (input.type === 'TIMER') {
-      if (input.timer === silenceTimer) this.#lookForSilence(nowMs, out);
+      if (input.timer === silenceTimer) this.#scanForSilence(nowMs, out);
       else this.#failovers.fire(input.timer, nowMs, out);
     } else if (input.type === 'LEARNED') {
       if (!this.#election.in('learning')) return;
@@ -215,7 +215,7 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
   }
 
   #addLease(lease: string, nowMs: number, out: Sink<LeaseControllerEffect>): void {
-    // A lease that has ended stays ended, although older news of it may still arrive.
+    // A lease that has ended stays ended, although stale watch events for it may still arrive.
     if (this.#suspicions.has(lease)) return;
     const node = nodeOfLease(lease);
     for (const [last] of this.#suspicions.checkpoint().states) {
@@ -237,7 +237,7 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
     for (const lease of this.#lastHeartbeats.keys()) this.#lastHeartbeats.set(lease, nowMs);
   }
 
-  #lookForSilence(nowMs: number, out: Sink<LeaseControllerEffect>): void {
+  #scanForSilence(nowMs: number, out: Sink<LeaseControllerEffect>): void {
     const lateMs = nowMs - (this.#dueMs ?? nowMs);
     this.#dueMs = null;
     // The timer is late, so this process was suspended or busy, and has not read the heartbeats that arrived meanwhile.
@@ -245,8 +245,8 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
     const silent = [...this.#lastHeartbeats]
       .filter(([lease, atMs]) => nowMs - atMs >= this.#timings.outlastMs && this.stands(lease))
       .map(([lease]) => lease);
-    // After a pause of this process, timers fire before it has read the heartbeats that have arrived meanwhile. So only the second search in a row ends a
-    // lease. Otherwise a pause of the lease controller could end all leases at once, and with them the sessions.
+    // After a process pause, timers fire before the heartbeats that arrived meanwhile are read. So only the second consecutive scan
+    // ends a lease. Otherwise a pause of the lease controller could end all leases together, and with them the sessions.
     for (const lease of silent)
       if (this.#silent.has(lease)) this.#suspicions.send(lease, { type: 'OUTLASTED' }, nowMs, out);
     this.#silent = new Set(silent);
@@ -260,7 +260,7 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
       .filter(([lease]) => this.stands(lease))
       .map(([, atMs]) => atMs);
     if (heartbeats.length === 0) return;
-    // Waits for at least `collectMs`, so that one search finds all leases that went silent together.
+    // Waits for at least `collectMs`, so that one scan finds all leases that went silent together.
     const delayMs = Math.max(
       this.#timings.collectMs,
       Math.min(...heartbeats) + this.#timings.outlastMs - nowMs,

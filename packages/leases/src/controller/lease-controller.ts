@@ -68,10 +68,10 @@ interface FailoverUpdate extends Held<FailoverRecord> {
 type CommitOptions = NonNullable<Parameters<ControllerContext['commit']>[2]>;
 
 const pauseMs = 100;
-const passAgainMs = 1000;
+const passRetryMs = 1000;
 /** How many failovers get their new step in one commit. */
-const stepsAtOnce = 50;
-/** How many completed failovers stay in the records, for operators. */
+const stepsPerCommit = 50;
+/** How many completed failovers stay in the control store, for operators. */
 const completedMax = 100;
 const stepRank = (step: FailoverStep): number => failoverSteps.indexOf(step);
 
@@ -87,10 +87,10 @@ export class LeaseController {
   readonly #context: ControllerContext;
   #record: OwnRecord | null = null;
   #term = '';
-  /** Revision of the record that began this term. Older leases were read at that time, and no reconciler looks through older records. */
+  /** Revision of the record that began this term. Older leases were read at that time, and no reconciler runs on an older revision. */
   #termRevision = 0;
   #heartbeats: Heartbeat[] = [];
-  /** Failover records as this lease controller last wrote them, because the watch may tell of them only later. */
+  /** Failover records as this lease controller last wrote them, because the watch may report them only later. */
   readonly #written = new Map<string, Held<FailoverRecord>>();
   /** The steps that the failover machines have reached, until their records have them. */
   readonly #unstored = new Map<string, FailoverStep>();
@@ -134,12 +134,12 @@ export class LeaseController {
 
   /** Renews a lease. Yields false if this node is not the lease controller or the lease has ended. */
   heartbeat(lease: string, done: Done<boolean>): void {
-    // Also after `stop`: nobody would answer a heartbeat that is collected then.
+    // Also after `stop`: a heartbeat that is batched then would never get a response.
     if (!this.isServing || !this.#core.stands(lease)) return done({ ok: true, value: false });
     this.#driver.dispatch({ type: 'BEAT', life: lease });
     this.#heartbeats.push({ lease, done });
     if (this.#heartbeats.length === 1)
-      this.#options.clock.setTimer(this.#options.timings.collectMs, () => this.#answerHeartbeats());
+      this.#options.clock.setTimer(this.#options.timings.collectMs, () => this.#acknowledgeHeartbeats());
   }
 
   stop(): void {
@@ -164,7 +164,7 @@ export class LeaseController {
       case 'endLife':
         return this.#endLease(effect.life);
       case 'reconcile':
-        return this.#planPass();
+        return this.#schedulePass();
       case 'storeStep':
         return void this.#unstored.set(effect.life, effect.step);
     }
@@ -189,7 +189,7 @@ export class LeaseController {
       if (!isCurrent()) return;
       if (!outcome.ok) return retryLater();
       const [last] = outcome.value.entries;
-      // An earlier attempt was written although its answer was lost.
+      // An earlier attempt was written although its response was lost.
       if (last !== undefined && controllerRecord.tryDecode(last)?.term === term) return this.#claimed(last);
       const put = controllerRecord.put('', { node: nodeId, term });
       const change = { if: [{ key: put.key, revision: last?.revision ?? 0 }], put: [put], remove: [] };
@@ -240,7 +240,7 @@ export class LeaseController {
     this.#recordsChanged(new Set([...nodes].map((node) => nodeLeaseRecord.key(node))));
   }
 
-  #answerHeartbeats(): void {
+  #acknowledgeHeartbeats(): void {
     const heartbeats = this.#heartbeats.splice(0);
     const { controlStore, clock, timings } = this.#options;
     const record = this.#record;
@@ -283,7 +283,7 @@ export class LeaseController {
       this.#commit(change, (outcome) => {
         if (!isCurrent()) return;
         if (!outcome.ok) return retryLater();
-        // Either the lease was rewritten meanwhile, or an earlier attempt without an answer was committed. The record shows which.
+        // Either the lease was rewritten meanwhile, or an earlier attempt without a response was committed. The record shows which.
         if (outcome.value.result !== 'committed') return this.#endLease(lease, record, true);
         logger.log('warn', 'node lease expired: no heartbeat within the TTL', { lease });
         this.#driver.dispatch({ type: 'END_COMMITTED', life: lease });
@@ -296,7 +296,9 @@ export class LeaseController {
       ([, { value }]) => value.step === 'done',
     );
     done.sort(([, a], [, b]) => b.revision - a.revision);
-    return done.slice(completedMax, completedMax + stepsAtOnce).map(([lease]) => failoverRecord.key(lease));
+    return done
+      .slice(completedMax, completedMax + stepsPerCommit)
+      .map(([lease]) => failoverRecord.key(lease));
   }
 
   /** Commits on the condition that this node is the lease controller. The same commit adds `work` to the records of the failovers. */
@@ -343,7 +345,7 @@ export class LeaseController {
   }
 
   #recordsChanged(keys: ReadonlySet<string>): void {
-    // Reconcilers do not see claims, and a pass looks at every slot of sessions.
+    // Reconcilers do not see claims, and a pass scans every session slot.
     if (!this.isServing || (keys.size > 0 && [...keys].every(isClaim))) return;
     const { records } = this.#options;
     for (const key of keys) {
@@ -353,11 +355,11 @@ export class LeaseController {
       const { id, ended } = lease.value;
       this.#driver.dispatch({ type: ended ? 'LIFE_ENDED' : 'LIFE_BEGUN', life: id });
     }
-    this.#planPass();
+    this.#schedulePass();
   }
 
-  /** Plans a pass by all reconcilers, one after the other. */
-  #planPass(delayMs = 0): void {
+  /** Schedules a pass by all reconcilers, in sequence. */
+  #schedulePass(delayMs = 0): void {
     this.#passTimer?.cancel();
     this.#passTimer = null;
     if (this.#isInPass) this.#isPassWanted = true;
@@ -377,9 +379,9 @@ export class LeaseController {
         this.#options.logger.log('warn', 'reconciliation failed, retrying', {
           error: outcome.error.line,
         });
-      const againMs = outcome.ok ? outcome.value : passAgainMs;
-      if (this.#isPassWanted) this.#planPass();
-      else if (againMs !== null) this.#planPass(againMs);
+      const againMs = outcome.ok ? outcome.value : passRetryMs;
+      if (this.#isPassWanted) this.#schedulePass();
+      else if (againMs !== null) this.#schedulePass(againMs);
     });
   }
 
@@ -397,13 +399,13 @@ export class LeaseController {
         if (reconciler.step !== step || !this.isServing) continue;
         const report = yield* wait<PassReport>((done) => reconciler.reconcile(this.#context, done));
         for (const lease of report.left) left.add(lease);
-        againMs = Math.min(againMs, report.againMs ?? (report.left.size > 0 ? passAgainMs : Infinity));
+        againMs = Math.min(againMs, report.againMs ?? (report.left.size > 0 ? passRetryMs : Infinity));
       }
       const isDone = (lease: string): boolean => (step === 'load' ? left.size === 0 : !left.has(lease));
       this.#driver.dispatch({ type: 'SCANNED', step, finished: open.filter(isDone) });
     }
     yield* this.#storeSteps();
-    if (this.#unstored.size > 0) againMs = Math.min(againMs, passAgainMs);
+    if (this.#unstored.size > 0) againMs = Math.min(againMs, passRetryMs);
     return againMs === Infinity ? null : againMs;
   }
 
@@ -419,7 +421,7 @@ export class LeaseController {
     });
     // Many nodes may have failed at once, and each commit takes time, so steps are written together. After a refusal the next round tries again.
     while (steps.length > 0) {
-      const some = steps.splice(0, stepsAtOnce);
+      const some = steps.splice(0, stepsPerCommit);
       const change = {
         if: some.map(({ put, revision }) => ({ key: put.key, revision })),
         put: some.map(({ put }) => put),

@@ -5,9 +5,9 @@ import { setup } from 'xstate';
 export type SuspicionEvent =
   /** The lease was silent for longer than any confirmed heartbeat is valid. */
   | { readonly type: 'OUTLASTED' }
-  /** The end of the lease is in the records. */
+  /** The end of the lease is in the control store. */
   | { readonly type: 'COMMITTED' }
-  /** The records have refused the end of the lease, because the lease was rewritten meanwhile. */
+  /** The control store has rejected the end of the lease, because the lease was rewritten meanwhile. */
   | { readonly type: 'REFUSED' };
 
 /** Whether the lease controller considers a node lease valid, or expires it. */

@@ -53,7 +53,7 @@ export const claimMachine = setup({
     waiting: {
       description: 'Queued. Checks for earlier claims now and after each change.',
       entry: 'look',
-      // A claim that ended with the lease of its node has lost its place.
+      // A claim that ended with its node's lease has lost its position in the queue.
       on: { FIRST: 'held', RELEASED: 'leaving', ENDED: 'writing', REMOVED: 'writing' },
     },
     held: {

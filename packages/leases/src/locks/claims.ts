@@ -63,15 +63,15 @@ interface OwnClaim {
   readonly released: (() => void)[];
   /** The record of the claim, and the lease of this node that it depends on. Null: it has not been sent yet. */
   sent: { readonly key: string; readonly by: string } | null;
-  /** Revision at which the claim was in the control store. Older lines do not show it. */
+  /** Revision at which the claim was in the control store. Older queue snapshots do not show it. */
   writtenAt: number;
   fence: number;
 }
 
 const pauseMs = 200;
-/** How long this node waits for the removal of a claim before it removes the claim once more. */
+/** How long this node waits for the removal of a claim before it retries the removal. */
 const orphanDelayMs = 1000;
-/** How many claims are removed at once. */
+/** How many claims are removed in one batch. */
 const removedMax = 100;
 const nothing = { if: [], put: [], remove: [] } as const;
 
@@ -144,7 +144,7 @@ export class Claims {
         );
         this.#driver.dispatch({ type: 'WANTED', claim, name });
       },
-      isHeld: () => !this.#isStopped && this.#core.stateOf(claim) === 'held' && this.#countsOn(own),
+      isHeld: () => !this.#isStopped && this.#core.stateOf(claim) === 'held' && this.#isUnderHeldLease(own),
       release: (done = () => undefined) => {
         if (!this.#claims.has(claim)) return done();
         own.released.push(done);
@@ -225,7 +225,7 @@ export class Claims {
           return this.#dispatch('FAILED', claim);
         }
         own.writtenAt = outcome.value.revision;
-        // Refused: an earlier attempt, whose answer was lost, has written the claim.
+        // Refused: an earlier attempt, whose response was lost, has written the claim.
         this.#dispatch(outcome.value.result === 'lost' ? 'ENDED' : 'WRITTEN', claim);
       },
     );
@@ -253,7 +253,7 @@ export class Claims {
     else lease.commit(change, done, { timeoutMs: Infinity });
   }
 
-  #countsOn({ sent }: OwnClaim): boolean {
+  #isUnderHeldLease({ sent }: OwnClaim): boolean {
     const { lease } = this.#options;
     return sent !== null && sent.by === lease.id && lease.isHeld();
   }
@@ -261,10 +261,10 @@ export class Claims {
   #queueChanged(claim: string, { revision, places, ended }: Line): void {
     const own = this.#claims.get(claim);
     const state = this.#core.stateOf(claim);
-    if (own === undefined || revision < own.writtenAt || !this.#countsOn(own)) return;
+    if (own === undefined || revision < own.writtenAt || !this.#isUnderHeldLease(own)) return;
     if (state !== 'waiting' && state !== 'held') return;
     const place = places.get(own.sent?.key ?? '');
-    // Somebody has removed it by hand.
+    // It was removed manually.
     if (place === undefined) return this.#dispatch('REMOVED', claim);
     if (state === 'held') return;
     if (places.values().next().value !== place) return own.listener.behind?.();
@@ -292,7 +292,7 @@ export class Claims {
       else if (this.#keys.has(key)) this.#keys.set(key, false);
       else this.#orphans.delete(key);
     }
-    // The view has read the records anew, and does not know which claims have changed.
+    // The view has re-read the control store, and does not know which claims have changed.
     if (keys.has(claimRecord.prefix)) this.#readRecords();
   }
 
@@ -360,5 +360,5 @@ export function releaseClaim(lease: NodeLease, claim: Claim, done: () => void): 
   if (!lease.isHeld()) finish();
 }
 
-/** By this part of their keys a node knows the claims of its lease. */
+/** The part of the key by which a node recognises the claims of its lease. */
 const ownMark = (lease: string): string => `/${lease.slice(lease.lastIndexOf('.') + 1)}.`;

@@ -111,7 +111,7 @@ export class Leases implements Locks {
 
   async tryAcquire(name: string, options: Pick<CallOptions, 'signal'> = {}): Promise<HeldLease | null> {
     leaseCalls.check('leases.tryAcquire', { name }, options);
-    // A name that is taken costs a read, and no claim.
+    // A lock that is held costs a read, and no claim.
     const { signal } = options;
     throwIfAborted(signal);
     const holder = await new Promise((resolve, reject) => {

@@ -59,18 +59,18 @@ interface Followed {
 }
 
 const pauseMs = 200;
-/** Revisions begin anew with new records, and eras rise by one each second. No store makes so many commits in a second. */
+/** Revisions restart with a new control store, and eras increase by one each second. No store makes this many commits in a second. */
 const revisionsPerEra = 2 ** 20;
 
 const prefixOf = (name: string): string => claimRecord.key(`${encodeName(name)}/`);
 
-/** The records that tell the queue of a name, all at one revision. */
+/** The records that make up a lock's wait queue, all at one revision. */
 const spansOf = (name: string): string[] => [prefixOf(name), nodeLeaseRecord.prefix, formatRecord.key()];
 
 /** A slash would end the name within a key. */
 export const encodeName = (name: string): string => name.replace(/[%/]/g, encodeURIComponent);
 
-/** Reads the queue of a name once. */
+/** Reads a lock's wait queue once. */
 export function readQueue(controlStore: Pick<ControlStore, 'read'>, name: string, done: Done<Line>): void {
   readMutable(controlStore, name, done);
 }
@@ -127,7 +127,7 @@ export class LockQueues {
     };
   }
 
-  /** Reads a followed queue again. One read answers all changes before it. */
+  /** Re-reads a watched queue. One read covers all changes before it. */
   read(name: string): void {
     const followed = this.#followed.get(prefixOf(name));
     if (followed === undefined || this.#isStopped) return;
@@ -161,7 +161,7 @@ export class LockQueues {
     const afterRevision = this.#seenRevision;
     this.#seenRevision = records.revision;
     if (this.#followed.size === 0) return;
-    // The view has read the records anew, and does not know which claims have changed.
+    // The view has re-read the control store, and does not know which claims have changed.
     if (keys.has(claimRecord.prefix)) {
       for (const { name } of this.#followed.values()) this.read(name);
       return;
@@ -217,7 +217,7 @@ function queueIn({ revision, entries }: Snapshot): Queue {
       if (by !== undefined) claims.push({ key: entry.key, by, fence: entry.revision });
     }
   }
-  // A claim was written while the lease of its node stood. So if these records, which are later, do not name that lease, it has ended.
+  // A claim was written while its node's lease was active. So if these later records do not name that lease, it has ended.
   const stands = ({ by }: Place): boolean => {
     const node = nodeOfLease(by);
     const lease = leases.get(node);

@@ -13,7 +13,7 @@ export interface OnceKeysOptions extends Omit<ClaimsOptions, 'lease' | 'claimsCo
   readonly controlStore: Pick<ControlStore, 'read' | 'commit'>;
   readonly wallClock: WallClock;
   readonly randomId: () => string;
-  /** The time between two searches for expired keys. Default: a minute. */
+  /** The interval between sweeps for expired keys. Default: a minute. */
   readonly sweepMs?: number | undefined;
 }
 

@@ -72,7 +72,10 @@ export class LeaseKeeper implements NodeLease {
   #id: string | null = null;
   #heldUntilMs = -Infinity;
   #heartbeatsSent = 0;
-  /** Number of the last heartbeat that was sent before the two clocks drew apart. The time of such heartbeats is unknown, so they renew nothing. */
+  /**
+   * Number of the last heartbeat that was sent before the two clocks diverged. The send time of such heartbeats is unknown, so they
+   * renew nothing.
+   */
   #lastDoubtfulHeartbeat = 0;
   /** Waits for the next attempt to take a lease. */
   #takeTimer: TimerHandle | null = null;
@@ -185,7 +188,7 @@ export class LeaseKeeper implements NodeLease {
     this.#heldUntilMs = -Infinity;
   }
 
-  /** Whether the two clocks have drawn apart since the last call. If so, all earlier confirmations become invalid. */
+  /** Whether the two clocks have diverged since the last call. If so, all earlier confirmations become invalid. */
   #clocksDiffer(): boolean {
     if (!this.#clockWatch.differs()) return false;
     this.#lastDoubtfulHeartbeat = this.#heartbeatsSent;
@@ -226,7 +229,7 @@ export class LeaseKeeper implements NodeLease {
   }
 
   /**
-   * Writes the new lease once the last lease of this node has ended. Repeated until the record is known to hold the new lease.
+   * Writes the new lease once the previous lease of this node has ended. Retried until the record is known to hold the new lease.
    * @param firstAttemptMs when the write was first sent. Null: not yet.
    */
   #take(random: string, firstAttemptMs: number | null = null): void {
@@ -243,7 +246,8 @@ export class LeaseKeeper implements NodeLease {
       const last = entries.find((entry) => entry.key === key);
       const format = entries.find((entry) => entry.key === formatRecord.key());
       const known = nodeLeaseRecord.tryDecode(last);
-      // An earlier attempt was written although its answer was lost. If that took too long, the lease controller has ended this lease already.
+      // An earlier attempt was written although its response was lost. If that took too long, the lease controller has ended this
+      // lease already.
       if (last !== undefined && known?.id === id)
         return known.ended
           ? this.#take(this.#options.randomId())
@@ -281,15 +285,15 @@ export class LeaseKeeper implements NodeLease {
     const { clock, controlStore, timings } = this.#options;
     this.#id = id;
     this.#record = new OwnRecord(controlStore, clock, entry, (now) =>
-      isStandingLease(nodeLeaseRecord.tryDecode(now), id),
+      isActiveLease(nodeLeaseRecord.tryDecode(now), id),
     );
     this.#heldUntilMs = firstAttemptMs + timings.ttlMs;
-    // If the clocks drew apart while the lease was being taken, the lease is held only after a confirmed heartbeat.
+    // If the clocks diverged while the lease was being acquired, the lease is held only after a confirmed heartbeat.
     this.#clocksDiffer();
     this.#driver.dispatch({ type: 'TAKEN' });
-    this.#heartbeatAgain();
+    this.#scheduleHeartbeat();
     this.#declareNeeds();
-    // The answer may have taken so long that the lease controller has ended the lease meanwhile.
+    // The response may have taken so long that the lease controller has ended the lease meanwhile.
     this.#recordsChanged();
   }
 
@@ -322,7 +326,7 @@ export class LeaseKeeper implements NodeLease {
     );
   }
 
-  #heartbeatAgain(): void {
+  #scheduleHeartbeat(): void {
     const { clock, timings } = this.#options;
     this.#heartbeatTimer?.cancel();
     // A lapsed lease sends heartbeats more often, because parts of this node wait until it is confirmed.
@@ -337,7 +341,7 @@ export class LeaseKeeper implements NodeLease {
     const controller = records.get(controllerRecord)?.value.node ?? controlStore.leader();
     const askedMs = clock.nowMs();
     const number = ++this.#heartbeatsSent;
-    this.#heartbeatAgain();
+    this.#scheduleHeartbeat();
     if (controller === null) return;
     const answer: Done<boolean> = (outcome) => {
       if (!outcome.ok || !outcome.value || this.#id !== id || this.#stopped) return;
@@ -368,14 +372,14 @@ export class LeaseKeeper implements NodeLease {
     const known = records.get(nodeLeaseRecord, nodeId);
     const record = this.#record;
     if (record !== null && known !== undefined && known.revision > record.entry.revision)
-      if (!isStandingLease(known.value, this.#id)) this.#driver.dispatch({ type: 'ENDED' });
+      if (!isActiveLease(known.value, this.#id)) this.#driver.dispatch({ type: 'ENDED' });
     const controller = records.get(controllerRecord)?.value.node ?? null;
     if (controller === this.#controller) return;
     this.#controller = controller;
-    // A new lease controller measures silence from the moment at which it took over, so it gets a heartbeat at once.
+    // A new lease controller measures silence from the moment at which it took over, so it gets a heartbeat immediately.
     if (this.#id !== null) this.#heartbeat();
   }
 }
 
-const isStandingLease = (record: NodeLeaseRecord | undefined, id: string | null): boolean =>
+const isActiveLease = (record: NodeLeaseRecord | undefined, id: string | null): boolean =>
   record?.id === id && !record?.ended;

@@ -5,16 +5,16 @@ import { setup } from 'xstate';
 export type NodeLeaseEvent =
   /** A part of this node wants to own something. */
   | { readonly type: 'NEEDED' }
-  /** The new lease is in the records. */
+  /** The new lease is in the control store. */
   | { readonly type: 'TAKEN' }
   | { readonly type: 'BEAT_CONFIRMED' }
   /** The last confirmed heartbeat is too old. */
   | { readonly type: 'EXPIRED' }
-  /** The monotonic clock and the time of day have drawn apart: the machine was suspended, or one of them jumped. */
+  /** The monotonic clock and the wall clock have diverged: the machine was suspended, or one of them jumped. */
   | { readonly type: 'CLOCKS_DIFFER' }
-  /** The node has given away what it owned, and ends its lease itself. */
+  /** The node has handed off what it owned, and releases its lease. */
   | { readonly type: 'RELEASED' }
-  /** The records say that this lease has ended. */
+  /** The control store shows that this lease has ended. */
   | { readonly type: 'ENDED' };
 
 /** Whether this node holds a valid lease, which it needs to own slots, locks and transactions. */

@@ -1,4 +1,7 @@
-/** A node's lease as its users see it: sessions and transactions, which own things by it. `lease-keeper.ts` implements this interface. */
+/**
+ * A node's lease as its users see it: sessions and transactions, whose ownership depends on it. `lease-keeper.ts` implements this
+ * interface.
+ */
 import type { Done } from '@cluster/core';
 import type { Cancellable, Commit } from '../store/control-store.ts';
 import type { OwnedCommit, OwnedCommitOptions } from '../store/own-record.ts';

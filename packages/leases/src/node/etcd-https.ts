@@ -33,8 +33,8 @@ export interface EtcdHttps extends EtcdHttp {
   renew(tls: EtcdTls): void;
 }
 
-/** Limit for an answer: all records together take 64 MiB, and base64 a third more. */
-const answerBytesMax = 128 * 1024 * 1024;
+/** Response size limit: all records together take 64 MiB, and base64 a third more. */
+const responseBytesMax = 128 * 1024 * 1024;
 const keepAliveMs = 10_000;
 
 interface Exchange {
@@ -73,11 +73,11 @@ export function etcdHttps({ endpoints, tls = {} }: EtcdHttpsOptions): EtcdHttps 
       else isConnected = true;
     });
     const leaveServer = (): void => {
-      // Several requests may fail together. Only the first of them moves on.
+      // Several requests may fail together. Only the first of them advances to the next endpoint.
       if (endpoints[current % endpoints.length] === endpoint) current++;
     };
     request.once('response', (response) => {
-      // A server that has no majority or is still catching up. It may stay so for long.
+      // A server that has no quorum or is still catching up. That may last long.
       if ((response.statusCode ?? 0) >= 500) leaveServer();
       onResponse(response);
     });
@@ -106,8 +106,8 @@ export function etcdHttps({ endpoints, tls = {} }: EtcdHttpsOptions): EtcdHttps 
           response.on('data', (chunk: Buffer) => {
             chunks.push(chunk);
             length += chunk.length;
-            if (length > answerBytesMax)
-              request.destroy(new Error(`the response exceeds the limit of ${answerBytesMax} bytes`));
+            if (length > responseBytesMax)
+              request.destroy(new Error(`the response exceeds the limit of ${responseBytesMax} bytes`));
           });
           response.once('error', (error) => fail(error, true));
           response.once('end', () => {
@@ -136,7 +136,7 @@ export function etcdHttps({ endpoints, tls = {} }: EtcdHttpsOptions): EtcdHttps 
       };
       const timer = setTimeout(() => {
         if (hasAnswered) end(true);
-        // Before an answer has come, this is an error of the request.
+        // Before a response has arrived, this is an error of the request.
         request.destroy();
       }, silentMs);
       const request = send(path, body, headers, {
@@ -149,8 +149,8 @@ export function etcdHttps({ endpoints, tls = {} }: EtcdHttpsOptions): EtcdHttps 
             if (!isOver) timer.refresh();
             const lines = (rest + chunk).split('\n');
             rest = lines.pop() ?? '';
-            if (rest.length > answerBytesMax)
-              request.destroy(new Error(`a watch message exceeds the limit of ${answerBytesMax} bytes`));
+            if (rest.length > responseBytesMax)
+              request.destroy(new Error(`a watch message exceeds the limit of ${responseBytesMax} bytes`));
             for (const line of lines) if (!isOver && line !== '') handlers.onMessage(parse(line));
           });
           response.once('error', () => end());

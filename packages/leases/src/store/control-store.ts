@@ -122,7 +122,7 @@ export const unwatchedPrefix = 'tx/';
 
 const encoder = new TextEncoder();
 
-/** The length of a text in UTF-8. Almost all keys and values are ASCII, whose length is known without encoding them. */
+/** The length of a string in UTF-8. Almost all keys and values are ASCII, whose length is known without encoding them. */
 export function sizeOf(text: string): number {
   for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) > 127) return encoder.encode(text).length;
   return text.length;

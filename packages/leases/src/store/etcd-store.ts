@@ -1,6 +1,6 @@
 /**
- * The records in an etcd cluster, through its JSON gateway. The gateway sends 64-bit numbers as strings and keys and values as base64, and
- * leaves out fields that have their default value.
+ * The control store on an etcd cluster, through its JSON gateway. The gateway sends 64-bit numbers as strings and keys and values as
+ * base64, and leaves out fields that have their default value.
  *
  * All keys are under `cluster/<name>/`. The watched keys sort before `tx/`, so one watch of one range covers them all.
  */
@@ -30,7 +30,7 @@ import {
   unwatchedPrefix,
 } from './control-store.ts';
 
-/** The answer of a server. An error instead of it says that no answer came; with `retry: 'safe'` the request has not reached the server. */
+/** A server's response. An error instead means that no response arrived; with `retry: 'safe'` the request has not reached the server. */
 export interface EtcdAnswer {
   readonly status: number;
   readonly body: unknown;
@@ -56,7 +56,7 @@ export interface EtcdStoreOptions {
   readonly clock: Clock;
   readonly timings: Pick<LeaseTimings, 'callMs'>;
   readonly clusterName: string;
-  /** Needed where etcd checks roles, because the gateway does not look at the name in a certificate. */
+  /** Needed if etcd checks roles, because the gateway ignores the name in a certificate. */
   readonly login?: { readonly user: string; readonly password: string } | undefined;
   /** Called when etcd begins to fail or to refuse this node, at most once a minute. */
   readonly onProblem?: (error: ClusterError) => void;
@@ -112,13 +112,13 @@ const whenOutOfResources =
   'If etcd is out of space, compact and defragment it, then run `etcdctl alarm disarm`. If it is rate-limiting requests, retry later.';
 
 /**
- * Each commit also writes this key. etcd counts the writes of a key, and a backup keeps that count, while its revision may be raised when it
- * is restored. The key sorts after `tx/`, so nobody watches or lists it.
+ * Each commit also writes this key. etcd counts the writes of a key, and a backup keeps that count, while its revision may be raised
+ * when it is restored. The key sorts after `tx/`, so no watch or listing includes it.
  */
 const commitsKey = 'written';
 
 const pauseMs = 200;
-const notifyAgainMs = 60_000;
+const notifyIntervalMs = 60_000;
 
 const base64 = (text: string): string => toBase64(encoder.encode(text));
 
@@ -211,8 +211,8 @@ export class EtcdStore implements ControlStore {
       const body = { create_request: { ...range, start_revision: String(at + 1) } };
       // Without this header, a server that has lost its leader keeps the watch open for ever and sends nothing.
       const headers = { ...this.#headers, 'Grpc-Metadata-hasleader': 'true' };
-      // A server confirms a new watch at once, and is silent until a record changes. So a silent watch is begun again: only that shows
-      // whether the server still works. It has to show before the leases of all nodes depend on the news.
+      // A server confirms a new watch immediately, and is silent until a record changes. So a silent watch is restarted: only that
+      // shows whether the server still works. A failure must be detected before the leases of all nodes depend on the watch events.
       stream = http.stream('/v3/watch', body, headers, timings.callMs, {
         onEnd: (isSilent) => beginLater(isSilent ? 0 : pauseMs),
         onMessage: (message) => handleMessage(message),
@@ -312,10 +312,10 @@ export class EtcdStore implements ControlStore {
     });
   }
 
-  /** Ends a call, and notifies once of a problem that lasts. */
+  /** Ends a call, and reports a persistent problem once. */
   #end<T>(outcome: Outcome<T>, done: Done<T>): void {
     const nowMs = this.#options.clock.nowMs();
-    const isNews = this.#problem === null && nowMs - this.#notifiedMs >= notifyAgainMs;
+    const isNews = this.#problem === null && nowMs - this.#notifiedMs >= notifyIntervalMs;
     this.#problem = outcome.ok ? null : outcome.error.message;
     if (!outcome.ok && isNews) {
       this.#notifiedMs = nowMs;
@@ -345,7 +345,7 @@ export class EtcdStore implements ControlStore {
   }
 }
 
-/** The last part of each transaction asks for it. */
+/** The last operation of each transaction requests it. */
 const commitsIn = ({ responses }: z.output<typeof txnSchema>): number =>
   responses.at(-1)?.response_range?.kvs[0]?.version ?? 0;
 
@@ -356,7 +356,7 @@ function read<S extends z.ZodType>({ status, body }: EtcdAnswer, schema: S): Out
   if (checked?.success === true) return { ok: true, value: checked.data };
   const { code, message } = failureSchema.safeParse(body).data ?? { code: 0, message: 'no JSON' };
   const problem = `etcd returned HTTP ${status}: ${message.replace(/\.$/, '')}.`;
-  // etcd refuses these before it does anything. The caller may go on asking, because an operator can correct the cause meanwhile.
+  // etcd rejects these before it does anything. The caller may keep retrying, because an operator can correct the cause meanwhile.
   const isRefused = [outOfResources, permissionDenied, unauthenticated, invalidArgument].includes(code);
   const details = {
     retry: isRefused ? 'safe' : 'unsafe',

@@ -16,8 +16,8 @@ const count = z.number().int().min(0).default(0);
 /** The node that a lease belongs to. */
 export const nodeOfLease = (lease: string): string => lease.slice(0, lease.lastIndexOf('.'));
 
-/** How many decoded values a kind remembers. */
-const rememberedMax = 256;
+/** How many decoded values a kind caches. */
+const cachedMax = 256;
 
 /** One kind of records: its keys, and the schema of its values. */
 export class RecordKind<S extends z.ZodType = z.ZodType> {
@@ -25,10 +25,10 @@ export class RecordKind<S extends z.ZodType = z.ZodType> {
   readonly prefix: string;
   readonly #schema: S;
   /**
-   * Decoded values by their text. The same text is read again and again: several parts of a node read each change, and hundreds of slots
-   * have equal records.
+   * Decoded values by their JSON. The same string is read repeatedly: several parts of a node read each change, and hundreds of
+   * slots have equal records.
    */
-  readonly #remembered = new Map<string, z.output<S>>();
+  readonly #cache = new Map<string, z.output<S>>();
 
   constructor(prefix: string, schema: S) {
     this.prefix = prefix;
@@ -55,7 +55,7 @@ export class RecordKind<S extends z.ZodType = z.ZodType> {
    * @throws ClusterError `MANAGER_RECORD_UNREADABLE` for a value that no node of this version would write.
    */
   decode({ key, value }: Pick<Entry, 'key' | 'value'>): z.output<S> {
-    const remembered = this.#remembered.get(value);
+    const remembered = this.#cache.get(value);
     if (remembered !== undefined) return remembered;
     let json: unknown;
     try {
@@ -65,8 +65,8 @@ export class RecordKind<S extends z.ZodType = z.ZodType> {
     }
     const checked = this.#schema.safeParse(json);
     if (checked.success) {
-      if (this.#remembered.size === rememberedMax) this.#remembered.clear();
-      this.#remembered.set(value, checked.data);
+      if (this.#cache.size === cachedMax) this.#cache.clear();
+      this.#cache.set(value, checked.data);
       return checked.data;
     }
     const issue = checked.error.issues[0];
@@ -98,9 +98,9 @@ export const formatRecord = new RecordKind(
   'format',
   z.looseObject({
     version: z.number().int().min(0),
-    /** Time of day, in seconds, at which the records began. Epochs of slots start at era * 2^20. */
+    /** Wall-clock time, in seconds, at which the control store was created. Slot epochs start at era * 2^20. */
     era: z.number().int().min(0),
-    /** Random, and different in every history of the records. */
+    /** Random, and different in every history of the control store. */
     id: z.string().min(1).max(64).default('first'),
   }),
 );
@@ -147,7 +147,7 @@ export const failoverRecord = new RecordKind(
     step: z.enum(failoverSteps),
     /** The node ended its lease itself. */
     planned: z.boolean().default(false),
-    /** Time of day at which the failover began, for display. */
+    /** Wall-clock time at which the failover began, for display. */
     at: z.number(),
     /** Slots that got a new owner. */
     sessions: count,
@@ -172,7 +172,7 @@ export const restartRecord = new RecordKind(
     delayMs: z.number().min(0),
     /** The lease of the caller, whose hook restarts the nodes. */
     by: leaseId,
-    /** Why the rolling restart was halted. Null: it goes on. */
+    /** Why the rolling restart was halted. Null: it is running. */
     halted: z.string().max(1024).nullable(),
   }),
 );

@@ -1,6 +1,6 @@
 /**
- * The records as any node reaches them: through its own replica while it has one, else through the replica of another node. The nodes with
- * a replica change with the members of the group, so every call looks them up again.
+ * The control store as any node reaches it: through its own replica while it has one, otherwise through that of another node. The
+ * nodes with a replica change with the Raft group's membership, so every call looks them up again.
  */
 import {
   asClusterError,
@@ -48,17 +48,17 @@ export interface MemberStoreOptions {
   readonly members: () => readonly string[];
 }
 
-/** Time for the way to another node and back, added to the time that the node itself may take. */
+/** Allowance for the round trip to another node, added to the time that the node itself may take. */
 const roundTripMs = 250;
 const pauseMs = 200;
-/** How many nodes one call asks at most. */
+/** How many nodes one call tries at most. */
 const triesMax = 8;
 
 /** A control store client for any node: it uses the local replica if there is one, and otherwise forwards to another node. */
 export class MemberStore implements ControlStore {
   readonly #options: MemberStoreOptions;
   readonly #watches = new Set<Cancellable>();
-  /** The node that answered last. It is asked first. */
+  /** The node that responded last. It is tried first. */
   #preferred: string | null = null;
   #leader: string | null = null;
 
@@ -69,7 +69,7 @@ export class MemberStore implements ControlStore {
   read(spans: readonly string[], done: Done<Snapshot>): void {
     const local = this.#options.local();
     if (local !== null) return local.read(spans, done);
-    this.#ask({ type: 'read', spans: [...spans] }, this.#options.timings.callMs + roundTripMs, done);
+    this.#request({ type: 'read', spans: [...spans] }, this.#options.timings.callMs + roundTripMs, done);
   }
 
   commit(commit: Commit, done: Done<CommitResult>): void {
@@ -81,7 +81,7 @@ export class MemberStore implements ControlStore {
       return done({ ok: false, error: asClusterError(error) });
     }
     const copy = { if: [...commit.if], put: [...commit.put], remove: [...commit.remove] };
-    this.#ask({ type: 'commit', commit: copy }, this.#options.timings.callMs + roundTripMs, done);
+    this.#request({ type: 'commit', commit: copy }, this.#options.timings.callMs + roundTripMs, done);
   }
 
   watch(revision: number, listener: (news: News) => void): Cancellable {
@@ -93,7 +93,7 @@ export class MemberStore implements ControlStore {
     const isCancelled = (): boolean => !this.#watches.has(watch);
     const deliver = (news: News): void => {
       if (news.type === 'changes') {
-        // A late answer may repeat changes that an earlier one has told.
+        // A late response may repeat changes that an earlier one has delivered.
         if (news.revision <= at) return;
         at = news.revision;
       } else watch.cancel();
@@ -103,13 +103,13 @@ export class MemberStore implements ControlStore {
       if (isCancelled()) return;
       const store = local();
       if (store !== null) {
-        inner = waitForNews(store, clock, at, pollMs, (news) => {
+        inner = waitForWatchEvent(store, clock, at, pollMs, (news) => {
           if (news !== null) deliver(news);
           poll();
         });
         return;
       }
-      this.#ask({ type: 'watch', revision: at, waitMs: pollMs }, pollMs + roundTripMs, (outcome) => {
+      this.#request({ type: 'watch', revision: at, waitMs: pollMs }, pollMs + roundTripMs, (outcome) => {
         if (isCancelled()) return;
         if (!outcome.ok) {
           timer = clock.setTimer(pauseMs, poll);
@@ -140,8 +140,8 @@ export class MemberStore implements ControlStore {
     done({ ok: true, value: undefined });
   }
 
-  /** Asks one node after the other, until a node with a replica answers. A commit that may have happened is not sent to a second node. */
-  #ask<T extends StoreQuestion>(question: T, timeoutMs: number, done: Done<AnswerTo<T['type']>>): void {
+  /** Tries nodes in sequence, until one with a replica responds. A commit that may have been applied is not sent to a second node. */
+  #request<T extends StoreQuestion>(question: T, timeoutMs: number, done: Done<AnswerTo<T['type']>>): void {
     const { ask, clock, nodeId } = this.#options;
     const bytes = encodeQuestion(question);
     const tried = new Set([nodeId]);
@@ -156,7 +156,7 @@ export class MemberStore implements ControlStore {
         if (!envelope.ok) {
           if (this.#preferred === to) this.#preferred = null;
           const { error } = envelope;
-          // `caller`: a node of an older release does not know the question, and has done nothing.
+          // `caller`: a node of an older release does not know the request, and has done nothing.
           if (question.type !== 'commit' || error.retry === 'safe' || error.fault === 'caller')
             return askNext(error);
           return done({ ok: false, error: outcomeUnknown(to, error) });
@@ -181,8 +181,8 @@ export class MemberStore implements ControlStore {
 }
 
 /**
- * Answers another node from this node's replica. A node without a replica names nodes that may have one.
- * @param stopped when it aborts, a node that waits for news is sent to the others, too.
+ * Serves another node from this node's replica. A node without a replica names nodes that may have one.
+ * @param stopped when it aborts, a node that waits for watch events is redirected to other nodes, too.
  */
 export function serveRecords(
   store: LogStore | null,
@@ -213,7 +213,7 @@ export function serveRecords(
     case 'commit':
       return store.commit(question.commit, answer);
     case 'watch': {
-      const waiting = waitForNews(store, clock, question.revision, question.waitMs, (news) => {
+      const waiting = waitForWatchEvent(store, clock, question.revision, question.waitMs, (news) => {
         stopListening();
         answer({ ok: true, value: news });
       });
@@ -225,8 +225,8 @@ export function serveRecords(
   }
 }
 
-/** Completes with the next news of a replica, or with null after `waitMs`. */
-function waitForNews(
+/** Completes with the replica's next watch event, or with null after `waitMs`. */
+function waitForWatchEvent(
   store: LogStore,
   clock: Clock,
   revision: number,

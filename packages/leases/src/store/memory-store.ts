@@ -21,7 +21,7 @@ interface Watcher {
 /** One map, and a {@link ControlStore} for each node that uses it. */
 export class MemoryStore {
   readonly records: Records;
-  /** While false, calls fail as they do with a store that has lost its majority. */
+  /** While false, calls fail as they do with a store that has lost its quorum. */
   isUp = true;
   readonly #watchers = new Set<Watcher>();
   #revision = 0;

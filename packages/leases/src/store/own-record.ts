@@ -2,7 +2,8 @@
  * Commits that are allowed only while a certain record belongs to this node: its lease, or its term as the lease controller.
  *
  * Each commit has that record as a condition. So once another node has changed the record, the store refuses every commit of the old
- * owner, however late it arrives. The owner may rewrite the record itself. A commit that was refused only for that reason is repeated.
+ * owner, however late it arrives. The owner may rewrite the record itself. A commit that was refused only for that reason is
+ * retried.
  */
 import type { Clock, ClusterError, Done, TimerHandle } from '@cluster/core';
 import { leasesError } from '../errors.ts';
@@ -35,7 +36,7 @@ export class OwnRecord {
   readonly #controlStore: ControlStore;
   readonly #clock: Clock;
   readonly #isOurs: (entry: Entry) => boolean;
-  /** Callers whose commits will be repeated, by the timers of the next attempts. */
+  /** Callers whose commits will be retried, by the timers of the next attempts. */
   readonly #retries = new Map<TimerHandle, Done<OwnedCommit>>();
   #entry: Entry;
   #isStopped = false;
@@ -53,7 +54,7 @@ export class OwnRecord {
     return this.#entry;
   }
 
-  /** Repeats no commit from now on. Callers that wait for a repetition get an error. */
+  /** Stops retrying commits. Callers that wait for a retry get an error. */
   stop(): void {
     this.#isStopped = true;
     for (const [timer, done] of this.#retries) {
@@ -63,7 +64,7 @@ export class OwnRecord {
     this.#retries.clear();
   }
 
-  /** Commits if the conditions of `commit` hold and the record still belongs to this node. Repeats a commit that got no answer. */
+  /** Commits if the conditions of `commit` hold and the record still belongs to this node. Retries a commit that got no response. */
   commit(
     commit: Commit,
     done: Done<OwnedCommit>,
@@ -81,7 +82,7 @@ export class OwnRecord {
     };
     const send = (): void => {
       const { key, revision } = this.#entry;
-      // Another commit of this node has given up the record while this commit waited for its repetition.
+      // Another commit of this node has released the record while this commit waited for its retry.
       if (!this.#isOurs(this.#entry)) return done({ ok: true, value: { result: 'lost', revision } });
       const value = typeof rewrite === 'function' ? rewrite(this.#entry.value) : this.#entry.value;
       const owned: Commit = {

@@ -13,21 +13,21 @@ export const commitSchema = z.object({
   remove: z.array(z.string()),
 });
 export const entrySchema = z.object({ key: z.string(), value: z.string(), revision });
-const imageSchema = z.object({ revision, entries: z.array(entrySchema) });
+const snapshotSchema = z.object({ revision, entries: z.array(entrySchema) });
 
-/** The answer of a replica to a command: the verdict, and the index of the command in the log. */
-const answerSchema = z.object({ verdict: z.enum(['committed', 'refused', 'full', 'unreadable']), revision });
-export type ReplicaAnswer = z.output<typeof answerSchema>;
+/** A replica's result for a command: the verdict, and the command's log index. */
+const resultSchema = z.object({ verdict: z.enum(['committed', 'refused', 'full', 'unreadable']), revision });
+export type ReplicaAnswer = z.output<typeof resultSchema>;
 
 /** A commit as the bytes of a command. */
 export const encodeCommand = (commit: Commit): Uint8Array => encodeJson(commit);
 /** Decodes the result of a command. */
 export const decodeAnswer = (bytes: Uint8Array): ReplicaAnswer =>
-  answerSchema.parse(JSON.parse(decoder.decode(bytes)));
+  resultSchema.parse(JSON.parse(decoder.decode(bytes)));
 
 /**
- * Null: the bytes are no commit. Checked by hand instead of with `commitSchema`, which takes five times as long: a node that starts applies
- * thousands of commits at once, and does nothing else meanwhile.
+ * Null: the bytes are not a commit. Checked by hand instead of with `commitSchema`, which takes five times as long: a starting node
+ * applies thousands of commits in a row, and does nothing else meanwhile.
  */
 function decodeCommand(bytes: Uint8Array): Commit | null {
   try {
@@ -77,9 +77,9 @@ export class RecordsReplica {
 
   /** Installs a snapshot. Returns false, and changes nothing, if the bytes are not a valid snapshot. */
   install(bytes: Uint8Array): boolean {
-    let image: z.output<typeof imageSchema>;
+    let image: z.output<typeof snapshotSchema>;
     try {
-      image = imageSchema.parse(JSON.parse(decoder.decode(bytes)));
+      image = snapshotSchema.parse(JSON.parse(decoder.decode(bytes)));
     } catch {
       return false;
     }

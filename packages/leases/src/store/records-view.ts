@@ -1,6 +1,6 @@
 /**
- * A node's view of the records: all records except those of transactions, kept up to date by a watch. Each node has one view, which all its
- * parts use.
+ * A node's view of the control store: all records except those of transactions, kept up to date by a watch. Each node has one view,
+ * which all its parts use.
  */
 import {
   asClusterError,
@@ -32,7 +32,7 @@ export interface RecordsViewOptions {
   readonly clock: Clock;
   /** Receives the rejections of `async` listeners. */
   readonly logger?: Logger | undefined;
-  /** Called once, when a part of this node needs the records. */
+  /** Called once, when a part of this node needs the control store. */
   readonly onStart?: () => void;
   /** The view treats an unreadable record as absent. The conditions of commits still keep the record from being overwritten. */
   readonly onUnreadable: (error: ClusterError) => void;
@@ -51,7 +51,7 @@ export class RecordsView {
   #isKnown = false;
   #isStarted = false;
   #isStopped = false;
-  /** Number of the latest read, by which answers to earlier reads are recognized. */
+  /** Number of the latest read, to recognize responses to earlier reads. */
   #attempt = 0;
 
   constructor(options: RecordsViewOptions) {
@@ -63,12 +63,15 @@ export class RecordsView {
     return this.#revision;
   }
 
-  /** Whether the records have been read. */
+  /** Whether the control store has been read. */
   get isKnown(): boolean {
     return this.#isKnown;
   }
 
-  /** Called by each part that needs the records. Before the first call this node does not read them. Idempotent; without effect after `stop`. */
+  /**
+   * Called by each part that needs the control store. Before the first call this node does not read it. Idempotent; without effect
+   * after `stop`.
+   */
   start(): void {
     if (this.#isStarted || this.#isStopped) return;
     this.#isStarted = true;
@@ -83,7 +86,7 @@ export class RecordsView {
     this.#watch = null;
   }
 
-  /** The records have been replaced: reads them all again. */
+  /** The control store has been replaced: re-reads all records. */
   restart(): void {
     if (!this.#isStarted || this.#isStopped) return;
     this.#revision = 0;
@@ -149,11 +152,11 @@ export class RecordsView {
       this.#revision = revision;
       this.#isKnown = true;
       this.#notify(changed, removed);
-      if (!isOutdated()) this.#watch = controlStore.watch(revision, (news) => this.#applyNews(news));
+      if (!isOutdated()) this.#watch = controlStore.watch(revision, (news) => this.#applyWatchEvent(news));
     });
   }
 
-  #applyNews(news: News): void {
+  #applyWatchEvent(news: News): void {
     if (this.#isStopped) return;
     if (news.type === 'reset') return this.#read();
     const changed = new Set<string>();

@@ -1,18 +1,19 @@
 /**
- * Protects a node from records that were restored from a backup, or lost.
+ * Protects a node from a control store that was restored from a backup, or lost.
  *
- * Coordination depends on revisions that only rise. Restored records begin again at a lower revision, so a condition could hold by chance.
- * A node that has seen a higher revision therefore refuses such records, until it sees that a new history has begun on purpose. The record
- * `format` names each history by an id.
+ * Coordination depends on monotonic revisions. A restored store restarts at a lower revision, so a condition could hold by chance. A
+ * node that has seen a higher revision therefore rejects such a store, until it sees that a new history has been started on purpose.
+ * The record `format` identifies each history by an ID.
  *
- * An etcd can be restored with a higher revision than before. There the number of commits tells, which a restored store has from its backup.
+ * An etcd can be restored with a higher revision than before. There the commit count reveals the restore, since it comes from the
+ * backup.
  */
 import type { ClusterError, Done, Outcome } from '@cluster/core';
 import { leasesError } from '../errors.ts';
 import type { Cancellable, Commit, CommitResult, ControlStore, News, Snapshot } from './control-store.ts';
 import { formatRecord } from './keys.ts';
 
-/** How far a history has come. Neither number ever falls. */
+/** The progress of a history. Neither number ever decreases. */
 interface Progress {
   readonly revision: number;
   readonly commits?: number;
@@ -26,17 +27,17 @@ export class RestoreGuard implements ControlStore {
   /** Id of the history that this node knows. Null: none yet. */
   #id: string | null = null;
   /**
-   * This node has seen restored records, and refuses them until a new history begins. A higher revision is no proof, because other nodes
-   * may go on writing until the revision is as high as before.
+   * This node has seen a restored store, and rejects it until a new history begins. A higher revision is no proof, because other
+   * nodes may keep writing until the revision is as high as before.
    */
   #isRestored = false;
-  /** Counts the histories, so that late answers about an earlier one are recognized. */
+  /** Counts the histories, so that late responses from an earlier one are recognized. */
   #historyNumber = 0;
   #isStopped = false;
 
   /**
-   * @param onNewHistory called when the records have been replaced, which makes everything invalid that was known of them. `isExpected`: this
-   * node has joined a cluster. Else an operator has begun the records again.
+   * @param onNewHistory called when the control store has been replaced, which invalidates everything known about it. `isExpected`:
+   * this node has joined a cluster. Otherwise an operator has reinitialized the store.
    */
   constructor(store: ControlStore, onNewHistory: (isExpected: boolean) => void) {
     this.#store = store;
@@ -67,7 +68,7 @@ export class RestoreGuard implements ControlStore {
     const historyWhenAsked = this.#historyNumber;
     this.#store.commit(commit, (outcome: Outcome<CommitResult>) => {
       if (historyWhenAsked !== this.#historyNumber) return done({ ok: false, error: replaced() });
-      // Only a read shows whether a new history has begun. Until then the answer cannot be trusted.
+      // Only a read shows whether a new history has begun. Until then the response cannot be trusted.
       if (outcome.ok && isBefore(outcome.value, seen)) {
         this.#isRestored = true;
         return done({ ok: false, error: restored() });
@@ -88,7 +89,7 @@ export class RestoreGuard implements ControlStore {
     return this.#store.leader();
   }
 
-  /** From now on, calls end with an error that says not to repeat them. Repetitions would keep the process alive. */
+  /** From now on, calls fail with a non-retryable error. Retries would keep the process alive. */
   stop(done: Done<void>): void {
     this.#isStopped = true;
     this.#store.stop(done);
@@ -131,7 +132,7 @@ const restored = (): ClusterError =>
     'The control store is at an older revision than this node has seen: it was restored from a backup or lost.',
   );
 
-/** The error of a call whose answer is about the records that were replaced. */
+/** The error of a call whose response comes from the replaced control store. */
 const replaced = (): ClusterError =>
   leasesError(
     'MANAGER_RECORDS_UNAVAILABLE',

@@ -1,6 +1,6 @@
 /**
- * Questions and answers between nodes about the records and leases. They are few and small, so they are JSON. Bytes of a peer are checked here.
- * Nodes of an older release do not know this codec, so it never makes them refuse a connection.
+ * Requests and responses between nodes about the control store and leases. They are few and small, so they are JSON. A peer's bytes
+ * are validated here. Nodes of an older release do not know this codec, so it never makes them refuse a connection.
  */
 import { encodeJson, type Outcome } from '@cluster/core';
 import * as z from 'zod';
@@ -14,21 +14,24 @@ export const coordinationCodecHash = 'coordination-1';
 const revision = z.number().int().min(0);
 const change = z.object({ key: z.string(), value: z.string().nullable(), revision });
 
-const questionSchema = z.discriminatedUnion('type', [
-  /** Whether this lease may go on. */
+const requestSchema = z.discriminatedUnion('type', [
+  /** A heartbeat: requests the renewal of this lease. */
   z.object({ type: z.literal('beat'), life: z.string().min(1).max(160) }),
-  /** The same, asked of the node `to` by the receiver, for a node that may not reach it. Nodes of an older release refuse this question. */
+  /**
+   * The same, relayed by the receiver to the node `to`, for a sender that may not reach it. Nodes of an older release reject this
+   * request.
+   */
   z.object({ type: z.literal('pass'), life: z.string().min(1).max(160), to: z.string().min(1).max(128) }),
-  /** Coordination is in use from now on, so the receiver should follow the records. */
+  /** Coordination is in use from now on, so the receiver should watch the control store. */
   z.object({ type: z.literal('wake') }),
-  /** The newest format of the records that the node understands. */
+  /** The newest control store format that the node understands. */
   z.object({ type: z.literal('version') }),
   z.object({ type: z.literal('read'), spans: z.array(z.string()).max(recordLimits.conditionsMax) }),
   z.object({ type: z.literal('commit'), commit: commitSchema }),
-  /** Answered as soon as there is news, or with null after `waitMs`. */
+  /** Answered as soon as there is a watch event, or with null after `waitMs`. */
   z.object({ type: z.literal('watch'), revision, waitMs: z.number().min(0).max(60_000) }),
 ]);
-export type Question = z.output<typeof questionSchema>;
+export type Question = z.output<typeof requestSchema>;
 
 export const answerSchemas = {
   beat: z.boolean(),
@@ -44,7 +47,7 @@ export const answerSchemas = {
     ])
     .nullable(),
 } as const;
-/** The questions that a replica of the records answers. All others are about the node. */
+/** The requests that a control store replica serves. All others are about the node. */
 export type StoreQuestion = Extract<Question, { type: 'read' | 'commit' | 'watch' }>;
 export type AnswerTo<T extends Question['type']> = z.output<(typeof answerSchemas)[T]>;
 
@@ -67,12 +70,12 @@ export const encodeQuestion = (question: Question): Uint8Array => encodeJson(que
 export const encodeEnvelope = (envelope: Envelope): Uint8Array => encodeJson(envelope);
 
 /** @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
-export const decodeQuestion = (bytes: Uint8Array): Question => decode(questionSchema, bytes);
+export const decodeQuestion = (bytes: Uint8Array): Question => decode(requestSchema, bytes);
 
 /** @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
 export const decodeEnvelope = (bytes: Uint8Array): Envelope => decode(envelopeSchema, bytes);
 
-/** Checks whether an answer fits the type of the question. */
+/** Checks whether a response matches the type of the request. */
 export function readAnswer<T extends Question['type']>(type: T, value: unknown): Outcome<AnswerTo<T>> {
   const checked = answerSchemas[type].safeParse(value);
   if (checked.success) return { ok: true, value: checked.data as AnswerTo<T> };
