@@ -163,7 +163,7 @@ export class Transactions implements TransactionManager {
       for (let limitMs = pauseMs.first; ; limitMs = Math.min(limitMs * 2, pauseMs.longest)) {
         const transaction = await this.#begin(parts, deadline);
         try {
-          // Without a turn, it is only refused again.
+          // Without the lock, it would only be refused again.
           if (takesTurn) await transaction.query('BEGIN IMMEDIATE').catch(() => undefined);
           const result = await resultOf(Promise.resolve(body(transaction)), transaction, deadline);
           if (transaction.isOpen) await transaction.commit();
@@ -171,14 +171,14 @@ export class Transactions implements TransactionManager {
         } catch (error) {
           await transaction.abort('its callback failed');
           const isOver = (): boolean => deadline.leftMs <= limitMs || deadline.signal?.aborted === true;
-          // Only a refusal by the databases is repeated, and no other error that the body has thrown.
+          // Only a refusal by the databases is retried, and no other error that the body has thrown.
           if (error !== transaction.refusal || isOver()) throw error;
-          // With turns in several databases, two transactions could wait for each other.
+          // With locks in several databases, two transactions could deadlock.
           takesTurn = [...transaction.databases].join() === mainParticipant;
           place ??= this.#retryQueues.enter([...transaction.databases], parts.clock);
           await endsWithin(place.turn, deadline);
           if (isOver()) throw error;
-          // Two transactions of different nodes should not meet again. Their ids differ, and therefore their pauses.
+          // Two transactions of different nodes should not collide again. Their IDs differ, and therefore their backoffs.
           await deadline.sleep(limitMs * fractionOf(transaction.id));
         }
       }
@@ -244,7 +244,7 @@ export class Transactions implements TransactionManager {
 
 class OpenTransaction implements Transaction {
   readonly id: string;
-  /** The error that ended the transaction without any effect, so that the whole transaction may be repeated. */
+  /** The error that ended the transaction without any effect, so that the whole transaction may be retried. */
   refusal: ClusterError | null = null;
   /** Where its statements ran. */
   readonly databases = new Set<string>();
@@ -287,7 +287,7 @@ class OpenTransaction implements Transaction {
     const { participant = mainParticipant } = options;
     const { sql, params } = withNumbers(text, options.params, 'query(params)');
     this.databases.add(participant);
-    const result = await this.#inTurn(async () => {
+    const result = await this.#enqueue(async () => {
       if (participant === mainParticipant) await this.#mainIsReady();
       else await this.#isDeclared(participant);
       const leftMs = Math.max(1, this.#deadline.leftMs);
@@ -306,7 +306,7 @@ class OpenTransaction implements Transaction {
     const { clock, engine } = this.#parts;
     const waiting = new Deadline(transactionsError, clock, timeoutMs ?? this.#deadline.leftMs, signal);
     try {
-      await this.#inTurn(async () => {
+      await this.#enqueue(async () => {
         if (this.refusal !== null) throw this.refusal;
         const outcome = toPromise<void>((done) => engine.commit(this.id, done));
         const isIn = await endsWithin(outcome, waiting);
@@ -368,7 +368,7 @@ class OpenTransaction implements Transaction {
   }
 
   /** Runs one statement at a time, and the commit after all statements. */
-  async #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  async #enqueue<T>(work: () => Promise<T>): Promise<T> {
     const mine = this.#last.then(work, work);
     this.#last = mine;
     try {
@@ -381,7 +381,10 @@ class OpenTransaction implements Transaction {
   }
 }
 
-/** Whether these are options, and not the values by name: no value is a list or an object, and each value has its name in the statement. */
+/**
+ * Whether these are options, and not named parameters: no parameter is an array or an object, and each has its name in the
+ * statement.
+ */
 function isOptions(sql: string, given: StatementOptions | SqlParams | undefined): given is StatementOptions {
   if (typeof given !== 'object' || given === null || Array.isArray(given)) return false;
   if ('params' in given) return !isSqlValue(given.params);
@@ -419,5 +422,8 @@ async function endsWithin(
   return isOver;
 }
 
-/** The part of a pause that a transaction waits, between a quarter and all of it. It depends on the id of the transaction. */
+/**
+ * Backoff jitter: the fraction of the pause that a transaction waits, between a quarter and all of it. It depends on the transaction
+ * ID.
+ */
 const fractionOf = (id: string): number => 0.25 + (hashOf(id) / 2 ** 32) * 0.75;

@@ -13,7 +13,7 @@ import type { StatementResult } from '../src/sql/sql.ts';
 
 export const era = 1_700_000_000;
 
-/** One account that statements add to. What is prepared is kept over a restart, what is not is lost. */
+/** One account that statements add to. Prepared work survives a restart, and unprepared work is lost. */
 export class Bank implements Participant {
   balance = 100;
   readonly prepared = new Map<string, number>();
@@ -56,25 +56,25 @@ export type BankName = 'left' | 'right';
 export class BankCluster {
   readonly clock = new ManualClock();
   readonly store = new MemoryStore();
-  /** What the coordinating node asks of the records gets no answer once that node has crashed. */
+  /** The coordinator's control store requests get no response once that node has crashed. */
   #hasCrashed = false;
   readonly lease = new FakeLease('c', this.#ofCoordinator(), this.clock);
   readonly banks: Readonly<Record<BankName, Bank>>;
   readonly #recordsName: string;
-  /** Settled without a word of the coordinator. */
+  /** Resolved without the coordinator. */
   readonly settled: string[] = [];
   /** Banks that the coordinator does not reach: its calls end after a second. */
   readonly cut = new Set<string>();
-  /** Banks that do not hear how a transaction ended. */
+  /** Banks that do not receive a transaction's outcome. */
   readonly deaf = new Set<string>();
-  /** Calls that are lost on their way back: the bank has done what was asked. */
+  /** Calls whose responses are lost: the bank has executed them. */
   readonly mute = new Set<string>();
   readonly #engines: { [name in BankName]?: ParticipationEngine } = {};
   coordinator: TransactionEngine;
 
   /**
    * @param banks may belong to another cluster, too.
-   * @param recordsId the random id of the records.
+   * @param recordsId the random ID of the control store.
    */
   constructor(banks = { left: new Bank(), right: new Bank() }, recordsId = 'first') {
     this.banks = banks;
@@ -108,7 +108,7 @@ export class BankCluster {
     }));
   }
 
-  /** The coordinating node is gone, and whoever is connected to it notices. */
+  /** The coordinator crashes, and the nodes connected to it notice. */
   crash(): void {
     this.#hasCrashed = true;
     this.coordinator.stop();
@@ -116,7 +116,7 @@ export class BankCluster {
     this.engine('right').peerLost('c');
   }
 
-  /** Also anew, after a crash of the node. */
+  /** Also used to restart it after a crash of the node. */
   host(name: BankName): ParticipationEngine {
     this.#engines[name]?.stop();
     this.banks[name].restart();

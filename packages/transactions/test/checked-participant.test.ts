@@ -17,7 +17,7 @@ function checked(participant: object) {
 
 const failed = 'MANAGER_PARTICIPANT_FAILED useless';
 
-describe('participants that break their port', () => {
+describe('participants that violate their interface', () => {
   test.each([
     [
       'throws',
@@ -38,7 +38,7 @@ describe('participants that break their port', () => {
       (...args: unknown[]) => (args.at(-1) as (bad: unknown) => void)({ ok: false, error: 'oops' }),
     ],
     ['is a promise that nobody wrote', undefined],
-  ])('a participant that breaks its port and %s ends in a typed error', (_what, call) => {
+  ])('a participant that %s causes a typed error', (_what, call) => {
     const { participant, outcomes, note } = checked({ work: call, prepare: call, inDoubt: call });
     participant.work('t', statement, note);
     participant.prepare('t', note);
@@ -46,7 +46,7 @@ describe('participants that break their port', () => {
     expect(outcomes).toEqual([failed, failed, failed]);
   });
 
-  test('a participant that breaks its port and hangs is given up, and what it says later counts for nothing', async () => {
+  test('a participant that hangs is timed out, and its late response is ignored', async () => {
     const late: Done<unknown>[] = [];
     const { participant, outcomes, note } = checked({
       prepare: (_id: string, done: Done<unknown>) => void late.push(done),
@@ -61,7 +61,7 @@ describe('participants that break their port', () => {
     expect(outcomes).toHaveLength(2);
   });
 
-  test('a participant that breaks its port gets one call at a time for a transaction, and others beside it', () => {
+  test('a participant gets one call at a time per transaction, and calls of other transactions concurrently', () => {
     const asked: string[] = [];
     const pending: Done<unknown>[] = [];
     const { participant, outcomes, note } = checked({

@@ -29,7 +29,7 @@ it('after a release, waiting writes run first, and then the oldest request gets 
   expect(next()).toEqual([2]);
 });
 
-it('a write does not cost a node the place of its request', () => {
+it("a write does not cost a node's request its position in the queue", () => {
   const { apply, next } = queuesOf();
   apply(2, 'lockRefused', false);
   apply(3, 'lockRefused', false);

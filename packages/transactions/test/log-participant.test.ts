@@ -82,14 +82,14 @@ const finish = (id: string, outcome: 'committed' | 'aborted', replica = 0): Prom
   toPromise((done) => shard.replicas[replica]?.participant.finish(id, outcome, done));
 
 describe('replicated databases', () => {
-  test('a replicated database in a transaction shows its own statements what came before them, and nobody else', async () => {
+  test("a transaction's statements see its earlier writes, and others do not", async () => {
     await work('t', 'ADD a 5');
     expect((await work('t', 'GET a')).rows).toEqual([[105]]);
     expect((await work('u', 'GET a', 1)).rows).toEqual([[100]]);
     expect(shard.values('a')).toEqual([100, 100]);
   });
 
-  test('a replicated database in a transaction is held on every replica from its vote on, and any replica can finish it', async () => {
+  test('a transaction locks the database on every replica from its vote on, and any replica can finish it', async () => {
     await work('t', 'ADD a 5');
     expect(await prepare('t')).toBe('yes');
     expect(shard.holders()).toEqual(['t', 't']);
@@ -103,7 +103,7 @@ describe('replicated databases', () => {
     ]);
   });
 
-  test('a replicated database in a transaction votes no when what was read has changed, and yes when only something else has', async () => {
+  test('votes no when the data read has changed, and yes when only other data has', async () => {
     await work('t', 'ADD a 5');
     await work('u', 'ADD b 5');
     shard.write('SET a 7');
@@ -117,7 +117,7 @@ describe('replicated databases', () => {
     ]);
   });
 
-  test('a replicated database in a transaction refuses its next statement when what was read has changed', async () => {
+  test('rejects the next statement when the data read has changed', async () => {
     await work('t', 'GET a');
     shard.write('SET a 7');
     await expect(work('t', 'GET b')).rejects.toMatchObject({
@@ -127,7 +127,7 @@ describe('replicated databases', () => {
     expect(await prepare('t')).toBe('no');
   });
 
-  test('a replicated database in a transaction lets the second of two that prepare wait, and vote by what is so then', async () => {
+  test('the second of two preparing transactions waits, and then votes on the current data', async () => {
     await work('t', 'ADD a 5');
     await work('u', 'ADD b 5', 1);
     await work('v', 'ADD a 1');
@@ -145,7 +145,7 @@ describe('replicated databases', () => {
     expect(shard.holders()).toEqual(['u', 'u']);
   });
 
-  test('a replicated database in a transaction that waits longer than a call may take is refused, and lets the next one try', async () => {
+  test('a transaction that waits longer than the call timeout is rejected, and lets the next one try', async () => {
     await work('t', 'ADD a 5');
     await work('u', 'ADD b 5');
     await work('v', 'ADD c 5');
@@ -159,7 +159,7 @@ describe('replicated databases', () => {
     expect(await next).toBe('yes');
   });
 
-  test('a replicated database in a transaction does not hold the data for a transaction that was aborted while it waited', async () => {
+  test('does not lock the database for a transaction that was aborted while it waited', async () => {
     await work('t', 'ADD a 5');
     await work('u', 'ADD b 5');
     await prepare('t');
@@ -169,7 +169,7 @@ describe('replicated databases', () => {
     expect([await late, shard.holders()]).toEqual(['no', [undefined, undefined]]);
   });
 
-  test('a replicated database in a transaction forgets a statement that ends after its transaction', async () => {
+  test('discards a statement that ends after its transaction', async () => {
     await work('t', 'ADD a 5');
     await prepare('t');
     const late = work('u', 'ADD b 5');
@@ -179,7 +179,7 @@ describe('replicated databases', () => {
     expect(await prepare('u')).toBe('no');
   });
 
-  test('a replicated database in a transaction lets a transaction that comes while it is held wait for the outcome, and no longer than a call may take', async () => {
+  test('a transaction that arrives while the database is locked waits for the outcome, up to the call timeout', async () => {
     await work('t', 'ADD a 5');
     await prepare('t');
     const seen: Outcome<StatementResult>[] = [];
@@ -198,7 +198,7 @@ describe('replicated databases', () => {
     expect(await late).toMatchObject({ code: 'MANAGER_DATA_HELD', retry: 'safe' });
   });
 
-  test('a replicated database in a transaction cannot vote for work that it does not remember, and takes a bounded number of statements', async () => {
+  test('cannot vote for work that it does not remember, and limits the number of statements', async () => {
     expect(await prepare('t')).toBe('no');
     for (let i = 0; i < statementsMax; i++) await work('u', 'ADD a 1');
     await expect(work('u', 'ADD a 1')).rejects.toMatchObject({ code: 'MANAGER_TRANSACTION_TOO_LARGE' });
@@ -207,7 +207,7 @@ describe('replicated databases', () => {
     expect(shard.values('a')).toEqual([164, 164]);
   });
 
-  test('a replicated database in a transaction names what is in doubt, at any replica', async () => {
+  test('lists in-doubt transactions, at any replica', async () => {
     await work('t', 'GET a');
     await prepare('t');
     const inDoubt = (): Promise<readonly string[]> =>
@@ -218,12 +218,12 @@ describe('replicated databases', () => {
   });
 });
 
-describe('a turn', () => {
+describe('a write lock taken at the start', () => {
   const idOf = (number: number): string => formatTransactionId({ era: 1, lease: 'n.abc', number });
   const [t, u] = [idOf(1), idOf(2)];
   const begin = (id: string, replica = 0): Promise<StatementResult> => work(id, 'BEGIN IMMEDIATE;', replica);
 
-  test('keeps other writers away from the beginning, and no reader', async () => {
+  test('blocks other writers from the start, and no reader', async () => {
     await begin(t);
     expect((await work(t, 'GET a')).rows).toEqual([[100]]);
     shard.write('SET a 7');
@@ -237,7 +237,7 @@ describe('a turn', () => {
     ]);
   });
 
-  test('begins when the transaction before it has ended, at whichever replica', async () => {
+  test('is granted when the previous transaction has ended, at whichever replica', async () => {
     const order: string[] = [];
     await begin(t);
     const others = [
@@ -255,7 +255,7 @@ describe('a turn', () => {
     expect(shard.holders()).toEqual([undefined, undefined]);
   });
 
-  test('ends after two seconds. The transaction goes on, and its vote tells whether others were in the way', async () => {
+  test('expires after two seconds; the transaction continues, and its vote detects conflicts', async () => {
     await begin(t);
     await work(t, 'ADD a 5');
     await shard.clock.advance(2000);
@@ -266,7 +266,7 @@ describe('a turn', () => {
     expect(shard.values('a')).toEqual([105, 105]);
   });
 
-  test('lets a writer go first that was refused during the last one, unless it has given up', async () => {
+  test('lets a writer that was rejected during the previous lock go first, unless it has stopped retrying', async () => {
     await begin(t);
     shard.write('SET a 7', 12);
     await finish(t, 'aborted');

@@ -2,7 +2,7 @@ import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { withNumbers } from '../src/sql/sql-text.ts';
 
-it('puts numbers in the place of names, and leaves texts, names and comments alone', () => {
+it('replaces named parameters with numbered ones, and leaves strings, identifiers and comments alone', () => {
   const sql = `SELECT ':a', ":a", [:a] -- :a\n/* :a */ FROM t WHERE b = :b AND a IN (:a, @b, $b)`;
   expect(withNumbers(sql, { a: 1, b: 'x' })).toEqual({
     sql: sql.replace('= :b', '= ?1').replace('(:a, @b, $b)', '(?2, ?1, ?1)'),
@@ -20,7 +20,7 @@ it.each([
   expect(() => withNumbers(sql, params as Record<string, number>)).toThrow(why);
 });
 
-it('the values are those of the moment of the call, whatever happens to the array later', () => {
+it('parameters are captured at the call, whatever happens to the array later', () => {
   const given = [1, 2];
   const { params } = withNumbers('SELECT ?, ?', given);
   given[0] = 7;
@@ -40,11 +40,11 @@ it.each([
   [Promise.resolve([1]), 'params must be an array'],
   [Uint8Array.of(1), 'params must be an array'],
   [null, 'params must be an array'],
-])('%o is no list of values', (params, why) => {
+])('%o is not a valid parameter list', (params, why) => {
   expect(() => withNumbers('SELECT :a', params as never)).toThrow(why);
 });
 
-it('bytes of another realm are bytes', () => {
+it('bytes from another realm are accepted as bytes', () => {
   const foreign: unknown = runInNewContext('Uint8Array.of(1, 2)');
   expect(foreign).not.toBeInstanceOf(Uint8Array);
   expect(withNumbers('SELECT ?', [foreign as Uint8Array]).params[0]).toEqual(Uint8Array.of(1, 2));

@@ -1,3 +1,3 @@
-/** What the tests of the packages above need. It is not published. */
+/** Test helpers for the packages that depend on this one. Not published. */
 export { Bank, BankCluster, codeOf, era } from './bank.ts';
 export { KvDatabase } from './kv-database.ts';

@@ -11,7 +11,7 @@ beforeEach(() => {
 });
 
 describe('two databases', () => {
-  test('a transaction over two databases happens in both, and leaves nothing behind', async () => {
+  test('a transaction commits in both, and leaves nothing behind', async () => {
     const id = cluster.transfer();
     expect(cluster.balances).toEqual([100, 100]);
     expect(cluster.commit(id)).toEqual(['committed']);
@@ -22,14 +22,14 @@ describe('two databases', () => {
     expect(cluster.coordinator.open).toBe(0);
   });
 
-  test('a transaction over two databases happens in none when one of them votes no', async () => {
+  test('a transaction aborts in both when one votes no', async () => {
     const id = cluster.transfer(500);
     expect(cluster.commit(id)).toEqual(['MANAGER_TRANSACTION_REFUSED']);
     expect(cluster.balances).toEqual([100, 100]);
     expect([cluster.inDoubt, cluster.records.length, cluster.coordinator.open]).toEqual([0, 0, 0]);
   });
 
-  test('a transaction over two databases happens in none when a vote is lost on its way', async () => {
+  test('a transaction aborts in both when a vote is lost', async () => {
     const id = cluster.transfer();
     cluster.mute.add('right');
     const told = cluster.commit(id);
@@ -39,7 +39,7 @@ describe('two databases', () => {
     expect([cluster.balances, cluster.inDoubt]).toEqual([[100, 100], 0]);
   });
 
-  test('a transaction over two databases is over after its commit, its abort and its time', async () => {
+  test('a transaction is closed after its commit, its abort or its timeout', async () => {
     const { coordinator } = cluster;
     const committed = cluster.transfer();
     cluster.commit(committed);
@@ -52,13 +52,13 @@ describe('two databases', () => {
     expect(cluster.balances).toEqual([90, 110]);
   });
 
-  test('a transaction over two databases that has done nothing commits without a word to anybody', () => {
+  test('an empty transaction commits without sending a message', () => {
     const id = cluster.coordinator.begin(1000);
     expect(cluster.commit(id)).toEqual(['committed']);
     expect([cluster.coordinator.open, cluster.records.length]).toEqual([0, 0]);
   });
 
-  test('a transaction over two databases is refused beyond the bound, and without a lease', () => {
+  test('a transaction is rejected beyond the limit, and without a lease', () => {
     const coordinator = cluster.startCoordinator(2);
     coordinator.begin(1000);
     coordinator.begin(1000);
@@ -68,8 +68,8 @@ describe('two databases', () => {
   });
 });
 
-describe('the death of a coordinator', () => {
-  test('when the coordinator dies before it has decided, both databases abort by themselves after half a second', async () => {
+describe('a coordinator crash', () => {
+  test('before the decision, both databases abort by themselves after half a second', async () => {
     const id = cluster.transfer();
     cluster.store.isUp = false;
     const told = cluster.commit(id);
@@ -85,7 +85,7 @@ describe('the death of a coordinator', () => {
     expect(cluster.records).toEqual(['aborted']);
   });
 
-  test('when the coordinator dies after it has decided, a database that has not heard commits by itself', async () => {
+  test('after the decision, a database that was not notified commits by itself', async () => {
     const id = cluster.transfer();
     cluster.deaf.add('left').add('right');
     const told = cluster.commit(id);
@@ -98,7 +98,7 @@ describe('the death of a coordinator', () => {
     expect(told).toEqual(['committed']);
   });
 
-  test('a lease that has ended needs no record to abort', async () => {
+  test('an ended lease needs no decision record to abort', async () => {
     cluster.store.isUp = false;
     cluster.commit(cluster.transfer());
     cluster.store.isUp = true;
@@ -111,8 +111,8 @@ describe('the death of a coordinator', () => {
   });
 });
 
-describe('the death of a database', () => {
-  test('when a database dies with its vote given, it learns the outcome at its start', async () => {
+describe('a database crash', () => {
+  test('a database that crashes after its vote learns the outcome at startup', async () => {
     const id = cluster.transfer();
     cluster.deaf.add('right');
     const told = cluster.commit(id);
@@ -121,7 +121,7 @@ describe('the death of a database', () => {
     await cluster.clock.advance(600);
     expect(cluster.balances).toEqual([90, 110]);
     expect([cluster.records, told]).toEqual([['committed'], []]);
-    // The caller waits for a participant that is away, but not long: the commit is certain.
+    // The caller waits for a participant that is down, but not long: the commit is decided.
     await cluster.clock.advance(500);
     expect(told).toEqual(['committed']);
     cluster.deaf.clear();
@@ -129,14 +129,14 @@ describe('the death of a database', () => {
     expect(cluster.records).toEqual([]);
   });
 
-  test('when a database dies with work that it had not voted on, it cannot commit that any more', async () => {
+  test('a database that crashes before its vote can no longer commit that work', async () => {
     const id = cluster.transfer();
     cluster.host('right');
     expect(cluster.commit(id)).toEqual(['MANAGER_TRANSACTION_REFUSED']);
     expect([cluster.balances, cluster.inDoubt]).toEqual([[100, 100], 0]);
   });
 
-  test('when a database dies, its locks wait for nobody else: others go on, and the age of what is in doubt is known', async () => {
+  test('a crashed database does not block the others, and the age of in-doubt transactions is known', async () => {
     const id = cluster.transfer();
     cluster.store.isUp = false;
     cluster.commit(id);
@@ -149,7 +149,7 @@ describe('the death of a database', () => {
   });
 });
 
-test('what was found prepared and is finished by another node is not settled here', async () => {
+test('a prepared transaction that another node finishes is not resolved here', async () => {
   const id = `${era}.${cluster.lease.id}.99`;
   const { prepared } = cluster.banks.left;
   prepared.set(id, -10);
@@ -160,7 +160,7 @@ test('what was found prepared and is finished by another node is not settled her
 });
 
 describe('two clusters', () => {
-  test('a database that two clusters share keeps what the other one has prepared, although its nodes have the same names', async () => {
+  test('a shared database keeps what the other cluster has prepared, although its nodes have the same names', async () => {
     const id = cluster.transfer();
     cluster.store.isUp = false;
     const told = cluster.commit(id);
@@ -175,7 +175,7 @@ describe('two clusters', () => {
     expect([told, cluster.balances]).toEqual([['committed'], [90, 110]]);
   });
 
-  test('a database that two clusters share has ids that older nodes accept, and theirs are read', () => {
+  test('a shared database has transaction IDs that older nodes accept, and their IDs are parsed', () => {
     const id = cluster.transfer();
     expect(id).toMatch(/^(\d{1,16})\.(([A-Za-z0-9._-]{1,128})\.[a-z0-9]{1,16})\.(\d{1,16})$/);
     expect(parseTransactionId(id)).toMatchObject({ era, node: 'c', lease: cluster.lease.id, number: 1 });
@@ -183,7 +183,7 @@ describe('two clusters', () => {
     expect(parseTransactionId(formatTransactionId(old))).toEqual({ ...old, node: 'c' });
   });
 
-  test('a database that two clusters share keeps what an older node has prepared, unless the records know its lease', async () => {
+  test('a shared database keeps what an older node has prepared, unless the control store knows its lease', async () => {
     const id = `${era}.c.unknown1.7`;
     const { prepared } = cluster.banks.left;
     prepared.set(id, -10);
@@ -197,7 +197,7 @@ describe('two clusters', () => {
   });
 });
 
-test('a database that does not carry an outcome out keeps nobody waiting who has told it', async () => {
+test('a database that does not apply an outcome does not block the caller that sent it', async () => {
   const id = cluster.transfer();
   cluster.deaf.add('left').add('right');
   cluster.commit(id);
@@ -218,7 +218,7 @@ test('a database that does not carry an outcome out keeps nobody waiting who has
 });
 
 describe('a slow coordinator', () => {
-  test('when the coordinator is slow, a database may have aborted: the commit that comes late is refused', async () => {
+  test('a late commit is rejected if a database has already aborted', async () => {
     const id = cluster.transfer();
     cluster.store.isUp = false;
     const told = cluster.commit(id);
@@ -231,7 +231,7 @@ describe('a slow coordinator', () => {
     expect([cluster.balances, cluster.inDoubt]).toEqual([[100, 100], 0]);
   });
 
-  test('when the coordinator is slow and has lost its lease, it says that it does not know', async () => {
+  test('a slow coordinator that has lost its lease reports an unknown outcome', async () => {
     const id = cluster.transfer();
     cluster.store.isUp = false;
     const told = cluster.commit(id);
@@ -246,11 +246,11 @@ describe('a slow coordinator', () => {
   });
 });
 
-test('the next lease of a node does not commit what the last one began', async () => {
+test("a node's next lease does not commit what the previous one began", async () => {
   const id = cluster.transfer();
   cluster.store.isUp = false;
   const told = cluster.commit(id);
-  // Longer than one attempt is repeated for.
+  // Longer than the retry timeout of one attempt.
   await cluster.clock.advance(30_050);
   cluster.store.isUp = true;
   cluster.lease.end({ noticed: false });
@@ -260,8 +260,8 @@ test('the next lease of a node does not commit what the last one began', async (
   expect([cluster.balances, cluster.inDoubt]).toEqual([[100, 100], 0]);
 });
 
-describe('leftovers', () => {
-  test('an abort by a database is removed, in a commit that rewrites the lease', async () => {
+describe('leftover decision records', () => {
+  test('an abort record written by a database is removed, in a commit that rewrites the lease', async () => {
     const { store, lease } = cluster;
     const id = cluster.transfer();
     cluster.coordinator.abort(id, 'test');
@@ -274,7 +274,7 @@ describe('leftovers', () => {
     expect(lease.isHeld()).toBe(true);
   });
 
-  test('a commit that a repeated write has brought back is removed too, and one that is under way is not', async () => {
+  test('a commit record recreated by a retried write is removed too, and one in flight is not', async () => {
     const done = cluster.transfer();
     cluster.commit(done);
     await cluster.clock.advance(1000);

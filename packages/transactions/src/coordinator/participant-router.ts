@@ -1,8 +1,8 @@
 /**
- * Routes calls to participants by name: to this node if it has the participant, else to another node that has it.
+ * Routes calls to participants by name: to this node if it hosts the participant, otherwise to another node that does.
  *
- * All statements of a transaction and its vote go to the same node, because only that node knows the work. The outcome may go to any node that
- * reaches the same database, so the death of the first node is no obstacle.
+ * All statements of a transaction and its vote go to the same node, because only that node knows the work. The outcome may go to any
+ * node that reaches the same database, so it survives a crash of the first node.
  */
 import type { ClusterError, Done } from '@cluster/core';
 import { transactionsError } from '../errors.ts';
@@ -36,8 +36,9 @@ export class ParticipantRouter implements ParticipantCalls {
   /** The node that runs the statements of a transaction, by transaction and participant. The coordinator's `forget` removes the entries. */
   readonly #chosen = new Map<string, string>();
   /**
-   * For participants whose most likely node has failed: that node, and the one that gets the next outcome. There is no entry for each
-   * transaction, because a lease controller also sends the outcomes of others, and nobody would remove their entries when it is replaced.
+   * For participants whose preferred node has failed: that node, and the one that gets the next outcome. Entries are not per
+   * transaction, because a lease controller also sends the outcomes of other coordinators, and their entries would leak when it is
+   * replaced.
    */
   readonly #finishers = new Map<string, { readonly insteadOf: string; readonly host: string }>();
 

@@ -1,4 +1,7 @@
-/** The pure core of all transactions that this node coordinates. It takes calls, votes and answers, and says what to ask, write and tell. */
+/**
+ * The pure core of all transactions that this node coordinates. It takes calls, votes and responses, and emits the requests, writes
+ * and notifications to perform.
+ */
 import {
   type ActionOf,
   type MachineStep,
@@ -29,7 +32,7 @@ export type TransactionInput =
       /** Why the vote is no, if there was an error. */
       readonly reason?: string;
     }
-  /** The outcome in the records. `unknown`: this node has lost its lease, and cannot find out. */
+  /** The outcome in the control store. `unknown`: this node has lost its lease, and cannot find out. */
   | { readonly type: 'DECISION'; readonly id: string; readonly decision: TransactionOutcome | 'unknown' }
   | { readonly type: 'ACKNOWLEDGED'; readonly id: string; readonly participant: string }
   | { readonly type: 'LIFE_LOST' };
@@ -39,7 +42,7 @@ export type TransactionEffect =
       readonly type: 'askForVotes';
       readonly id: string;
       readonly participants: readonly string[];
-      /** The rest of the transaction's time. */
+      /** The time left until the transaction's timeout. */
       readonly timeoutMs: number;
     }
   | { readonly type: 'writeDecision'; readonly id: string; readonly participants: readonly string[] }
@@ -56,7 +59,7 @@ export type TransactionEffect =
       /** Why the transaction was aborted. */
       readonly reason: string;
     }
-  /** `acknowledged`: every participant has carried out the commit, so the record of the transaction can be removed. */
+  /** `acknowledged`: every participant has applied the commit, so the transaction's record can be removed. */
   | {
       readonly type: 'forget';
       readonly id: string;
@@ -80,7 +83,10 @@ interface Checkpoint {
 
 type Out = Sink<TransactionEffect>;
 
-/** How long the coordinator tries to tell participants of an abort. A participant that was not reached settles the transaction by itself. */
+/**
+ * How long the coordinator tries to notify participants of an abort. A participant that was not reached resolves the transaction by
+ * itself.
+ */
 const abortNotifyMs = 10_000;
 const deadline = 'deadline/';
 const stepper = new Stepper(transactionMachine);
@@ -154,7 +160,7 @@ export class TransactionCore implements ProtocolCore<TransactionInput, Transacti
       case 'DECISION':
       case 'ACKNOWLEDGED': {
         const row = this.#rows.get(input.id);
-        // Late answers may belong to a transaction that is over.
+        // Late responses may belong to a transaction that has ended.
         if (row !== undefined) this.#handleOne(row, input, nowMs, out);
       }
     }
@@ -210,7 +216,7 @@ export class TransactionCore implements ProtocolCore<TransactionInput, Transacti
     }
   }
 
-  /** Removes a participant from `awaited`. @returns whether all have answered. */
+  /** Removes a participant from `awaited`. @returns whether all have responded. */
   #answered(row: Row, participant: string): boolean {
     row.awaited = row.awaited.filter((name) => name !== participant);
     return row.awaited.length === 0;

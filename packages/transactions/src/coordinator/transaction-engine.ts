@@ -1,6 +1,6 @@
 /**
- * The coordinator of two-phase commit. It carries out the effects of the core with the records, the node's lease and the participants. The engine
- * uses only callbacks, so that the simulator owns the order of events.
+ * The coordinator of two-phase commit. It executes the core's effects against the control store, the node lease and the
+ * participants. The engine uses only callbacks, so that the simulator controls the order of events.
  */
 import {
   type Clock,
@@ -66,14 +66,14 @@ export interface TransactionEngineOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** The pause between two attempts to tell a participant the outcome. It doubles each time, up to the longest. */
+/** The backoff between attempts to send a participant the outcome. It doubles each time, up to the longest. */
 const retryMs = { first: 100, longest: 5000 };
-/** How long the caller of a certain commit waits until every participant has carried it out. */
-const carriedOutMs = 1000;
+/** How long the caller of a decided commit waits for every participant to apply it. */
+const applyWaitMs = 1000;
 /** How long the record of a finished transaction waits for others, so that they are removed together. */
-const removeTogetherMs = 100;
+const removalBatchMs = 100;
 /** How many records one commit removes. One more write is reserved, because the commit may also rewrite the lease. */
-const removedAtOnce = recordLimits.writesMax - 1;
+const removalsPerCommit = recordLimits.writesMax - 1;
 const defaultSweepMs = 60_000;
 
 /** Coordinates the transactions that begin at this node. */
@@ -82,13 +82,13 @@ export class TransactionEngine {
   readonly #core = new TransactionCore();
   readonly #driver: Driver<TransactionInput, TransactionEffect>;
   readonly #callers = new Map<string, Done<void>>();
-  /** Committed transactions that some participant has not carried out yet. Their callers wait for that until the timer fires. */
+  /** Committed transactions that some participant has not applied yet. Their callers wait for that until the timer fires. */
   readonly #committed = new Map<string, TimerHandle>();
   readonly #removable = new Set<string>();
   readonly #retries: RetryTimers;
   #removalTimer: TimerHandle | null = null;
   #sweepTimer: TimerHandle | null = null;
-  /** Whether a transaction has ended since the last search for leftover records. A late write may still create such a record. */
+  /** Whether a transaction has ended since the last sweep for leftover records. A late write may still create such a record. */
   #hasEnded = false;
   #count = 0;
   #stopped = false;
@@ -121,7 +121,7 @@ export class TransactionEngine {
     return this.#core.state(id) !== undefined;
   }
 
-  /** Whether `stop` was called. No transaction begins or goes on after that. */
+  /** Whether `stop` was called. No transaction begins or continues after that. */
   get isStopped(): boolean {
     return this.#stopped;
   }
@@ -184,7 +184,7 @@ export class TransactionEngine {
     this.#callers.set(id, done);
     // Without participants there is nothing to agree on.
     if (this.#core.participants(id).length === 0) {
-      this.#answer(id, { ok: true, value: undefined });
+      this.#respond(id, { ok: true, value: undefined });
       return this.#driver.dispatch({ type: 'ABORT', id, reason: 'it was empty' });
     }
     this.#driver.dispatch({ type: 'COMMIT', id });
@@ -204,10 +204,10 @@ export class TransactionEngine {
     this.#retries.stop();
     this.#driver.stop();
     for (const id of this.#callers.keys()) {
-      if (this.#committed.has(id)) this.#answer(id, { ok: true, value: undefined });
-      // Before `deciding`, no commit was sent to the records, and none will be.
+      if (this.#committed.has(id)) this.#respond(id, { ok: true, value: undefined });
+      // Before `deciding`, no commit was sent to the control store, and none will be.
       else
-        this.#answer(id, {
+        this.#respond(id, {
           ok: false,
           error: this.#core.state(id) === 'deciding' ? unknown(id) : stopped(id),
         });
@@ -217,7 +217,7 @@ export class TransactionEngine {
   #execute(effect: TransactionEffect): void {
     switch (effect.type) {
       case 'askForVotes':
-        return this.#askForVotes(effect.id, effect.participants.toSorted(), effect.timeoutMs);
+        return this.#requestVotes(effect.id, effect.participants.toSorted(), effect.timeoutMs);
       case 'writeDecision': {
         const { id, participants } = effect;
         return runTask(this.#decide(id, participants), (outcome) => {
@@ -227,35 +227,35 @@ export class TransactionEngine {
       }
       case 'tellParticipants':
         for (const participant of effect.participants)
-          this.#tell(effect.id, participant, effect.outcome, retryMs.first);
+          this.#sendOutcome(effect.id, participant, effect.outcome, retryMs.first);
         return;
       case 'tellCaller': {
         const { id, outcome, reason } = effect;
-        if (outcome === 'committed') return this.#answerSoon(id);
-        return this.#answer(id, {
+        if (outcome === 'committed') return this.#respondSoon(id);
+        return this.#respond(id, {
           ok: false,
           error: outcome === 'aborted' ? refused(id, reason) : unknown(id),
         });
       }
       case 'forget':
         this.#hasEnded = true;
-        if (this.#committed.has(effect.id)) this.#answer(effect.id, { ok: true, value: undefined });
+        if (this.#committed.has(effect.id)) this.#respond(effect.id, { ok: true, value: undefined });
         this.#options.participants.forget(effect.id, effect.participants);
         if (effect.acknowledged) this.#removeSoon(effect.id);
     }
   }
 
   /**
-   * Answers the caller of a commit when every participant has carried it out, so that the caller's next reads see the commit in every database. The
-   * caller does not wait long for an absent participant.
+   * Responds to the caller of a commit when every participant has applied it, so that the caller's next reads see the commit in
+   * every database. The caller does not wait long for a participant that is down.
    */
-  #answerSoon(id: string): void {
+  #respondSoon(id: string): void {
     const { clock } = this.#options;
-    const timer = clock.setTimer(carriedOutMs, () => this.#answer(id, { ok: true, value: undefined }));
+    const timer = clock.setTimer(applyWaitMs, () => this.#respond(id, { ok: true, value: undefined }));
     this.#committed.set(id, timer);
   }
 
-  #answer(id: string, outcome: Outcome<void>): void {
+  #respond(id: string, outcome: Outcome<void>): void {
     this.#committed.get(id)?.cancel();
     this.#committed.delete(id);
     const done = this.#callers.get(id);
@@ -264,17 +264,17 @@ export class TransactionEngine {
   }
 
   /**
-   * Asks the participants for their votes one after the other, in the same order at every node. A participant may let a transaction wait for another
-   * one that holds the data. The fixed order prevents deadlocks.
+   * Requests the participants' votes sequentially, in the same order at every node. A participant may make a transaction wait for
+   * another one that holds the database lock. The fixed order prevents deadlocks.
    */
-  #askForVotes(id: string, [participant, ...others]: readonly string[], timeoutMs: number): void {
+  #requestVotes(id: string, [participant, ...others]: readonly string[], timeoutMs: number): void {
     if (participant === undefined || this.#core.state(id) !== 'preparing') return;
     this.#options.participants.prepare(participant, id, timeoutMs, (answer) => {
       const vote = answer.ok
         ? { vote: answer.value }
         : { vote: 'no' as const, reason: answer.error.message.replace(/\.$/, '') };
       this.#driver.dispatch({ type: 'VOTE', id, participant, ...vote });
-      this.#askForVotes(id, others, timeoutMs);
+      this.#requestVotes(id, others, timeoutMs);
     });
   }
 
@@ -309,13 +309,13 @@ export class TransactionEngine {
     return 'unknown';
   }
 
-  /** Tells a participant the outcome. Repeated until the participant has acknowledged it, or the transaction is over. */
-  #tell(id: string, participant: string, outcome: TransactionOutcome, pauseMs: number): void {
+  /** Sends a participant the outcome. Retried until the participant has acknowledged it, or the transaction has ended. */
+  #sendOutcome(id: string, participant: string, outcome: TransactionOutcome, pauseMs: number): void {
     if (this.#stopped || !this.has(id)) return;
     this.#options.participants.finish(participant, id, outcome, (answer) => {
       if (answer.ok) return this.#driver.dispatch({ type: 'ACKNOWLEDGED', id, participant });
       this.#retries.set(pauseMs, () =>
-        this.#tell(id, participant, outcome, Math.min(pauseMs * 2, retryMs.longest)),
+        this.#sendOutcome(id, participant, outcome, Math.min(pauseMs * 2, retryMs.longest)),
       );
     });
   }
@@ -323,13 +323,16 @@ export class TransactionEngine {
   #removeSoon(id: string): void {
     this.#removable.add(id);
     if (this.#stopped) return;
-    this.#removalTimer ??= this.#options.clock.setTimer(removeTogetherMs, () => this.#remove());
+    this.#removalTimer ??= this.#options.clock.setTimer(removalBatchMs, () => this.#remove());
   }
 
-  /** Removes records that no node needs, because every participant has carried out the outcome. After an error, `#removeLeftovers` finds them. */
+  /**
+   * Removes records that no node needs, because every participant has applied the outcome. After an error, `#removeLeftovers` finds
+   * them.
+   */
   #remove(): void {
     this.#removalTimer = null;
-    const ids = [...this.#removable].slice(0, removedAtOnce);
+    const ids = [...this.#removable].slice(0, removalsPerCommit);
     for (const id of ids) this.#removable.delete(id);
     const remove = ids.map((id) => transactionRecord.key(id));
     this.#options.lease.commit({ if: [], put: [], remove }, () => {
@@ -344,8 +347,8 @@ export class TransactionEngine {
   }
 
   /**
-   * Removes leftover records of finished transactions: aborts by participants, and commits that a repeated write has created again. The same commit
-   * rewrites the lease, so that late writes, which have the older revision of the lease as a condition, are refused.
+   * Removes leftover records of finished transactions: aborts by participants, and commits that a retried write has recreated. The
+   * same commit rewrites the lease, so that late writes, which are conditional on the lease's older revision, are refused.
    */
   #removeLeftovers(): void {
     this.#sweepTimer = null;
@@ -360,12 +363,12 @@ export class TransactionEngine {
         const id = transactionRecord.nameOf(key) ?? '';
         return parseTransactionId(id)?.lease === lease.id && !this.has(id) && !this.#removable.has(id);
       };
-      const left = outcome.value.entries.filter(isLeft).slice(0, removedAtOnce);
+      const left = outcome.value.entries.filter(isLeft).slice(0, removalsPerCommit);
       if (left.length === 0) return isOver && this.open === 0 ? undefined : again();
       const remove = left.map(({ key }) => key);
       const next = (removed: Outcome<OwnedCommit>): void => {
         const isMoreLeft =
-          left.length === removedAtOnce && removed.ok && removed.value.result === 'committed';
+          left.length === removalsPerCommit && removed.ok && removed.value.result === 'committed';
         if (isMoreLeft) this.#removeLeftovers();
         else again();
       };

@@ -1,6 +1,7 @@
 /**
- * The lease controller's reconciler for coordinators whose lease has ended. It repeats their commits to the participants until each has acknowledged them, and
- * then removes the record. Aborts need no repetition: if the coordinator's lease has ended, a missing record already means "aborted".
+ * The lease controller's reconciler for coordinators whose lease has ended. It resends their commits to the participants until each
+ * has acknowledged them, and then removes the record. Aborts need not be resent: if the coordinator's lease has ended, a missing
+ * record already means "aborted".
  */
 import { type Clock, type Done, runTask, type Task, wait } from '@cluster/core';
 import {
@@ -30,11 +31,11 @@ export interface TransactionReconcilerOptions {
 
 /** How long a failover waits for participants that are down. They still get the outcomes later, but the failover continues without them. */
 const failoverWaitsMs = 30_000;
-/** How long one pass waits for answers. The lease controller's other reconcilers wait meanwhile. */
+/** How long one pass waits for responses. The lease controller's other reconcilers wait meanwhile. */
 const passWaitsMs = 500;
 const againMs = { soon: 250, later: 10_000 };
 /** For how many transactions the participants are notified at the same time. */
-const notifiedAtOnce = 100;
+const notifyConcurrency = 100;
 
 interface Unfinished {
   readonly id: string;
@@ -50,13 +51,13 @@ export class TransactionReconciler implements Reconciler {
   readonly #options: TransactionReconcilerOptions;
   /** Ended leases with unfinished transactions, and since when this node knows of them. */
   #since = new Map<string, number>();
-  /** Transactions whose participants have not all answered yet. */
+  /** Transactions whose participants have not all responded yet. */
   readonly #awaited = new Set<string>();
-  /** Transactions whose outcome every participant has carried out, so that their records can be removed. */
+  /** Transactions whose outcome every participant has applied, so that their records can be removed. */
   readonly #acknowledged = new Set<string>();
   /** The last transaction whose participants were notified. The next pass begins after it, so that an absent participant does not block the others. */
   #lastNotified = '';
-  #onAllAnswered: (() => void) | null = null;
+  #onAllResponded: (() => void) | null = null;
 
   constructor(options: TransactionReconcilerOptions) {
     this.#options = options;
@@ -73,7 +74,7 @@ export class TransactionReconciler implements Reconciler {
     const left = unfinishedIn(entries);
     const ids = new Set(left.map(({ id }) => id));
     for (const id of this.#acknowledged) if (!ids.has(id)) this.#acknowledged.delete(id);
-    if (this.#tellParticipants(left)) yield* wait<void>((done) => this.#allAnswered(done));
+    if (this.#notifyParticipants(left)) yield* wait<void>((done) => this.#awaitResponses(done));
 
     const removed = left.filter(({ id }) => this.#acknowledged.has(id)).slice(0, passChangesMax);
     if (removed.length === 0) return this.#report(left);
@@ -86,8 +87,8 @@ export class TransactionReconciler implements Reconciler {
     );
   }
 
-  /** @returns whether there are answers to wait for. */
-  #tellParticipants(left: readonly Unfinished[]): boolean {
+  /** @returns whether there are responses to wait for. */
+  #notifyParticipants(left: readonly Unfinished[]): boolean {
     const last = this.#lastNotified;
     let isAnybodyNotified = false;
     for (const transaction of [
@@ -96,16 +97,16 @@ export class TransactionReconciler implements Reconciler {
     ]) {
       if (this.#awaited.has(transaction.id) || this.#acknowledged.has(transaction.id)) continue;
       if (transaction.participants.length === 0) this.#acknowledged.add(transaction.id);
-      else if (this.#awaited.size < notifiedAtOnce) {
+      else if (this.#awaited.size < notifyConcurrency) {
         this.#lastNotified = transaction.id;
-        this.#tell(transaction);
+        this.#sendOutcome(transaction);
         isAnybodyNotified = true;
       }
     }
     return isAnybodyNotified;
   }
 
-  #tell({ id, outcome, participants }: Unfinished): void {
+  #sendOutcome({ id, outcome, participants }: Unfinished): void {
     this.#awaited.add(id);
     let missing = participants.length;
     let isAcknowledged = true;
@@ -115,20 +116,20 @@ export class TransactionReconciler implements Reconciler {
         if (--missing > 0) return;
         this.#awaited.delete(id);
         if (isAcknowledged) this.#acknowledged.add(id);
-        if (this.#awaited.size === 0) this.#onAllAnswered?.();
+        if (this.#awaited.size === 0) this.#onAllResponded?.();
       });
   }
 
-  /** Completes when all participants have answered, or after `passWaitsMs`. Later answers count in the next pass. */
-  #allAnswered(done: Done<void>): void {
+  /** Completes when all participants have responded, or after `passWaitsMs`. Later responses count in the next pass. */
+  #awaitResponses(done: Done<void>): void {
     const end = (): void => {
       timer.cancel();
-      this.#onAllAnswered = null;
+      this.#onAllResponded = null;
       done({ ok: true, value: undefined });
     };
     const timer = this.#options.clock.setTimer(passWaitsMs, end);
     if (this.#awaited.size === 0) end();
-    else this.#onAllAnswered = end;
+    else this.#onAllResponded = end;
   }
 
   #report(left: readonly Unfinished[]): PassReport {
@@ -157,12 +158,13 @@ function unfinishedIn(entries: readonly Entry[]): readonly Unfinished[] {
     const decision = name === null ? undefined : transactionRecord.tryDecode(entry);
     if (name === null || decision === undefined) return [];
     const lease = leases.get(name.node);
-    // An unreadable record may belong to a lease that stands, so that lease does not count as ended.
+    // An unreadable record may belong to an active lease, so that lease does not count as ended.
     const hasEnded =
       !leases.has(name.node) || (lease !== undefined && (lease.id !== name.lease || lease.ended));
     if (!hasEnded) return [];
     const { outcome, participants } = decision;
-    // Without the record, a transaction that other records decide would not count as aborted. So its participants have to be notified.
+    // Without the record, a transaction that a different control store decides would not be presumed aborted. So its participants
+    // have to be notified.
     const isPresumed =
       outcome === 'aborted' && history !== undefined && isDecidedBy(history, name, lease?.id === name.lease);
     const toTell = isPresumed ? [] : participants.length > 0 ? participants : declared;

@@ -1,8 +1,8 @@
 /**
  * One transaction, as its coordinator sees it: two-phase commit with presumed abort.
  *
- * The decision is a record in the replicated store, so no participant depends on this node. If this node is silent, a participant that waits for the
- * outcome writes "aborted" to the records. A late commit is then refused there.
+ * The decision is a record in the replicated control store, so no participant depends on this node. If this node is unresponsive, a
+ * participant that waits for the outcome writes "aborted" to the control store. A late commit is then refused there.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
@@ -13,7 +13,7 @@ export type TransactionEvent =
   /** The caller aborts. */
   | { readonly type: 'ABORT' }
   | { readonly type: 'ALL_YES' }
-  /** A participant voted no, or its answer was lost. */
+  /** A participant voted no, or its response was lost. */
   | { readonly type: 'REFUSED' }
   /** The transaction has timed out. */
   | { readonly type: 'DEADLINE' }
@@ -69,7 +69,7 @@ export const transactionMachine = setup({
         { type: 'tellCaller', params: { outcome: 'committed' } },
         { type: 'tellParticipants', params: { outcome: 'committed' } },
       ],
-      // Without its lease this node cannot remove the record; the lease controller repeats the commit and does that.
+      // Without its lease this node cannot remove the record; the lease controller resends the commit and does that.
       on: { ALL_ACKNOWLEDGED: 'ended', LIFE_LOST: 'ended' },
     },
     aborting: {

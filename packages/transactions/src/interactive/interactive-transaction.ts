@@ -99,7 +99,7 @@ export class InteractiveTransaction {
 
   /** Completes when it may write. */
   lock(done: Done<void>): void {
-    this.#ask({ type: 'LOCK_NEEDED' }, done);
+    this.#startCall({ type: 'LOCK_NEEDED' }, done);
   }
 
   /** To be called when a statement is sent to the database. @returns a function to call when the statement has its result. */
@@ -113,7 +113,7 @@ export class InteractiveTransaction {
 
   /** Completes when the error of the last statement may be reported. Otherwise the transaction fails. */
   statementFailed(done: Done<void>): void {
-    this.#ask({ type: 'STATEMENT_FAILED', isConfirmed: this.#isConfirmed }, done);
+    this.#startCall({ type: 'STATEMENT_FAILED', isConfirmed: this.#isConfirmed }, done);
   }
 
   /** Completes when the commits under it have their results. */
@@ -124,7 +124,7 @@ export class InteractiveTransaction {
   /** If it completes and the transaction is still open, a deferred constraint is violated. */
   commit(done: Done<void>): void {
     this.#isCommitting = this.#isOpen;
-    this.#ask({ type: 'COMMIT', hasRun: this.#hasRun }, done);
+    this.#startCall({ type: 'COMMIT', hasRun: this.#hasRun }, done);
   }
 
   /** Fails if the client has seen results that are not committed. It has no effect on a commit in flight. */
@@ -155,9 +155,9 @@ export class InteractiveTransaction {
           else if (this.#isOpen) this.#requestLock();
         });
       case 'resume':
-        return this.#answer(null);
+        return this.#completeCall(null);
       case 'rejectCall':
-        return this.#answer(this.#error);
+        return this.#completeCall(this.#error);
       case 'catchUp':
         return this.#catchUp(() => undefined);
       case 'confirm':
@@ -195,13 +195,13 @@ export class InteractiveTransaction {
     this.#send({ type });
   }
 
-  #ask(event: InteractiveEvent, done: Done<void>): void {
+  #startCall(event: InteractiveEvent, done: Done<void>): void {
     if (!this.#isOpen) return done({ ok: false, error: this.failure ?? ended() });
     this.#call = done;
     this.#send(event);
   }
 
-  #answer(error: ClusterError | null): void {
+  #completeCall(error: ClusterError | null): void {
     const done = this.#call;
     this.#call = null;
     this.#error = null;
@@ -300,7 +300,7 @@ export class InteractiveTransaction {
     const failure = (this.failure = outcome === 'failed' ? (this.#error ?? refused(changed)) : null);
     this.#close(outcome === 'committed');
     this.#leaveQueue(outcome === 'committed');
-    if (this.#call !== null) this.#answer(outcome === 'committed' ? null : (failure ?? ended()));
+    if (this.#call !== null) this.#completeCall(outcome === 'committed' ? null : (failure ?? ended()));
     for (const done of this.#rollbacks.splice(0))
       done(failure === null ? succeeded : { ok: false, error: failure });
   }

@@ -1,8 +1,9 @@
 /**
- * Finds out the outcome of a transaction whose coordinator is silent, and aborts the transaction if it is undecided. This is the whole recovery.
+ * Determines the outcome of a transaction whose coordinator is unresponsive, and aborts the transaction if it is undecided. This is
+ * the whole recovery protocol.
  *
- * One read returns the decision and the coordinator's lease together. Two separate reads could miss a commit between them. An abort is written on the
- * condition that there is no decision, so there is never an abort in addition to a commit.
+ * One read returns the decision and the coordinator's lease together. Two separate reads could miss a commit between them. An abort
+ * is written on the condition that there is no decision, so there is never an abort in addition to a commit.
  */
 import { type Done, runTask, type Task, wait } from '@cluster/core';
 import {
@@ -19,9 +20,9 @@ import { isDecidedBy, parseTransactionId } from './transaction-id.ts';
 import { transactionRecord } from './transaction-record.ts';
 
 /**
- * @returns the outcome. Null: other records decide the transaction. They belong to another cluster, or they were lost, and the commit with them. In
- * that case an operator has to decide, with `force`.
- * @throws ClusterError of the store: repeat it.
+ * @returns the outcome. Null: a different control store decides the transaction. It belongs to another cluster, or it was lost, and
+ * the commit with it. In that case an operator has to decide, with `force`.
+ * @throws ClusterError of the store: retry the call.
  */
 export function* settle(records: ControlStore, id: string): Task<TransactionOutcome | null> {
   const name = parseTransactionId(id);

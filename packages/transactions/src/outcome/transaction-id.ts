@@ -1,9 +1,9 @@
 /**
- * Ids of transactions: `<era>.<lease>.<number>`. An id names the coordinator (the node, and its lease). So a node that finds a prepared transaction
- * knows which records to read.
+ * Transaction IDs: `<era>.<lease>.<number>`. An ID names the coordinator (the node, and its lease). So a node that finds a prepared
+ * transaction knows which records to read.
  *
- * Two clusters may share a database, and have nodes of the same name. So the number begins with a name of the records: a 0 and five digits. Older
- * nodes accept such a number, and no number of theirs begins with 0.
+ * Two clusters may share a database, and have nodes of the same name. So the number begins with the name of the control store: a 0
+ * and five digits. Older nodes accept such a number, and none of their numbers begins with 0.
  */
 import { hashOf } from '../sql/digest.ts';
 
@@ -15,7 +15,10 @@ export interface TransactionId {
   readonly node: string;
   /** The lease by which the node coordinates it: `<node>.<random>`. */
   readonly lease: string;
-  /** The name of the control store that decides the transaction, from {@link recordsNameOf}. Null: the id is from an older node, which did not name them. */
+  /**
+   * The name of the control store that decides the transaction, from {@link recordsNameOf}. Null: the ID is from an older node,
+   * which did not include it.
+   */
   readonly records: string | null;
   readonly number: number;
 }
@@ -24,12 +27,12 @@ export interface TransactionId {
 const pattern = /^(\d{1,16})\.(([A-Za-z0-9._-]{1,128})\.[a-z0-9]{1,16})\.(?:0(\d{5}))?(\d{1,16})$/;
 
 /**
- * How many numbers transactions have. Their turns have as many. Twice this fits beside the name of the records into the 16 digits that older nodes
- * accept.
+ * The range of transaction numbers. Their lock IDs (see `turnOf`) have an equal range. Twice this fits beside the control store's
+ * name into the 16 digits that older nodes accept.
  */
 export const transactionNumbers = 5e9;
 
-/** Which records these are: when they began, in seconds, and their random id. */
+/** Identifies a control store: its creation time, in seconds, and its random ID. */
 export interface RecordsHistory {
   readonly era: number;
   readonly id: string;
@@ -49,9 +52,9 @@ export const formatTransactionId = ({
   `${era}.${lease}.${records === null ? '' : `0${records}`}${number}`;
 
 /**
- * Whether these records decide the transaction. Then it is aborted if they have no decision, and its lease has ended.
- * @param isLeaseKnown whether the records know that lease. This counts for the id of an older node, because another cluster may have begun in the same
- * second.
+ * Whether this control store decides the transaction. If so, it is aborted when the store has no decision and its lease has ended.
+ * @param isLeaseKnown whether the control store knows that lease. This matters for the ID of an older node, because another cluster
+ * may have been created in the same second.
  */
 export const isDecidedBy = (history: RecordsHistory, id: TransactionId, isLeaseKnown: boolean): boolean =>
   history.era === id.era && (id.records === null ? isLeaseKnown : id.records === recordsNameOf(history));
@@ -72,7 +75,7 @@ export function turnOf(id: string): string | null {
   return name && formatTransactionId({ ...name, number: name.number + transactionNumbers });
 }
 
-/** The transaction whose turn has this id; null for the id of a transaction. */
+/** The transaction that this lock ID (see `turnOf`) belongs to; null for a transaction ID. */
 export function transactionOfTurn(id: string): string | null {
   const name = parseTransactionId(id);
   if (name === null || name.number < transactionNumbers) return null;

@@ -1,7 +1,10 @@
 import { RecordKind, type RecordOf } from '@cluster/leases';
 import * as z from 'zod';
 
-/** `tx/<id>`: the outcome of a transaction. The record is written with the decision, and removed when every participant has carried it out. */
+/**
+ * `tx/<id>`: the outcome of a transaction. The record is written with the decision, and removed when every participant has applied
+ * it.
+ */
 export const transactionRecord = new RecordKind(
   'tx/',
   z.looseObject({

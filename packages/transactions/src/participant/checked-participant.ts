@@ -1,6 +1,6 @@
 /**
- * Makes sure that a participant of the application keeps the contract of `Participant`. It gets one call at a time for each transaction. Each call is
- * answered once, in time, and with a value of the right type. Any other behaviour becomes a typed error.
+ * Enforces the contract of `Participant` on an application's participant. It gets one call at a time for each transaction. Each call
+ * completes once, in time, and with a value of the right type. Any other behaviour becomes a typed error.
  */
 import {
   type Clock,
@@ -29,7 +29,7 @@ export interface CheckedParticipantOptions {
 /** Wraps a participant of the application, so that each call completes once, within the timeout, and with a valid value. */
 export class CheckedParticipant implements Participant {
   readonly #options: CheckedParticipantOptions;
-  /** The calls of each transaction, in order. The first call of a list is under way. */
+  /** The calls of each transaction, in order. The first call of a list is in flight. */
   readonly #queues = new Map<string, (() => void)[]>();
 
   constructor(options: CheckedParticipantOptions) {
@@ -37,7 +37,7 @@ export class CheckedParticipant implements Participant {
   }
 
   work(id: string, statement: Statement, done: Done<StatementResult>): void {
-    this.#inTurn<unknown>(
+    this.#enqueue<unknown>(
       id,
       'work',
       (answer) => this.#options.participant.work(id, statement, answer),
@@ -50,7 +50,7 @@ export class CheckedParticipant implements Participant {
   }
 
   prepare(id: string, done: Done<Vote>): void {
-    this.#inTurn<unknown>(
+    this.#enqueue<unknown>(
       id,
       'prepare',
       (answer) => this.#options.participant.prepare(id, answer),
@@ -64,7 +64,12 @@ export class CheckedParticipant implements Participant {
   }
 
   finish(id: string, outcome: TransactionOutcome, done: Done<void>): void {
-    this.#inTurn<void>(id, 'finish', (answer) => this.#options.participant.finish(id, outcome, answer), done);
+    this.#enqueue<void>(
+      id,
+      'finish',
+      (answer) => this.#options.participant.finish(id, outcome, answer),
+      done,
+    );
   }
 
   inDoubt(done: Done<readonly string[]>): void {
@@ -81,7 +86,7 @@ export class CheckedParticipant implements Participant {
     );
   }
 
-  #inTurn<T>(id: string, what: keyof Participant, start: (done: Done<T>) => void, done: Done<T>): void {
+  #enqueue<T>(id: string, what: keyof Participant, start: (done: Done<T>) => void, done: Done<T>): void {
     const begin = (): void =>
       this.#call<T>(what, start, (outcome) => {
         done(outcome);
@@ -97,7 +102,7 @@ export class CheckedParticipant implements Participant {
     begin();
   }
 
-  /** Completes once: with the first answer, with the thrown error, or when the time is up. */
+  /** Completes once: with the first response, with the thrown error, or at the timeout. */
   #call<T>(what: keyof Participant, start: (done: Done<T>) => void, done: Done<T>): void {
     const { clock, callTimeoutMs } = this.#options;
     let timer: TimerHandle | null = null;
@@ -109,7 +114,7 @@ export class CheckedParticipant implements Participant {
       done(outcome);
     };
     timer = clock.setTimer(callTimeoutMs, () =>
-      // Repeating the call is safe, and the participant may be faster next time.
+      // Retrying the call is safe, and the participant may be faster next time.
       end(this.#failed(`did not complete ${what} within ${callTimeoutMs} ms`, { retry: 'safe' })),
     );
     const threw = (error: unknown): void =>

@@ -1,6 +1,6 @@
 /**
- * Finishes a transaction that holds a replicated database for too long. Any node with a replica may have prepared it, and may have died since.
- * So the leader of the log watches the holder, and has its outcome settled when the coordinator is gone or late.
+ * Finishes a transaction that holds the lock of a replicated database for too long. Any node with a replica may have prepared it,
+ * and may have died since. So the Raft leader watches the holder, and has its outcome resolved when the coordinator is gone or late.
  */
 import { transactionOfTurn } from '../outcome/transaction-id.ts';
 import type { HolderWatch } from './holder-watch.ts';

@@ -1,5 +1,5 @@
 /**
- * Watches which transaction holds the data of this node's replica.
+ * Watches which transaction holds the database lock of this node's replica.
  *
  * The watch wraps the state machine of the database to notice when entries have been applied. It passes all calls on unchanged.
  */
@@ -10,7 +10,7 @@ import type { AppliedEntry, StateMachine } from '../ports/database.ts';
 import type { DatabaseTransactions } from '../ports/held-data.ts';
 
 type Holding = DatabaseTransactions['holder'];
-/** @param wereRefused whether one transaction held the data all the time. */
+/** @param wereRefused whether one transaction held the lock throughout. */
 type EntryListener = (entries: readonly AppliedEntry[], wereRefused: boolean) => void;
 
 /** Tracks which transaction holds the lock of a replica, and reports changes. */
@@ -120,7 +120,7 @@ export class HolderWatch {
         }),
       images: images && {
         take: (done) => images.take(done),
-        // Counts as three entries, because an image may change everything, and a vote expects up to two of its own.
+        // Counts as three entries, because a snapshot may change everything, and a vote expects up to two of its own.
         install: (meta, image, done) =>
           images.install(
             meta,

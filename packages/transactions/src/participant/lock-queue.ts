@@ -1,13 +1,13 @@
 /**
- * Who waits for the lock of a replicated database, and in which order they get it.
+ * The waiters for the lock of a replicated database, and the order in which they get it.
  *
- * The Raft log is the queue: a write or a lock request that the lock refuses is an entry that every replica sees. So each replica derives the same order
- * without further messages. After a release, the refused writes run first, and then the oldest request gets the lock. The queue is advisory: a node
- * that ignores it, as older releases do, is only unfair.
+ * The Raft log is the queue: a write or a lock request that the lock refuses is an entry that every replica sees. So each replica
+ * derives the same order without further messages. After a release, the refused writes run first, and then the oldest request gets
+ * the lock. The queue is advisory: a node that ignores it, as older releases do, is only unfair.
  */
 import type { LockOutcome } from '../ports/held-data.ts';
 
-/** While the lock is free, the others wait this long for a waiter, which may have timed out or crashed. */
+/** While the lock is free, other nodes wait this long for a waiter, which may have timed out or crashed. */
 const waiterMs = 250;
 
 /** The waiters, by the client sessions of their entries. */
@@ -71,7 +71,7 @@ export class LockQueue {
     else if (hasAdvanced) this.#dueMs = nowMs + waiterMs;
   }
 
-  /** Drops all waiters if the lock has been free for too long. Those that still wait are refused again, and so get new places. */
+  /** Drops all waiters if the lock has been free for too long. Those that still wait are refused again, and so re-enter the queue. */
   expire(nowMs: number): void {
     if (nowMs < this.#dueMs) return;
     this.#writers.clear();

@@ -1,19 +1,21 @@
 /**
  * A replicated database as a participant. Any node with a replica can act for it.
  *
- * 1. `work` runs all statements so far on this node's replica, returns the last result, and rolls the statements back. This node remembers the
- *    statements and a digest of each result.
- * 2. `prepare` waits until no other transaction holds the data, and puts an entry into the log. From then on, this transaction holds the data on
- *    every replica. Then the statements run once more here. If the digests are equal, the results that the caller saw are still correct, and the
- *    vote is yes. The statements need not run again if no other entry was applied since.
- * 3. `finish` is an entry in the log, too. For a commit, the statements run for good. No other write came in between, so their results are the same.
+ * 1. `work` runs all statements so far on this node's replica, returns the last result, and rolls the statements back. This node
+ *    remembers the statements and a digest of each result.
+ * 2. `prepare` waits until no other transaction holds the database lock, and puts an entry into the log. From then on, this
+ *    transaction holds the lock on every replica. Then the statements run once more here. If the digests are equal, the results that
+ *    the caller saw are still correct, and the vote is yes. The statements need not run again if no other entry was applied since.
+ * 3. `finish` is an entry in the log, too. For a commit, the statements are applied permanently. No other write came in between, so
+ *    their results are the same.
  *
- * A program that cannot repeat its transaction begins it with `BEGIN IMMEDIATE`. Then it takes its **turn**: it holds the data from now on, so that all
- * other writers of the cluster wait, and no result that it sees is changed by them. Readers do not wait. A turn is short. Whoever takes longer goes on
- * without it, and only risks a no. Those who wait meanwhile are served in order: see `lock-queue.ts`.
+ * A program that cannot retry its transaction begins it with `BEGIN IMMEDIATE`. It then takes the lock immediately, which the code
+ * calls its **turn**: all other writers of the cluster wait, and cannot change a result that it sees. Readers do not wait. A turn is
+ * short. A transaction that takes longer continues without the lock, and only risks a no vote. Waiters are served in order: see
+ * `lock-queue.ts`.
  *
- * Only this replica decides the vote, and the others follow the log. If every replica compared results itself, a query whose rows have another order
- * at some replica would leave the data held at some replicas and free at others.
+ * Only this replica decides the vote, and the other replicas follow the log. If every replica compared results itself, a query whose
+ * rows have another order at some replica would leave the lock held at some replicas and free at others.
  */
 import { type ClusterError, type Done, runTask, type Task, wait } from '@cluster/core';
 import { transactionsError } from '../errors.ts';
@@ -60,20 +62,20 @@ interface OpenWork {
   isOutdated: boolean;
   /** A statement has rolled back all earlier ones. */
   isRolledBack: boolean;
-  /** The id under which it holds the data for its turn; null while it has none. */
+  /** The ID under which it holds the lock after `BEGIN IMMEDIATE` (its turn); null while it does not. */
   turn: string | null;
   /** It is the first in the queue of this node. */
   isFirst: boolean;
   /** The transaction has been asked for its vote. */
   isVoting: boolean;
-  /** The outcome arrived while a call was under way. That call must not hold the data any more. */
+  /** The outcome arrived while a call was in flight. That call must no longer take the lock. */
   isOver: boolean;
 }
 
 const statementsDefault = 10_000;
 /**
- * How long a turn may last. After a commit under it, the write queue may keep it for half a second and then start another transaction. The leader of
- * the log ends one that is forgotten a little later.
+ * How long the lock of `BEGIN IMMEDIATE` may be held. After a commit under it, the write queue may keep it for half a second and
+ * then start another transaction. The Raft leader releases an abandoned one a little later.
  */
 const turnMs = { longest: 2000, afterCommit: 2500, forgotten: 3000 };
 const beginsTurn = /^\s*BEGIN\s+IMMEDIATE[\s;]*$/i;
@@ -83,10 +85,13 @@ const nothing: StatementResult = { columns: [], rows: [], rowsAffected: 0, lastI
 export class LogParticipant implements Participant {
   readonly #options: LogParticipantOptions;
   readonly #work = new Map<string, OpenWork>();
-  /** Transactions of this node hold the data one after the other: for their turns, and for their votes. The first one does. */
+  /**
+   * Transactions of this node take the lock one at a time, for `BEGIN IMMEDIATE` and for their votes. The first in the queue holds
+   * it.
+   */
   readonly #queue: (() => void)[] = [];
   readonly #waiters: LockQueue;
-  /** The last turn that this node has ended. */
+  /** The last `BEGIN IMMEDIATE` lock that this node has released. */
   #endedTurn: string | null = null;
   #hasPlaceholder = false;
 
@@ -196,7 +201,7 @@ export class LogParticipant implements Participant {
     }
   }
 
-  /** Makes all other writers wait until the transaction ends, or its turn does. */
+  /** Makes all other writers wait until the transaction ends, or its lock expires. */
   *#takeTurn(id: string, work: OpenWork): Task<void> {
     const { watch, callTimeoutMs } = this.#options;
     const turn = turnOf(id);
@@ -214,7 +219,7 @@ export class LogParticipant implements Participant {
         else if (holder === null && !this.#waiters.isNext(hasAsked))
           yield* this.#waitForWaiters(() => this.#waiters.isNext(hasAsked));
         else {
-          // While another transaction holds the data, the refused request is this node's place in the queue.
+          // While another transaction holds the lock, the refused request marks this node's position in the queue.
           yield* this.#write({ kind: 'prepare', id: turn, statements: [], timeoutMs: turnMs.forgotten });
           askedUnder = holder;
         }
@@ -269,14 +274,17 @@ export class LogParticipant implements Participant {
     this.#showWaiters();
   }
 
-  /** Whether callers at this node wait for a turn without an entry in the log. Its transactions do only if the turn is kept after a commit. */
+  /**
+   * Whether callers at this node wait for a `BEGIN IMMEDIATE` lock without an entry in the log. Its transactions do only if that
+   * lock is kept after a commit.
+   */
   get #hasHiddenWaiters(): boolean {
     const { watch } = this.#options;
     const isKeptHere = this.#queue.length > 1 && watch.renewedMs !== null;
     return (watch.waitingWriters > 0 || isKeptHere) && watch.isTurn && watch.holderId !== this.#endedTurn;
   }
 
-  /** Gives the hidden waiters a place in the queue, which also makes the holder release an idle lock. */
+  /** Enqueues the hidden waiters, which also makes the holder release an idle lock. */
   #showWaiters(): void {
     if (this.#hasPlaceholder || this.#options.transactions.lockOutcomes === undefined) return;
     if (!this.#hasHiddenWaiters || this.#waiters.hasOwnWrite) return;
@@ -295,13 +303,13 @@ export class LogParticipant implements Participant {
     } while (this.#waiters.hasOwnWrite || this.#hasHiddenWaiters);
   }
 
-  /** @returns whether the transaction holds the data, and the results that its caller saw are still correct. */
+  /** @returns whether the transaction holds the lock, and the results that its caller saw are still correct. */
   *#hold(id: string, work: OpenWork): Task<boolean> {
     const { watch, callTimeoutMs, decisionTimeoutMs } = this.#options;
     const { statements } = work;
     let { ranAfter } = work;
     let ownEntries = 1;
-    // Among transactions that queue for the lock, a vote needs a place too.
+    // Among transactions that queue for the lock, a vote has to queue too.
     let mayQueue = this.#options.transactions.lockOutcomes !== undefined;
     const isHeld = (): boolean => watch.holderId !== null && watch.holderId !== work.turn;
     while (watch.holderId !== id) {
@@ -319,19 +327,19 @@ export class LogParticipant implements Participant {
         yield* this.#waitForWaiters(() => this.#waiters.isEmpty || this.#waiters.hasRequests);
         continue;
       }
-      // Checked before the transaction holds the data, because holding it in vain would delay others.
+      // Checked before the transaction takes the lock, because holding it in vain would delay others.
       if (watch.appliedEntries !== ranAfter) {
         ranAfter = watch.appliedEntries;
         if (!(yield* this.#areResultsUnchanged(work))) return false;
         if (isHeld()) continue;
       }
       if (work.isOver) return false;
-      // The two entries follow each other in the log, so that hardly anybody comes in between.
+      // The two entries follow each other in the log, so that another writer rarely comes in between.
       ownEntries = watch.holderId === null ? 1 : 2;
       this.#endTurn(work);
       yield* this.#write({ kind: 'prepare', id, statements, timeoutMs: decisionTimeoutMs });
-      // The transaction has held the data and released it already, because another node has settled it. Or the end of its turn came later in the log,
-      // and the entry had no effect.
+      // The transaction has held the lock and released it already, because another node has resolved it. Or the release of its
+      // `BEGIN IMMEDIATE` lock came later in the log, and the entry had no effect.
       if (watch.holderId === null && ownEntries === 1) return false;
     }
     // If only the entries of this transaction were applied since, the statements need not run again.
@@ -356,7 +364,7 @@ export class LogParticipant implements Participant {
     work.isFirst = true;
   }
 
-  /** Ends the turn of the transaction, and lets the next one of this node begin. */
+  /** Releases the transaction's `BEGIN IMMEDIATE` lock, and lets the next transaction of this node begin. */
   #leave(work: OpenWork): void {
     this.#endTurn(work);
     if (!work.isFirst) return;
@@ -365,7 +373,7 @@ export class LogParticipant implements Participant {
     this.#queue[0]?.();
   }
 
-  /** If its entry is lost, the leader of the log ends the turn. */
+  /** If its entry is lost, the Raft leader releases the lock. */
   #endTurn(work: OpenWork): void {
     const { turn } = work;
     if (turn === null) return;

@@ -1,8 +1,8 @@
 /**
  * The pure core of all transactions at the participants of this node.
  *
- * Each entry is named `<transaction>/<participant>`. It begins with the first statement that runs here, or when the transaction is found prepared,
- * for example after a restart. It ends when the participant has carried out the outcome.
+ * Each entry is named `<transaction>/<participant>`. It begins with the first statement that runs here, or when the transaction is
+ * found prepared, for example after a restart. It ends when the participant has applied the outcome.
  */
 import {
   type ActionOf,
@@ -32,9 +32,12 @@ export type ParticipationInput =
   | ({ readonly type: 'WORK'; readonly timeoutMs: number } & PartKey)
   /** The participant is about to be asked for its vote. */
   | ({ readonly type: 'PREPARE' } & PartKey)
-  /** The transaction was found prepared at the participant. Its coordinator has `timeoutMs` to finish it. After that this node settles it. */
+  /**
+   * The transaction was found prepared at the participant. Its coordinator has `timeoutMs` to finish it. After that this node
+   * resolves it.
+   */
   | ({ readonly type: 'FOUND'; readonly timeoutMs: number } & PartKey)
-  /** The outcome is known: from the coordinator, from the records, or because the participant voted no. */
+  /** The outcome is known: from the coordinator, from the control store, or because the participant voted no. */
   | ({ readonly type: 'OUTCOME'; readonly outcome: TransactionOutcome } & PartKey)
   | ({ readonly type: 'FINISHED' } & PartKey)
   /** The transaction is no longer prepared at the participant, so another node has finished it. */
@@ -92,7 +95,7 @@ export class ParticipationCore implements ProtocolCore<ParticipationInput, Parti
     return this.#states.state(partName(key));
   }
 
-  /** Transactions that have not been asked for their vote. Nothing of them lasts. */
+  /** Transactions that have not been asked for their vote. None of their work is durable. */
   working(): readonly PartKey[] {
     return [...this.#rows.values()].filter((row) => this.state(row) === 'working');
   }
@@ -120,7 +123,7 @@ export class ParticipationCore implements ProtocolCore<ParticipationInput, Parti
       case 'TIMER':
         return this.#fire(input.timer, nowMs, out);
       case 'PEER_LOST':
-        // The timer goes on if the node reconnects, because the node may have died and come back with another lease.
+        // The timer keeps running if the node reconnects, because the node may have died and come back with another lease.
         if (this.#ofNode(input.node).length > 0)
           out.emit({ type: 'setTimer', timer: lost + input.node, delayMs: this.#coordinatorLostMs });
         return;

@@ -1,6 +1,6 @@
 /**
- * Acts for the participants of this node: carries out what coordinators ask, and settles transactions that coordinators leave unfinished. The engine
- * uses only callbacks, so that the simulator owns the order of events.
+ * Acts for the participants of this node: executes the requests of coordinators, and resolves transactions that coordinators leave
+ * unfinished. The engine uses only callbacks, so that the simulator controls the order of events.
  */
 import {
   type Clock,
@@ -34,8 +34,8 @@ export interface ParticipationEngineOptions {
   /** The participants by name, each wrapped in a `CheckedParticipant`. */
   readonly participants: ReadonlyMap<string, Participant>;
   /**
-   * Participants that are asked for their prepared transactions, at the start and every `lookMs`. Another node may have prepared a transaction
-   * there, and died.
+   * Participants that are polled for their prepared transactions, at startup and every `lookMs`. Another node may have prepared a
+   * transaction there, and died.
    */
   readonly lookFor: readonly string[];
   readonly lookMs: number;
@@ -49,8 +49,8 @@ export interface ParticipationEngineOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** The sender of an outcome gets an answer after this time at the latest, even if the participant is still busy. */
-const carriedOutMs = 5000;
+/** The sender of an outcome gets a response after this time at the latest, even if the participant is still busy. */
+const applyTimeoutMs = 5000;
 /** The pause between two attempts. It doubles each time, up to the longest. */
 const retryMs = { first: 100, longest: 5000 };
 
@@ -60,10 +60,10 @@ export class ParticipationEngine {
   readonly coordinatorLostMs: number;
   readonly #core: ParticipationCore;
   readonly #driver: Driver<ParticipationInput, ParticipationEffect>;
-  /** Callers that wait until an outcome has been carried out, by entry. */
+  /** Callers that wait until an outcome has been applied, by entry. */
   readonly #waiting = new Map<string, Set<Done<void>>>();
   readonly #retries: RetryTimers;
-  #lookTimer: TimerHandle | null = null;
+  #pollTimer: TimerHandle | null = null;
   #stopped = false;
 
   constructor(options: ParticipationEngineOptions) {
@@ -85,14 +85,14 @@ export class ParticipationEngine {
 
   /** Begins to look for transactions that an earlier lease of this node, or another node, has left prepared. */
   start(): void {
-    this.#lookForPrepared(this.coordinatorLostMs);
+    this.#pollPrepared(this.coordinatorLostMs);
   }
 
   /** Stops immediately. Unprepared transactions are rolled back, and prepared ones are resolved after the next start. */
   stop(): void {
     if (this.#stopped) return;
     this.#stopped = true;
-    this.#lookTimer?.cancel();
+    this.#pollTimer?.cancel();
     this.#retries.stop();
     this.#driver.stop();
     for (const { id, participant } of this.#core.working())
@@ -140,8 +140,8 @@ export class ParticipationEngine {
   }
 
   /**
-   * Takes an outcome from the coordinator. Completes when the participant has carried out the outcome, or with an error after `carriedOutMs`. The
-   * attempts go on after that error.
+   * Takes an outcome from the coordinator. Completes when the participant has applied the outcome, or with an error after
+   * `applyTimeoutMs`. Retries continue after that error.
    */
   finish(key: PartKey, outcome: TransactionOutcome, done: Done<void>): void {
     const participant = this.#options.participants.get(key.participant);
@@ -150,7 +150,7 @@ export class ParticipationEngine {
     const state = this.#core.state(key);
     // This node does not know the transaction, for example because another node has acted for the participant until now.
     if (state !== 'committing' && state !== 'aborting') return participant.finish(key.id, outcome, done);
-    this.#whenCarriedOut(partName(key), done);
+    this.#whenApplied(partName(key), done);
   }
 
   /** Handles an outcome from a node that is not the coordinator. The control store decides the outcome. Completes as `finish` does. */
@@ -178,7 +178,7 @@ export class ParticipationEngine {
     this.#driver.dispatch({ type: 'PEER_LOST', node });
   }
 
-  /** To be called when the records say that a lease has ended. It can commit no transaction any more. */
+  /** To be called when the control store shows that a lease has ended. It can no longer commit a transaction. */
   leaseEnded(lease: string): void {
     this.#driver.dispatch({ type: 'LIFE_ENDED', life: lease });
   }
@@ -202,10 +202,10 @@ export class ParticipationEngine {
     }
   }
 
-  #whenCarriedOut(name: string, done: Done<void>): void {
+  #whenApplied(name: string, done: Done<void>): void {
     const waiting = this.#waiting.get(name) ?? new Set();
     this.#waiting.set(name, waiting);
-    const timer = this.#options.clock.setTimer(carriedOutMs, () => {
+    const timer = this.#options.clock.setTimer(applyTimeoutMs, () => {
       waiting.delete(end);
       done({ ok: false, error: unfinished(name) });
     });
@@ -217,8 +217,8 @@ export class ParticipationEngine {
   }
 
   /**
-   * Settles a transaction that was found prepared some time ago. If another node has finished it since, its record may have been removed, and the
-   * transaction would look undecided. So the participant is asked first whether the transaction is still prepared.
+   * Resolves a transaction that was found prepared some time ago. If another node has finished it since, its record may have been
+   * removed, and the transaction would look undecided. So the participant is asked first whether the transaction is still prepared.
    */
   #settleFound(key: PartKey, pauseMs: number): void {
     if (this.#stopped || this.#core.state(key) !== 'settling') return;
@@ -231,7 +231,7 @@ export class ParticipationEngine {
 
   #settle(key: PartKey, pauseMs: number): void {
     if (this.#stopped || this.#core.state(key) !== 'settling') return;
-    // A turn has nothing to commit.
+    // A `BEGIN IMMEDIATE` lock has nothing to commit.
     if (transactionOfTurn(key.id) !== null)
       return this.#driver.dispatch({ type: 'OUTCOME', ...key, outcome: 'aborted' });
     settleOnce(this.#options.records, key.id, (answer) => {
@@ -257,32 +257,32 @@ export class ParticipationEngine {
   }
 
   /** @param graceMs how long the coordinators of the found transactions have to finish them. */
-  #lookForPrepared(graceMs: number): void {
+  #pollPrepared(graceMs: number): void {
     const { participants, lookFor, lookMs, clock, recordsName } = this.#options;
     if (lookFor.length === 0) return;
     if (recordsName?.() === null) {
-      this.#lookTimer = clock.setTimer(retryMs.first, () => this.#lookForPrepared(graceMs));
+      this.#pollTimer = clock.setTimer(retryMs.first, () => this.#pollPrepared(graceMs));
       return;
     }
     for (const name of lookFor)
       participants.get(name)?.inDoubt((answer) => {
         if (!this.#stopped && answer.ok) this.#compare(name, new Set(answer.value), graceMs);
       });
-    this.#lookTimer = clock.setTimer(lookMs, () => this.#lookForPrepared(lookMs * 2));
+    this.#pollTimer = clock.setTimer(lookMs, () => this.#pollPrepared(lookMs * 2));
   }
 
   #compare(participant: string, prepared: ReadonlySet<string>, timeoutMs: number): void {
     for (const { id } of this.#core.found(participant)) if (!prepared.has(id)) this.gone({ id, participant });
     for (const id of prepared) {
       const name = parseTransactionId(id);
-      if (name === null || this.#isOfOthers(name)) continue;
-      // No coordinator can finish a transaction that this node coordinated in an earlier lease, so it is settled at once.
+      if (name === null || this.#isOfOtherCluster(name)) continue;
+      // No coordinator can finish a transaction that this node coordinated in an earlier lease, so it is resolved immediately.
       this.found({ id, participant }, name.node === this.#options.nodeId ? 0 : timeoutMs);
     }
   }
 
-  /** Whether the id names the records of another cluster, which shares the database. */
-  #isOfOthers({ records }: TransactionId): boolean {
+  /** Whether the ID names the control store of another cluster, which shares the database. */
+  #isOfOtherCluster({ records }: TransactionId): boolean {
     const own = this.#options.recordsName?.() ?? records;
     return records !== null && records !== own;
   }
@@ -305,7 +305,7 @@ const unfinished = (name: string): ClusterError =>
     'MANAGER_PARTICIPANT_FAILED',
     `The participant has not applied the outcome of ${name} yet.`,
   );
-/** The work is lost with this node, but another node may act for the same database. So the coordinator may repeat the transaction. */
+/** The work is lost with this node, but another node may act for the same database. So the coordinator may retry the transaction. */
 const refusedByStop = ({ id, participant }: PartKey): ClusterError =>
   transactionsError(
     'MANAGER_TRANSACTION_REFUSED',

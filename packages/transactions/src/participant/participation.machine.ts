@@ -1,8 +1,8 @@
 /**
  * One transaction at one participant, as the node that acts for the participant sees it.
  *
- * After its vote, a participant may not decide by itself. It waits for the coordinator. If the coordinator is silent, the node settles the
- * transaction: it reads the outcome from the records, and writes an abort there if no outcome was recorded.
+ * After its vote, a participant may not decide by itself. It waits for the coordinator. If the coordinator is unresponsive, the node
+ * resolves the transaction: it reads the outcome from the control store, and writes an abort there if no outcome was recorded.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';

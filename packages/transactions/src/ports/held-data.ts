@@ -69,7 +69,7 @@ export interface HoldingStore {
 /** An entry that changes nothing in any release. It waits in the queue of the lock for writes that cannot, because a refusal would be their result. */
 export const placeholderEntry = { kind: 'finish', id: 'placeholder', outcome: 'aborted' } as const;
 
-/** How an entry of a transaction meets the lock. @param holder before the entry is applied. */
+/** The lock outcome of a transaction's entry. @param holder before the entry is applied. */
 export function lockOutcomeOf(entry: TransactionEntry, holder: Pick<Holder, 'id'> | null): LockOutcome {
   if (entry.id === placeholderEntry.id) return holder === null ? 'write' : 'writeRefused';
   if (entry.kind === 'finish' || entry.id === holder?.id) return null;
@@ -82,7 +82,7 @@ export function lockOutcomeOf(entry: TransactionEntry, holder: Pick<Holder, 'id'
 export function applyTransactionEntry(store: HoldingStore, entry: TransactionEntry): void {
   const holder = store.holder();
   if (entry.kind === 'prepare') {
-    // If another transaction holds the data, the node that proposed this entry sees the holder, and tries again.
+    // If another transaction holds the lock, the node that proposed this entry sees the holder, and retries.
     const { id, statements, timeoutMs } = entry;
     if (holder === null) store.setHolder({ id, statements, timeoutMs });
     return;

@@ -20,7 +20,7 @@ export function digestOf(result: StatementResult): string {
   return digest;
 }
 
-/** A 32-bit hash of a text, which is the same on every node. */
+/** A 32-bit hash of a string, which is the same on every node. */
 export function hashOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);

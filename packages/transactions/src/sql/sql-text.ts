@@ -4,7 +4,7 @@ import { sqlTokens } from './sql-tokens.ts';
 import { checkedValue, checkParams, isParams } from './sql-values.ts';
 import type { SqlParams, SqlValue } from './sql.ts';
 
-/** The names of values that have numbers now. */
+/** The original names of parameters that were converted to positional ones. */
 const names = new WeakMap<readonly SqlValue[], readonly string[]>();
 
 /** The name or position by which the caller passed a parameter, for error messages. The database sees only positions. */
@@ -24,7 +24,7 @@ export function withNumbers(
 ): { readonly sql: string; readonly params: readonly SqlValue[] } {
   checkedValue(sql, 'sql');
   checkParams(params, argument);
-  // On the array itself, `map` would leave out what it lacks.
+  // On the array itself, `map` would skip holes.
   if (Array.isArray(params))
     return { sql, params: [...params].map((value, at) => captured(checkedValue(value, argument, at))) };
   const values = params as Readonly<Record<string, SqlValue>>;
@@ -62,7 +62,7 @@ export function withCapturedParams<Options extends { readonly params?: SqlParams
   return { ...options, params: copy };
 }
 
-/** Whether the statement takes a value of this name. */
+/** Whether the statement has a parameter of this name. */
 export function hasParameter(sql: string, name: string): boolean {
   for (const { kind, start, end } of sqlTokens(sql))
     if (kind === 'parameter' && sql.slice(start + 1, end) === name) return true;

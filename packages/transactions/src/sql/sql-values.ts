@@ -12,7 +12,7 @@ export const isSqlValue = (value: unknown): value is SqlValue =>
   value instanceof Uint8Array ||
   ['number', 'bigint', 'string', 'boolean'].includes(typeof value);
 
-/** @throws ClusterError `MANAGER_ARGUMENT_INVALID` for what can hold no values. */
+/** @throws ClusterError `MANAGER_ARGUMENT_INVALID` for a value that cannot hold parameters. */
 export function checkParams(params: unknown, name: string): asserts params is SqlParams {
   if (!isParams(params))
     throw argumentError(

@@ -1,14 +1,14 @@
 /**
  * How one node holds the lock of a replicated database for its interactive write transactions.
  *
- * Taking and releasing the lock each cost a Raft round trip. So the node keeps it for a time slice, and runs many transactions under it. The lock only
- * prevents conflicts: replicas validate each commit against the data, regardless of the lock holder.
+ * Taking and releasing the lock each cost a Raft round trip. So the node keeps it for a time slice, and runs many transactions under
+ * it. The lock only prevents conflicts: replicas validate each commit against the data, regardless of the lock holder.
  *
- * If nobody else has asked for the lock, the node keeps it after a commit, so that its next transaction waits only for its own commit. Each commit
- * renews the lock. The first other writer that is refused ends this.
+ * If no other writer has requested the lock, the node keeps it after a commit, so that its next transaction waits only for its own
+ * commit. Each commit renews the lock. The first other writer that is refused ends this.
  *
- * A Raft log entry costs every replica more than a short transaction does. So while transactions are queued, commits wait for each other, and are
- * proposed together (group commit). A transaction with no queue behind it is never delayed.
+ * A Raft log entry costs every replica more than a short transaction does. So while transactions are queued, commits wait for each
+ * other, and are proposed together (group commit). A transaction with no queue behind it is never delayed.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
