@@ -117,6 +117,7 @@ export class StateMachineCaller implements StateMachine {
     return {
       next: (done) => this.#guard('next() of a snapshot', (answer) => image.next(answer), isAny, done),
       close: () => callUser(logger, 'close() of a snapshot', () => image.close()),
+      ...(typeof image?.sizeBytes === 'number' && { sizeBytes: image.sizeBytes }),
     };
   }
 

@@ -122,6 +122,21 @@ describe('a state machine', () => {
   });
 });
 
+it('passes on the size of a snapshot, by which its disk space is checked', () => {
+  const image = { sizeBytes: 7, next: fail, close: fail };
+  const images: StateMachine['images'] = { take: (done) => done({ ok: true, value: image }), install: fail };
+  const stateMachine: StateMachine = { restore: fail, apply: fail, images };
+  const caller = new StateMachineCaller({
+    stateMachine,
+    groupId: 0,
+    clock: new ManualClock(),
+    log: () => undefined,
+  });
+  const taken: unknown[] = [];
+  caller.images?.take((outcome) => taken.push(outcome));
+  expect(taken).toMatchObject([{ ok: true, value: { sizeBytes: 7 } }]);
+});
+
 describe('a channel that throws', () => {
   it('loses its messages, says so once, and the group goes on when it works again', () => {
     const { lines, logger } = logged();
