@@ -40,10 +40,9 @@ async function run(tookMs: number): Promise<{ threads: number; totalMs: number }
       }),
     );
   };
-  const all = Promise.all(Array.from({ length: 10 }, query));
+  const all = Promise.all(Array.from({ length: 10 }, query)).then(() => performance.now() - startMs);
   await vi.runAllTimersAsync();
-  await all;
-  const totalMs = performance.now() - startMs;
+  const totalMs = await all;
   await Promise.all([readers.close(), vi.runAllTimersAsync()]);
   return { threads, totalMs };
 }
@@ -82,4 +81,23 @@ test('a query gets the error of a thread that cannot start, and the next query a
   await vi.runAllTimersAsync();
   expect(await both).toEqual([false, true]);
   expect(threads).toBe(2);
+});
+
+test('ends further threads once they are idle, and replaces a retired one', async () => {
+  const calls: string[] = [];
+  const readers = new ReadPool(() => {
+    const port = threadOf(0);
+    calls.push('start');
+    return { ...port, postMessage: (request) => (calls.push(request.call), port.postMessage(request)) };
+  });
+  const count = (): number =>
+    calls.filter((call) => call === 'start').length - calls.filter((call) => call === 'close').length;
+  const taking = Promise.all([readers.take(), readers.take(), readers.take()]);
+  await vi.advanceTimersByTimeAsync(1000);
+  for (const thread of await taking) readers.giveBack(thread);
+  expect(count()).toBe(3);
+  await vi.advanceTimersByTimeAsync(30_000);
+  expect(count()).toBe(1);
+  readers.retire(await readers.take());
+  expect(calls.slice(-3)).toEqual(['close', 'start', 'stop']);
 });

@@ -118,7 +118,7 @@ describe('limits', () => {
   it('sends a large result over WebSocket in fragments, without mixing in other responses', async () => {
     const { ask } = await socketTo(await serve());
     await Promise.all([1, 2].map((id) => ask({ type: 'open_stream', stream_id: id })));
-    const steps = Array(3).fill({ stmt: { sql: 'SELECT zeroblob(7000000)' } }) as object[];
+    const steps = Array.from({ length: 3 }, () => ({ stmt: { sql: 'SELECT zeroblob(7000000)' } }));
     let large: Reply | undefined;
     void ask({ type: 'batch', batch: { steps } }).then((reply) => (large = reply));
     // oxlint-disable-next-line no-unmodified-loop-condition -- the reply above sets it
@@ -207,9 +207,13 @@ describe('the protocol', () => {
     const cursor = { type: 'open_cursor', cursor_id: 1, batch: { steps: [] } };
     const types = [];
     for (const one of [
-      ...[{ type: 'open_stream' }, cursor, { type: 'close_stream' }],
-      ...[{ type: 'fetch_cursor', cursor_id: 1 }, cursor],
-      ...[{ type: 'close_cursor', cursor_id: 1 }, { type: 'close_stream' }],
+      { type: 'open_stream' },
+      cursor,
+      { type: 'close_stream' },
+      { type: 'fetch_cursor', cursor_id: 1 },
+      cursor,
+      { type: 'close_cursor', cursor_id: 1 },
+      { type: 'close_stream' },
     ])
       types.push((await ask(one)).type.slice('response_'.length));
     expect(types).toEqual(['ok', 'ok', 'ok', 'error', 'error', 'ok', 'ok']);

@@ -44,18 +44,26 @@ const overSocket = [
   { type: 'close_stream' },
 ].map((one) => ({ ...one, stream_id: 1 }));
 const oddValues: readonly unknown[] = [
-  ...[null, true, -1, 0.5, 2 ** 53, 1e308, [], {}, [[]], { type: 'close' }, undefined],
-  ...[
-    '',
-    '\0',
-    '\ud800',
-    '__proto__',
-    '9'.repeat(19),
-    'node:n1:x',
-    'node:nowhere:x',
-    'state:1:1:111',
-    'x'.repeat(70_000),
-  ],
+  null,
+  true,
+  -1,
+  0.5,
+  2 ** 53,
+  1e308,
+  [],
+  {},
+  [[]],
+  { type: 'close' },
+  undefined,
+  '',
+  '\0',
+  '\ud800',
+  '__proto__',
+  '9'.repeat(19),
+  'node:n1:x',
+  'node:nowhere:x',
+  'state:1:1:111',
+  'x'.repeat(70_000),
 ];
 
 const pick = <T>(random: Prng, items: readonly T[]): T => items[random.below(items.length)] as T;

@@ -8,6 +8,7 @@ import { type Done, onAbort, StatementTimes, toPromise } from '@cluster/core';
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { accepted } from '../../errors.ts';
 import type { SqlColumn, SqlResult } from '../../results.ts';
+import { readScript, scriptKind } from '../../script.ts';
 import type { ReaderCalls, SnapshotCalls } from '../threads/messages.ts';
 import { type PooledWorker, WorkerPool } from '../threads/worker-pool.ts';
 import { ReadPool, type ReaderThread } from './read-pool.ts';
@@ -19,8 +20,17 @@ const processesMax = 8;
 /** With `lightFirst`. So a caller alone can run three heavy queries, and one more that is light. */
 const heavyMax = 6;
 const downloadsMax = 32;
+const largeLength = 512 * 1024;
 
 const mayBeLong = (result: SqlResult): boolean => !result.ok && result.mayBeLong === true;
+
+/** A compiled statement takes up to 100 times its length, and only a garbage collection frees it. V8 does not know that size. */
+const isLarge = ({ sql, params }: Statement): boolean =>
+  sql.length > largeLength ||
+  (scriptKind(sql) !== null &&
+    params[0] instanceof Uint8Array &&
+    params[0].length > largeLength &&
+    readScript(params).steps.some((step) => step.kind === 'sql' && step.sql.length > largeLength));
 
 type Ask<T> = (thread: ReaderThread, done: Done<T>) => void;
 
@@ -112,7 +122,7 @@ export class ReadDispatch {
     signal?: AbortSignal,
   ): Promise<SqlResult> {
     const ask: Ask<SqlResult> = (thread, done) => thread.call('read', [query, resultBytesMax], done);
-    const result = await this.run(ask, caller, signal);
+    const result = await this.run(ask, caller, signal, isLarge(query));
     if (this.#processes === null || !mayBeLong(result)) return result;
     const place = await this.#processes.take(caller, signal, this.#times.isHeavy(query.sql));
     const startMs = performance.now();
@@ -162,12 +172,13 @@ export class ReadDispatch {
     return this.#open(query, caller, this.#processes);
   }
 
-  /** Runs work that ends soon. */
-  async run<T>(ask: Ask<T>, caller?: string, signal?: AbortSignal): Promise<T> {
+  /** Runs work that ends soon. @param retires whether its thread ends afterwards. */
+  async run<T>(ask: Ask<T>, caller?: string, signal?: AbortSignal, retires = false): Promise<T> {
     const thread = await this.#readers.take(caller, signal);
     return toPromise<T>((done) =>
       ask(thread, (outcome) => {
-        this.#readers.giveBack(thread);
+        if (retires) this.#readers.retire(thread);
+        else this.#readers.giveBack(thread);
         done(outcome);
       }),
     );

@@ -9,6 +9,8 @@ const threadsMax = 4;
  * CPUs, queries wait although none is long, and a further thread would not help.
  */
 const growAfterMs = 100;
+/** Further threads end when none has been needed for this time. Each keeps what its largest queries have allocated. */
+const shrinkAfterMs = 20_000;
 const closed = (): ClusterError => failed('it is closed');
 
 export type ReaderThread = Thread<ReaderCalls>;
@@ -31,6 +33,9 @@ export class ReadPool {
   /** When the latest thread became ready. */
   #readyMs = 0;
   #growTimer: NodeJS.Timeout | null = null;
+  #shrinkTimer: NodeJS.Timeout | undefined;
+  /** The threads that are ending. */
+  readonly #retiring = new Set<Promise<unknown>>();
   #isClosed = false;
 
   constructor(start: () => ThreadPort) {
@@ -55,9 +60,10 @@ export class ReadPool {
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#growTimer !== null) clearTimeout(this.#growTimer);
+    clearTimeout(this.#shrinkTimer);
     for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift())
       next.done({ ok: false, error: closed() });
-    await Promise.all([...this.#all].map((thread) => thread.close()));
+    await Promise.all([...this.#retiring, ...[...this.#all].map((thread) => thread.close())]);
     this.#all.clear();
     this.#idle.length = 0;
   }
@@ -69,6 +75,7 @@ export class ReadPool {
   take(caller = '', signal?: AbortSignal): Promise<ReaderThread> {
     if (this.#isClosed) return Promise.reject(closed());
     const idle = this.#idle.pop();
+    if (this.#idle.length === 0 && this.#all.size - this.#starting > 1) this.#shrinkTimer?.refresh();
     if (idle !== undefined) return Promise.resolve(idle);
     return toPromise((done) => {
       const waiting: Waiting = {
@@ -106,10 +113,26 @@ export class ReadPool {
     next.done({ ok: true, value: thread });
   }
 
+  /** Instead of {@link giveBack}: ends the thread, which frees its memory. */
+  retire(thread: ReaderThread): void {
+    if (this.#isClosed || !this.#all.delete(thread)) return;
+    const closing: Promise<unknown> = thread.close().then(() => this.#retiring.delete(closing));
+    this.#retiring.add(closing);
+    if (this.#all.size === 0 || this.#waiting.size > 0) this.#add();
+  }
+
+  readonly #shrink = (): void => {
+    this.#shrinkTimer = undefined;
+    // The thread that has been idle for longest comes first.
+    while (this.#all.size > 1 && this.#idle.length > 1) this.retire(this.#idle.shift() as ReaderThread);
+    if (this.#all.size > 1) this.#shrinkTimer = setTimeout(this.#shrink, shrinkAfterMs).unref();
+  };
+
   /** Starts a thread, which serves the first waiting query when it is ready. */
   #add(): void {
     const thread: ReaderThread = new Thread(this.#start());
     this.#all.add(thread);
+    if (this.#all.size > 1) this.#shrinkTimer ??= setTimeout(this.#shrink, shrinkAfterMs).unref();
     this.#starting++;
     // This call does nothing. Its answer shows that the thread is ready.
     thread.call('stop', [], () => {
