@@ -138,6 +138,8 @@ export interface HealthInput {
   readonly sessionsAwait: string | null;
   /** Why the other nodes were not found at their addresses; null otherwise. */
   readonly searchProblem: string | null;
+  /** The voters according to gossip. */
+  readonly advertisedVoters?: readonly string[] | undefined;
   /** What the nodes tell one another about their logs. Null where nobody tells. */
   readonly choice: ChoiceHealth | null;
   /** Null where it is not configured. */
@@ -424,6 +426,12 @@ function quorumChecks(input: HealthInput): HealthCheck[] {
   const majority = Math.floor(voters.length / 2) + 1;
   const needed = log === null ? 1 : majority;
   const detail = `${reachable.length} of ${voters.length} voters reachable, ${needed} needed`;
+  const others = (input.advertisedVoters ?? []).filter((id) => !voters.includes(id));
+  if (log === null && reachable.length === 0 && others.length > 0)
+    return check(
+      false,
+      `${detail}; gossip shows the voters ${others.join(', ')}: update \`voters\` if they are this cluster's`,
+    );
   if (reachable.length < needed)
     return check(
       false,

@@ -154,6 +154,7 @@ export class HealthReporter {
         expectedVoters: config.autopilot?.expect,
       },
       searchProblem: this.#searchProblem(node),
+      advertisedVoters: node?.bootstrap.advertisedVoters,
       quorum: components?.quorum?.view ?? null,
     });
   }

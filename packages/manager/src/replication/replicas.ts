@@ -73,6 +73,8 @@ export class Replicas {
   readonly #groups = new Map<number, Group>();
   readonly #locators = new Map<number, GroupLocator>();
   readonly #listeners: ((group: number) => void)[] = [];
+  /** On a gateway whose list of voters is outdated: those that it has followed since. */
+  #followedVoters: readonly string[] | null = null;
   #isStopped = false;
 
   constructor(options: ReplicasOptions) {
@@ -204,7 +206,7 @@ export class Replicas {
     const { voters = [] } = log?.position?.() ?? log?.status() ?? {};
     if (voters.length > 0 && (this.data !== null || this.failure !== null)) return voters;
     const configured = context.config.voters ?? [];
-    if (log === null && configured.length > 0) return configured;
+    if (log === null && configured.length > 0) return this.#votersOfGateway(configured);
     // A removed replica no longer learns of configuration changes, and the list of a node that joined a grown cluster is outdated.
     return [advertisedVoters(), voters].find((known) => known.length > 0) ?? configured;
   }
@@ -231,6 +233,15 @@ export class Replicas {
     for (const { longWrites } of this.databases) longWrites?.stop();
     for (const locator of this.#locators.values()) locator.stop();
     for (const replica of this.all) replica.stop();
+  }
+
+  /** Follows the configuration changes that gossip shows, but never to a cluster that has none of the known voters. */
+  #votersOfGateway(configured: readonly string[]): readonly string[] {
+    const known = this.#followedVoters ?? configured;
+    const advertised = this.#options.advertisedVoters();
+    const kept = advertised.filter((id) => known.includes(id)).length;
+    if (kept === 0 || (kept === advertised.length && this.#followedVoters === null)) return known;
+    return (this.#followedVoters = advertised);
   }
 
   #group(id: number): Group {

@@ -64,6 +64,11 @@ it.each([
   expect(assess({ log: null, voters, reports })).toMatchObject({ ready });
 });
 
+it('a gateway whose listed voters have all been replaced says to update the list', () => {
+  const input = { log: null, voters: ['old'], isConnected: () => false, advertisedVoters: ['n2', 'n3'] };
+  expect(assess(input).reasons).toEqual([expect.stringContaining('the voters n2, n3: update `voters`')]);
+});
+
 describe('a node is ready', () => {
   it('when nothing keeps it from its work', () => {
     expect(assess()).toMatchObject({ status: 'healthy', ready: true, reasons: [], nodeId: 'n1' });

@@ -93,3 +93,20 @@ it('restarting each voter as soon as the last one is ready keeps the quorum, and
   }
   expect(names.map((name) => cluster.voters(name))).toEqual(names.map(() => 'n1,n2,n3'));
 });
+
+it('a gateway follows the voters that were added after its list was written', async () => {
+  const cluster = new SimulatedCluster(...names, 'gateway');
+  const join = cluster.seeds('n1');
+  await cluster.start('n1', { voters: ['n1'] });
+  await cluster.start('gateway', { voters: ['n1'], join });
+  for (const id of ['n2', 'n3']) {
+    await cluster.start(id, { voters: [], join });
+    await cluster.world.pass(1000);
+    await cluster.world.settle(cluster.at('n1').addNode({ id }));
+  }
+  await cluster.world.pass(2000);
+  cluster.world.crash('n1');
+  await cluster.world.pass(2000);
+  expect(await cluster.query('gateway', 'SET key 1')).toBe('ok');
+  expect(await cluster.isReady('gateway')).toBe(true);
+});
