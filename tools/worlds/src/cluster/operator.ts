@@ -195,12 +195,17 @@ export class Operator {
     const { members } = this.deployment;
     const others = members.filter((other) => other !== machine);
     const hasDeadSeeds = !others.some(({ address }) => machine.settings.join?.includes(address));
+    const shownVoters = advice.voters.exec(problem)?.[1];
     if (advice.wipe.test(problem) && others.length > 0) {
       this.did('advice.wipe', `${machine.name}: ${problem}`);
       machine.wipe();
     } else if (advice.restart.test(problem)) {
       this.did('advice.restart', `${machine.name}: ${problem}`);
       await machine.shutDown(this.prng.chance(0.5) && this.deployment.mix.spareMs === 0);
+    } else if (shownVoters !== undefined) {
+      this.did('advice.voters', `${machine.name}: ${problem}`);
+      await machine.shutDown(false);
+      machine.settings = { ...machine.settings, voters: shownVoters.split(', ') };
     } else if (hasDeadSeeds && others.length > 0 && advice.join.test(problem)) {
       this.did('advice.join', `${machine.name}: ${problem}`);
       await machine.shutDown(false);
@@ -215,5 +220,6 @@ export class Operator {
 const advice = {
   wipe: /this node has the wrong data directory|(?:start|restart) (?:it|this node) with an empty data/i,
   restart: /has failed.*restart|has stopped.*restart/is,
+  voters: /gossip shows the voters (.*?): update `voters`/,
   join: /no other node found|no cluster has been found|`join`/,
 };

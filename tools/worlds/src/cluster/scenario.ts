@@ -13,9 +13,10 @@ import { actions, type Round } from './plan.ts';
 import { isRedundant, reconfigure } from './procedures.ts';
 import { createTable, scan } from './sql-workload.ts';
 
-/** A node under the usual load handles a tenth of this. */
-const eventsPerNodeSecondMax = 1500;
-const stormSeconds = 3;
+/** A node under the usual load handles a fifth of this. */
+const busyEventsPerSecond = 1500;
+/** The longest finite work, a rebalancing of the session slots, takes less. */
+const burstEventsPerNodeMax = 25_000;
 
 export async function runScenario(operator: Operator, rounds: readonly Round[]): Promise<void> {
   const { clients, deployment } = operator;
@@ -40,14 +41,15 @@ export async function runScenario(operator: Operator, rounds: readonly Round[]):
 /** Nodes that retry or forward in a loop show as CPU load. */
 async function watchEventRate(operator: Operator): Promise<void> {
   const { machines, world } = operator.deployment;
-  for (let busySeconds = 0; busySeconds < stormSeconds;) {
+  for (let burst = 0; burst < burstEventsPerNodeMax;) {
     const before = world.steps;
     await operator.wait(1000);
-    busySeconds = world.steps - before > eventsPerNodeSecondMax * machines.size ? busySeconds + 1 : 0;
+    const events = (world.steps - before) / machines.size;
+    burst = events > busyEventsPerSecond ? burst + events : 0;
   }
   await operator.deployment.fail(
     invariants.noStorm,
-    `over ${eventsPerNodeSecondMax} events per node and second for ${stormSeconds} s`,
+    `each node has handled ${burstEventsPerNodeMax} events, at over ${busyEventsPerSecond} a second`,
   );
 }
 
