@@ -874,9 +874,27 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
     devDependencies:
+      '@cluster/balancer':
+        specifier: workspace:^
+        version: link:../../packages/balancer
+      '@cluster/core':
+        specifier: workspace:^
+        version: link:../../packages/core
+      '@cluster/health':
+        specifier: workspace:^
+        version: link:../../packages/health
+      '@cluster/raft':
+        specifier: workspace:^
+        version: link:../../packages/raft
       '@cluster/sql':
         specifier: workspace:^
         version: link:../../packages/sql
+      '@cluster/swim':
+        specifier: workspace:^
+        version: link:../../packages/swim
+      '@cluster/transport':
+        specifier: workspace:^
+        version: link:../../packages/transport
       '@jest/globals':
         specifier: 'catalog:'
         version: 30.5.2(supports-color@10.2.2)

@@ -1,27 +1,10 @@
 /** Seeds for `random()` and `randomblob()` in writes. The node that accepts a write draws one, and every replica derives the same values from it. */
-import { randomFillSync } from 'node:crypto';
 
 /** A string has 128 random bits, and keys a stream cipher. A number has 32 bits, as in all command versions before {@link secureSeedRules}. */
 export type Seed = string | number;
 
 /** The command version that introduced 128-bit seeds. */
 export const secureSeedRules = 4;
-
-const seedBytes = 16;
-/** One system call serves many writes. */
-const pool = Buffer.alloc(256 * seedBytes);
-let used = pool.length;
-
-/** A new seed for a command of this version. */
-export function newSeed(rules: number): Seed {
-  if (used === pool.length) {
-    randomFillSync(pool);
-    used = 0;
-  }
-  const at = used;
-  used += seedBytes;
-  return rules >= secureSeedRules ? pool.toString('base64url', at, used) : pool.readUInt32LE(at);
-}
 
 /** The seed of a script's step that has none of its own. */
 export const seedOfStep = (seed: Seed, step: number): Seed =>

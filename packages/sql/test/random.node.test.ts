@@ -7,7 +7,7 @@ import { sqlite } from '../src/node/database.ts';
 import { packWrite, unpack } from '../src/packed.ts';
 import type { SqlResult, SqlSuccess } from '../src/results.ts';
 import { initialCounters, packScript, readOutcome, type SqlStep, writeScriptSql } from '../src/script.ts';
-import { newSeed } from '../src/seed.ts';
+import { newSeed } from '../src/node/transactions/new-seed.ts';
 import { entry, Replica } from './support/replica.ts';
 
 let directory = '';

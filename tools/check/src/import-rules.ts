@@ -84,6 +84,7 @@ const managerAdapters = new Set([
   'node-ports.ts',
   'quorum/agreed-roster.ts',
   'quorum/lease-state-machine.ts',
+  'replication/disk-problems.ts',
   'replication/raft-channel.ts',
   'replication/raft-groups.ts',
   'simulated.ts',

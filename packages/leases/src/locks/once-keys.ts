@@ -9,6 +9,7 @@ import { OnceExpiry, onceRecord } from './once-expiry.ts';
 import { onceMachine } from './once.machine.ts';
 import { Throttle } from './throttle.ts';
 
+/** The ports and settings of {@link OnceKeys}. */
 export interface OnceKeysOptions extends Omit<ClaimsOptions, 'lease' | 'claimsCore' | 'controlStore'> {
   readonly controlStore: Pick<ControlStore, 'read' | 'commit'>;
   readonly wallClock: WallClock;
@@ -26,6 +27,7 @@ export interface OnceRequest {
 
 const stepper = new Stepper(onceMachine);
 
+/** Decides which caller of `once()` runs for each name and key. */
 export class OnceKeys {
   readonly expiry: OnceExpiry;
   readonly #options: OnceKeysOptions;

@@ -22,6 +22,7 @@ export interface SingletonJob {
   stopped(): void;
 }
 
+/** The ports and settings of {@link Singletons}. */
 export interface SingletonsOptions extends Pick<
   ClaimsOptions,
   'nodeId' | 'clock' | 'tracer' | 'lease' | 'onBug'
@@ -32,6 +33,7 @@ export interface SingletonsOptions extends Pick<
 
 const stepper = new Stepper(singletonMachine);
 
+/** Runs each `singleton()` job while this node holds its lock. */
 export class Singletons {
   readonly #options: SingletonsOptions;
   readonly #machines: CallMachines<typeof singletonMachine>;

@@ -255,3 +255,5 @@ export class Logs {
     );
   }
 }
+
+export { isRestoredFrom } from '@cluster/raft';
